@@ -4,12 +4,12 @@
  */
 import { sortFew } from '../lib/sort-few.ts';
 
-/** Names of members as they stand in the text, with quotes and colon: most objects have the same ones. */
+/** Caches quoted member names with their colon, because most objects use the same names. */
 const knownNames = new Map<string, string>();
 const maxKnownNames = 4_096;
 const maxKnownLength = 64;
 
-/** Stands for a value whose canonical text is known. */
+/** A placeholder for a value whose canonical text is already known. */
 export class KnownJson {
   readonly text: string;
 
@@ -18,7 +18,7 @@ export class KnownJson {
   }
 }
 
-/** As `JSON.stringify`, but with sorted keys; keys named in `leading` come first, in that order, at the top level only. */
+/** Like `JSON.stringify`, but with sorted keys. At the top level, the keys in `leading` come first, in that order. */
 export function canonicalJson(value: unknown, leading: readonly string[] = []): string {
   if (value === null || typeof value !== 'object') return JSON.stringify(value) ?? 'null';
   if (Array.isArray(value)) {
@@ -41,7 +41,7 @@ export function canonicalJson(value: unknown, leading: readonly string[] = []): 
   return `${text}}`;
 }
 
-/** Most objects come from canonical text, and have them in order. */
+/** Skips the sort if the keys are already in order, as in objects parsed from canonical text. */
 export function sortedKeys(record: object): string[] {
   const keys = Object.keys(record);
   for (let index = 1; index < keys.length; index++)

@@ -1,11 +1,14 @@
-/** A kind is data plus a strategy. The generic path in `src/apiserver` knows no kind; it knows this. */
+/**
+ * A kind is defined by data and a strategy. The generic request path in `src/apiserver` depends only on these
+ * interfaces, never on a specific kind.
+ */
 import type { CustomKind } from './custom-resources/custom-kind.ts';
 import type { StatusCause } from './status.ts';
 import type { GroupVersionKind, GroupVersionResource, KubernetesObject } from './types.ts';
 
 export type Cell = string | number | boolean | null;
 
-/** What changes while the object does not, as its age does. `nowMs` is wall clock. */
+/** A cell that depends on the current time, such as the age. `nowMs` is wall-clock time. */
 export type TimedCell = (nowMs: number) => Cell;
 
 /** One column of a server-printed table (`meta.k8s.io/v1 Table`). */
@@ -15,26 +18,29 @@ export interface Column {
   /** `name` for the object's name, else empty. */
   readonly format?: string | undefined;
   readonly description: string;
-  /** 0: always shown; more: only with `-o wide`. */
+  /** 0 is always shown; higher values only with `-o wide`. */
   readonly priority: number;
   cell(object: KubernetesObject): Cell | TimedCell;
 }
 
 export interface SubresourceDefinition {
   readonly name: string;
-  /** As discovery tells it; for `scale` autoscaling/v1 Scale, for `binding` v1 Binding, for `eviction` policy/v1 Eviction. */
+  /**
+   * The kind that discovery reports: autoscaling/v1 Scale for `scale`, v1 Binding for `binding`, policy/v1 Eviction for
+   * `eviction`.
+   */
   readonly kind: { readonly group: string; readonly version: string; readonly kind: string };
   readonly verbs: readonly string[];
 }
 
-/** A `StatusCause` in the making: `field` is a path such as `spec.containers[0].image`. */
+/** A validation error, reported as a `StatusCause`. `field` is a path such as `spec.containers[0].image`. */
 export interface FieldError extends StatusCause {
   reason: string;
   message: string;
   field: string;
 }
 
-/** Who writes, and when: the few kinds that record it (certificate requests, conditions) read it here. */
+/** The requesting user and the current time, for kinds that record them (certificate requests, conditions). */
 export interface StrategyContext {
   readonly user: {
     readonly name: string;
@@ -45,59 +51,69 @@ export interface StrategyContext {
   readonly nowMs: number;
 }
 
-/** A subresource of a kind's own that shows the whole object and lets a part of it change (`approval`). */
+/**
+ * The strategy of a kind-specific subresource that returns the whole object and allows part of it to change, such as
+ * `approval`.
+ */
 export interface SubresourceStrategy {
-  /** Keeps from `old` what this endpoint may not change; in place. */
+  /** Restores from `old`, in place, the fields that this endpoint may not change. */
   prepareForUpdate(object: KubernetesObject, old: KubernetesObject, context: StrategyContext): void;
-  /** Instead of the kind's own `validate` and `validateUpdate`. */
+  /** Replaces the kind's own `validate` and `validateUpdate`. */
   validateUpdate(object: KubernetesObject, old: KubernetesObject): FieldError[];
 }
 
 /**
- * What is particular about a kind. Objects given in are private copies of the caller and may be changed in place where said so.
- * All functions are pure but for that; time comes in where needed.
+ * The kind-specific behavior. Arguments are private copies, which the methods documented as "in place" may mutate.
+ * Otherwise all methods are pure, and receive the time as an argument.
  */
 export interface Strategy {
-  /** Fills what upstream's defaulting fills, in place. Runs on create, update and patch, before validation. */
+  /** Applies the Kubernetes defaults in place. Runs on create, update and patch, before validation. */
   setDefaults?(object: KubernetesObject): void;
-  /** Drops what a client may not set (usually status), sets the first generation; in place. */
+  /** Drops fields that a client may not set (usually the status) and sets the initial generation, in place. */
   prepareForCreate?(object: KubernetesObject, context: StrategyContext): void;
-  /** Keeps what this path may not change (usually status) from `old`, moves the generation when the spec changed; in place. */
+  /**
+   * Restores read-only fields (usually the status) from `old` and increments the generation if the spec changed, in
+   * place.
+   */
   prepareForUpdate?(object: KubernetesObject, old: KubernetesObject, context: StrategyContext): void;
-  /** The same for the status subresource: everything but status stays as in `old`; in place. */
+  /** Prepares a write to the status subresource: restores everything except the status from `old`, in place. */
   prepareForStatusUpdate?(object: KubernetesObject, old: KubernetesObject, context: StrategyContext): void;
-  /** Beyond the schema and ObjectMeta, which the generic path checks. */
+  /** Kind-specific validation. The generic request path checks the schema and ObjectMeta. */
   validate?(object: KubernetesObject): FieldError[];
-  /** What is wrong only in a new object; beside `validate`. */
+  /** Validation that applies only on create, in addition to `validate`. */
   validateCreate?(object: KubernetesObject): FieldError[];
   validateUpdate?(object: KubernetesObject, old: KubernetesObject): FieldError[];
-  /** Of a change through the status subresource. Absent: `validate` and `validateUpdate`. */
+  /** Validates a write to the status subresource. Defaults to `validate` and `validateUpdate`. */
   validateStatusUpdate?(object: KubernetesObject, old: KubernetesObject, context?: StrategyContext): FieldError[];
-  /** What a client should hear of (`Warning:` headers) about a valid object; `old` is absent for a new one. */
+  /** Returns the `Warning:` headers for a valid object. `old` is undefined on create. */
   warnings?(object: KubernetesObject, old: KubernetesObject | undefined): string[];
-  /** Subresources that are views of the object, beside `status`. */
+  /** The subresources other than `status` that are views of the object. */
   readonly subresources?: Readonly<Record<string, SubresourceStrategy>>;
-  /** Name rule; default DNS-1123 subdomain. Returns what is wrong, or undefined. */
+  /** Returns why the name is invalid, or undefined. The default rule is DNS-1123 subdomain. */
   validateName?(name: string): string | undefined;
-  /** Notes on the object what must be done before it goes (finalizers, conditions); in place, when deletion is asked for the first time. */
+  /** Adds finalizers or conditions, in place, when deletion is first requested. */
   prepareForDeletion?(object: KubernetesObject, nowMs: number): void;
-  /** What `prepareFor…` takes over from the old object it never changes: it may be shared with readers. */
+  /**
+   * Whether the `prepareFor…` methods never mutate data taken from the old object, so that it can be shared with
+   * readers.
+   */
   readonly leavesOld?: boolean;
   /**
-   * Seconds of graceful deletion: the object stays with a deletionTimestamp until its node (or a controller) removes it with grace 0.
-   * 0 or absent: removed at once (finalizers aside).
+   * Returns the grace period of a deletion. The object remains with a deletionTimestamp until its node or a controller
+   * deletes it with a grace period of 0. If the result is 0 or the method is absent, the object is removed immediately,
+   * unless it has finalizers.
    */
   gracePeriodSeconds?(object: KubernetesObject, requested: number | undefined): number;
 }
 
 /**
- * Of a kind that is another version of one that is stored: the one stored form of both. Clients see the served form; strategy and field
- * selectors work on the stored one.
+ * Converts a served version of a kind to and from its storage version. Clients see the served form; the strategy and
+ * field selectors use the stored form.
  */
 export interface StoredForm extends GroupVersionResource, GroupVersionKind {
   /** The result may share parts with `object`, which is not changed. */
   toStored(object: KubernetesObject): KubernetesObject;
-  /** The reverse of `toStored`, under the same terms. */
+  /** The inverse of `toStored`, with the same sharing rules. */
   fromStored(object: KubernetesObject): KubernetesObject;
 }
 
@@ -114,29 +130,29 @@ export interface ResourceDefinition extends GroupVersionResource {
   readonly subresources: readonly SubresourceDefinition[];
   /** Name comes first, Age last as upstream prints them. */
   readonly columns: readonly Column[];
-  /** Lists and objects in `spec` that no column looks at: a long table is made without parsing them. */
+  /** Lists and objects in `spec` that no column reads. Large tables are built without parsing them. */
   readonly unshown?: readonly string[] | undefined;
-  /** Of a table's rows; absent: as listed, by namespace and name. */
+  /** The sort order of table rows. Defaults to the list order: by namespace and name. */
   readonly rowOrder?: ((a: KubernetesObject, b: KubernetesObject) => number) | undefined;
-  /** Beyond metadata.name and metadata.namespace. */
+  /** The supported field selectors, in addition to metadata.name and metadata.namespace. */
   readonly fieldSelectors: Readonly<Record<string, (object: KubernetesObject) => string>>;
   readonly strategy: Strategy;
-  /** Absent: stored as served. */
+  /** Absent if objects are stored in the served form. */
   readonly stored?: StoredForm | undefined;
   /** A PUT to a name that does not exist creates it. */
   readonly createOnUpdate?: boolean | undefined;
-  /** A PUT must say which version it replaces. */
+  /** Whether a PUT must include a resourceVersion. */
   readonly needsResourceVersion?: boolean | undefined;
-  /** What becomes of dependents when a DELETE does not say; absent: Background. */
+  /** Whether a DELETE without a propagation policy orphans the dependents. Otherwise the default is Background. */
   readonly orphansByDefault?: boolean | undefined;
-  /** Sent as a `Warning:` with every answer about a kind that is on its way out. */
+  /** The deprecation notice, sent as a `Warning:` header with every response for this kind. */
   readonly deprecation?: string | undefined;
-  /** Of a kind that a CustomResourceDefinition declares. */
+  /** Set for kinds that a CustomResourceDefinition declares. */
   readonly custom?: CustomKind | undefined;
 }
 
 export interface KindRegistry {
-  /** Changes with every change of what is served; absent: nothing ever changes. */
+  /** Changes whenever the set of served kinds changes. Absent for a static registry. */
   readonly generation?: number;
   readonly definitions: readonly ResourceDefinition[];
   find(resource: GroupVersionResource): ResourceDefinition | undefined;

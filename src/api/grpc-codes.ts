@@ -1,4 +1,4 @@
-/** Which gRPC code a failure of the API has. */
+/** Maps API status reasons to gRPC status codes. */
 import { type GrpcStatus, grpcStatus } from '../lib/lean-grpc/status.ts';
 import type { StatusReason } from './status.ts';
 

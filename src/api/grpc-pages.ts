@@ -1,9 +1,12 @@
 /** Keeps the messages of a gRPC list within what stock clients accept. Pure. */
 
-/** Clients refuse messages over 4 MiB by default. The rest is room for the list's metadata. */
+/** Clients reject messages over 4 MiB by default. The remaining 1 MiB is reserved for the list's metadata. */
 export const maxPageBytes = 3 * 1024 * 1024;
 
-/** Consecutive groups of at most {@link maxPageBytes}. A larger item is a group by itself, and no items are one empty group. */
+/**
+ * Splits items into consecutive groups of at most {@link maxPageBytes}. A larger item gets its own group. An empty
+ * input gives one empty group.
+ */
 export function splitByBytes<T>(items: readonly T[], bytesOf: (item: T) => number): T[][] {
   const groups: T[][] = [[]];
   let total = 0;

@@ -112,7 +112,7 @@ function isGlobalUnicast(address: Address): boolean {
   );
 }
 
-/** Two addresses are compared; a text is read first; a network is masked first. */
+/** The cost of comparing two addresses, plus parsing a string argument and masking a network argument. */
 function containment(options: { text: boolean; network: boolean }): CallCost {
   return {
     estimate([, other]) {

@@ -1,4 +1,4 @@
-/** Expressions in webhooks' match conditions and in admission policies: what they may name, and what they must give. */
+/** The CEL environment of webhook match conditions and admission policies: variables and required result types. */
 import {
   CelCompileError,
   type CelEnvironment,
@@ -18,16 +18,16 @@ export { boolType, dynType, nullType, stringType };
 export interface AdmissionVariables {
   readonly params?: boolean | undefined;
   readonly authorizer?: boolean | undefined;
-  /** Of a policy, by name; those declared before the expression. */
+  /** The types of the policy variables declared before the expression, by name. */
   readonly variables?: ReadonlyMap<string, CelType> | undefined;
-  /** Of `object` and `oldObject`; default dyn. */
+  /** The type of `object` and `oldObject`. Defaults to dyn. */
   readonly object?: CelType | undefined;
   readonly paramsType?: CelType | undefined;
-  /** What it may build; default nothing. */
+  /** The struct types that the expression may construct. Defaults to none. */
   readonly structs?: CelEnvironment['structs'];
 }
 
-/** The expression cannot be used; the message is upstream's. */
+/** An expression is invalid. The message matches that of Kubernetes. */
 export class ExpressionError extends Error {}
 
 export function admissionEnvironment(options: AdmissionVariables): CelEnvironment {

@@ -1,11 +1,11 @@
-/** The variable `authorizer` in expressions: may this user do that? */
+/** The CEL variable `authorizer`, which lets expressions run authorization checks. */
 import { times } from '../../lib/cel/cost/range.ts';
 import { type CallCost, fixedCost, type Library, method, OpaqueValue } from '../../lib/cel/index.ts';
 import { sizeOr } from '../../lib/cel/overload.ts';
 import { opaqueType } from '../../lib/cel/types.ts';
 import { sizeOf } from '../../lib/cel/values.ts';
 
-/** What is asked; with `path` of something that is no resource. */
+/** The attributes of an authorization check. `path` is set for non-resource requests. */
 export interface AuthorizerQuestion {
   readonly verb: string;
   readonly path?: string | undefined;
@@ -16,14 +16,14 @@ export interface AuthorizerQuestion {
   readonly name?: string | undefined;
   readonly fieldSelector?: string | undefined;
   readonly labelSelector?: string | undefined;
-  /** Instead of the user who asks. */
+  /** Checks this service account instead of the requesting user. */
   readonly serviceAccount?: { readonly namespace: string; readonly name: string } | undefined;
 }
 
 export interface AuthorizerAnswer {
   readonly allowed: boolean;
   readonly reason: string;
-  /** Empty: decided without an error. */
+  /** Empty if the check completed without an error. */
   readonly error: string;
 }
 
@@ -72,7 +72,7 @@ class DecisionValue extends OpaqueValue {
 export const authorizerType = opaqueType('kubernetes.authorization.Authorizer');
 const prefix = 'kubernetes.authorization';
 const resourceCheck = `${prefix}.ResourceCheck`;
-/** Two checks fit into one expression. */
+/** The cost limit of one expression allows two checks. */
 const checkCost = fixedCost(350_000);
 
 const selectorCost: CallCost = {
@@ -85,7 +85,7 @@ const selectorCost: CallCost = {
     10 + Math.ceil(sizeOf(selector!) * 0.1) + Math.ceil(Math.ceil(sizeOf(selector!) * 0.5) * 50),
 };
 
-/** A step that notes one more thing of what is asked. */
+/** Defines a builder method that adds attributes to the authorization check. */
 function step(
   name: string,
   types: { id: string; from: string; to: string },

@@ -1,6 +1,6 @@
 /**
- * What looks wrong in a ValidatingAdmissionPolicy once its expressions are read with the types of the kinds that it is about: warnings for its
- * status. Nothing is refused for them: types may differ by version.
+ * Type-checks the expressions of a ValidatingAdmissionPolicy against the kinds that it matches. Problems become status
+ * warnings and never reject the policy, because types may differ between versions.
  */
 
 import type { celTypes } from '../../lib/cel/index.ts';
@@ -23,7 +23,7 @@ import {
 import { typeOfCustomKind } from './custom-type.ts';
 import { typeOfDefinition } from './schema-type.ts';
 
-/** Kinds that one rule is checked for. */
+/** The maximum number of kinds checked per rule. */
 const maxKinds = 10;
 
 interface CheckedKind {
@@ -81,7 +81,7 @@ function typeOrDyn(expression: string, options: AdmissionVariables): celTypes.Ce
   }
 }
 
-/** Those that the rules name one by one, in order. */
+/** Returns the kinds that the rules name explicitly, sorted. */
 function kindsOf(
   rules: readonly NamedRuleWithOperations[],
   registry: KindRegistry,
@@ -110,7 +110,7 @@ function kindsOf(
   return [...found.values()].sort((a, b) => (order(a) < order(b) ? -1 : 1));
 }
 
-/** None where anything is meant: then no types are known. */
+/** Returns an empty list if there is a wildcard, because the types are then unknown. */
 function named(list: readonly string[] | undefined): string[] {
   return list?.includes('*') || list?.includes('*/*') ? [] : [...(list ?? [])].sort();
 }

@@ -1,4 +1,4 @@
-/** The types that admission expressions see of custom resources, from their CustomResourceDefinitions. */
+/** Derives the CEL types of custom resources from their CustomResourceDefinitions, for admission expressions. */
 import type { celTypes } from '../../lib/cel/index.ts';
 import { definitionNameOf, openApiSchema } from '../custom-resources/open-api.ts';
 import type { StructuralSchema } from '../custom-resources/schema/schema.ts';

@@ -1,4 +1,4 @@
-/** Selectors of devices: expressions about `device`, with its `driver`, and its `attributes` and `capacity` by domain. */
+/** Device selectors: CEL expressions over `device`, which has a `driver`, and `attributes` and `capacity` by domain. */
 import { type CompiledExpression, celTypes, compile, MapValue, type Value } from '../../lib/cel/index.ts';
 import { fromJson } from '../../lib/cel/values.ts';
 import type { Device, DeviceAttribute } from '../generated/types/resource-v1.ts';
@@ -25,7 +25,11 @@ export function compileDeviceSelector(expression: string): CompiledExpression {
   return compile(expression, { ...kubernetesEnvironment({ device: deviceType }), hasBind: true });
 }
 
-/** What a selector is evaluated with. @throws CelEvaluationError for a version or an amount that is none */
+/**
+ * Returns the variables for evaluating a selector.
+ *
+ * @throws CelEvaluationError for an invalid version or quantity
+ */
 export function deviceVariables(driver: string, device: Device): Record<string, unknown> {
   const { attributes = {}, capacity = {}, allowMultipleAllocations = false } = device;
   const amounts = new Domains(driver, capacity, ({ value }) => readQuantity(String(value)));
@@ -43,7 +47,9 @@ function attributeValue({ bool, int, string, version }: DeviceAttribute): Value 
   return version === undefined ? fromJson(bool ?? int ?? string) : readSemver(version);
 }
 
-/** A name without a domain is of the driver's. A domain that a device says nothing of is there, and empty. */
+/**
+ * Groups values by domain. A name without a domain belongs to the driver's domain. An unknown domain is an empty map.
+ */
 class Domains<T> extends MapValue {
   readonly #domains = new Map<string, Record<string, Value>>();
 

@@ -14,7 +14,7 @@ export class FormatValue extends OpaqueValue {
   readonly typeName = 'kubernetes.NamedFormat';
   readonly name: string;
   readonly rule: Rule;
-  /** Of the pattern that the rule comes down to, in letters. */
+  /** The length in characters of the equivalent regular expression, used to compute the cost. */
   readonly patternLength: number;
 
   constructor(name: string, rule: Rule, patternLength: number) {
@@ -33,7 +33,7 @@ export class FormatValue extends OpaqueValue {
   }
 }
 
-/** What a generated name starts with may end in a dash. */
+/** The prefix of a generated name may end in a dash. */
 function prefix(rule: Rule): Rule {
   return (text) => rule(text.endsWith('-') ? `${text.slice(0, -1)}a` : text);
 }

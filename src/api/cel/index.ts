@@ -1,4 +1,4 @@
-/** CEL as Kubernetes has it: the language in `src/lib/cel` with Kubernetes' libraries. */
+/** The Kubernetes CEL environment: the language in `src/lib/cel` plus the Kubernetes libraries. */
 import type { CelEnvironment, Library } from '../../lib/cel/index.ts';
 import { addressLibrary } from './address.ts';
 import { authorizerLibrary } from './authorizer.ts';
@@ -26,7 +26,7 @@ export const kubernetesLibraries: readonly Library[] = [
   authorizerLibrary,
 ];
 
-/** Units of cost. What one expression may use, and all those of one object together. */
+/** The cost limits for one expression and for all expressions of one object. */
 export const perExpressionCostLimit = 1_000_000;
 export const perObjectCostBudget = 10_000_000;
 

@@ -1,6 +1,7 @@
 /**
- * What expressions of a MutatingAdmissionPolicy build: an `Object{…}` whose parts are named after the path to them (`Object.spec.template{…}`), or a list of
- * `JSONPatch{…}`. Fields of objects are of any type here: which ones there are is known once there is an object to change.
+ * The types that MutatingAdmissionPolicy expressions construct: an `Object{…}` whose nested types are named after their
+ * field path (`Object.spec.template{…}`), or a list of `JSONPatch{…}`. Object fields are untyped here, because they are
+ * known only once there is an object to mutate.
  */
 import { BuiltStruct, celTypes, ListValue, MapValue, type Value } from '../../lib/cel/index.ts';
 
@@ -13,7 +14,7 @@ const jsonPatchType = structType(
   new Map(Object.entries(patchFields).map(([jsonName, type]) => [jsonName, { type, jsonName }])),
 );
 
-/** By patchType: what its expression must give. */
+/** The required result type of the expression, by patchType. */
 export const mutationResults: ReadonlyMap<string, celTypes.CelType> = new Map<string, celTypes.CelType>([
   ['ApplyConfiguration', openType(objectName)],
   ['JSONPatch', listOf(jsonPatchType)],
@@ -28,12 +29,12 @@ export function patchTypes(name: string): celTypes.StructType | undefined {
   return name === objectName || name.startsWith(`${objectName}.`) ? openType(name) : undefined;
 }
 
-/** Objects that stand in another place than their types say; upstream's words. */
+/** Returns an error, worded as in Kubernetes, for each object whose type name does not match its field path. */
 export function misplacedTypes(value: Value): string[] {
   return value instanceof BuiltStruct ? misplacedBelow(value, value.type.name) : [];
 }
 
-/** Lists and maps on the way have no names. */
+/** List indexes and map keys are not part of the path. */
 function misplacedBelow(value: Value, path: string): string[] {
   if (value instanceof ListValue) return [...value].flatMap((item) => misplacedBelow(item, path));
   if (!(value instanceof MapValue)) return [];

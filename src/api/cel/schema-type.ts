@@ -1,4 +1,4 @@
-/** The types that expressions see of built-in kinds, from their schemas. */
+/** Derives the CEL types of built-in kinds from their schemas. */
 
 import { celTypes } from '../../lib/cel/index.ts';
 import { escapeName } from '../custom-resources/rules/escape.ts';
@@ -9,13 +9,13 @@ const { boolType, bytesType, doubleType, dynType, intType, listOf, mapOf, string
 type CelType = celTypes.CelType;
 type StructType = celTypes.StructType;
 
-/** Of both a text and a number. */
+/** Types that accept both a string and a number. */
 const eitherWay = new Set<string>([specialTypes.quantity, specialTypes.intOrString]);
 const times = new Set<string>([specialTypes.time, specialTypes.microTime]);
 
 const known = new WeakMap<SchemaSet, Map<string, CelType>>();
 
-/** Of a definition by its name. Undefined for one that is not known. */
+/** Returns the type of the named schema definition, or undefined if it is unknown. */
 export function typeOfDefinition(schemas: SchemaSet, name: string): CelType | undefined {
   const types = known.get(schemas) ?? new Map<string, CelType>();
   known.set(schemas, types);
@@ -28,7 +28,7 @@ export function typeOfDefinition(schemas: SchemaSet, name: string): CelType | un
   return type;
 }
 
-/** `schemas` resolves its references. */
+/** Returns the CEL type of `schema`. References are resolved through `schemas`. */
 export function typeOfSchema(schemas: SchemaSet, schema: Schema, name: string): CelType {
   if (schema.$ref !== undefined) return typeOfDefinition(schemas, schema.$ref) ?? dynType;
   switch (schema.type) {
@@ -64,7 +64,7 @@ function objectType(schemas: SchemaSet, schema: Schema, name: string): CelType {
   return {
     kind: 'struct',
     name,
-    // Types refer to themselves.
+    // Computed lazily, because types can be recursive.
     get fields() {
       fields ??= make();
       return fields;

@@ -41,7 +41,7 @@ function parse(text: string): Version | undefined {
   };
 }
 
-/** Without a leading `v`, with the parts that are missing, without leading zeros. */
+/** Strips a leading `v` and leading zeros, and fills in missing components with 0. */
 function normalize(text: string): string {
   const [, numbers = '', rest = ''] = /^v?([\d.]*)(.*)$/s.exec(text) ?? [];
   const parts = numbers.split('.').map((part) => part.replace(/^0+(?=\d)/, ''));

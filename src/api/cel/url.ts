@@ -34,7 +34,7 @@ const pattern = /^(?:([a-zA-Z][a-zA-Z0-9+.-]*):\/\/(?:[^/?#@]*@)?([^/?#]*)|)((?:
 const unescapable = /[\s<>"{}|\\^`]|%(?![0-9a-fA-F]{2})/;
 const unprintable = /[\p{Cc} ]/u;
 
-/** Undefined where Go's ParseRequestURI would not take it. */
+/** Returns undefined if Go's ParseRequestURI would reject the text. */
 export function parseUrl(text: string): Parts | undefined {
   const match = pattern.exec(text);
   if (!match || text === '' || unprintable.test(text)) return undefined;

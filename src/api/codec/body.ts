@@ -16,19 +16,19 @@ export type FieldValidation = 'Ignore' | 'Warn' | 'Strict';
 
 export interface ParsedBody {
   readonly value: unknown;
-  /** Paths of repeated keys in JSON. Empty when not asked for. */
+  /** The paths of duplicate JSON keys. Empty unless requested. */
   readonly duplicates: readonly string[];
-  /** Repeated keys in YAML, told by line. */
+  /** Duplicate YAML keys, as messages with line numbers. */
   readonly duplicateLines?: readonly string[] | undefined;
 }
 
 export interface DecodeOptions {
   readonly fieldValidation: FieldValidation;
-  /** Takes what `Warn` has to say, one call per field. */
+  /** Receives the warnings of `Warn` mode, one call per field. */
   readonly warn?: ((message: string) => void) | undefined;
 }
 
-/** What decoding needs to know of a kind. */
+/** The parts of a resource definition that decoding needs. */
 export type DecodedKind = Pick<ResourceDefinition, 'group' | 'version' | 'kind' | 'schema' | 'custom'>;
 
 /** Deeper nesting is refused: no kind needs it, and recursion must have a bound. */
@@ -81,7 +81,7 @@ export function parseBody(bytes: Uint8Array, contentType: string | undefined, fi
   return { value, duplicates: findDuplicates ? findDuplicateJsonFields(text) : [] };
 }
 
-/** Parses and decodes a body into an object of the kind that this path takes. @throws ApiError */
+/** Parses and decodes a body into an object of the given kind. @throws ApiError */
 export function decodeBody(
   schemas: SchemaSet,
   definition: DecodedKind,
@@ -100,9 +100,10 @@ export function decodeBody(
 }
 
 /**
- * Decodes a parsed value into an object of the expected kind. A missing apiVersion or kind is filled in, another one refused.
+ * Decodes a parsed value into an object of the expected kind. A missing apiVersion or kind is filled in, and a
+ * different one is rejected.
  *
- * @throws ApiError BadRequest: wrong kind, wrong types, or, when strict, unknown or repeated fields.
+ * @throws ApiError BadRequest for a wrong kind, wrong types, or, in strict mode, unknown or duplicate fields.
  */
 export function decodeValue(
   schemas: SchemaSet,
@@ -151,7 +152,7 @@ export function decodeValue(
   return { ...decoded.value, apiVersion, kind: expected.kind };
 }
 
-/** What is no text may not even be convertible to one (`{"toString": 1}`). */
+/** Avoids `String()`, which throws for values such as `{"toString": 1}`. */
 function textOf(value: unknown): string {
   return typeof value === 'string' ? value : JSON.stringify(value);
 }
@@ -175,7 +176,7 @@ function checkDepth(value: unknown): void {
   }
 }
 
-/** Nothing is allocated: this looks at every body. */
+/** Avoids allocations, because it runs on every request body. */
 function isDeeper(value: unknown, levels: number): boolean {
   if (levels < 0) return true;
   if (value === null || typeof value !== 'object') return false;

@@ -1,4 +1,4 @@
-/** The body of a DELETE: optional, and sent under the API version of whatever is deleted. */
+/** Decodes the optional body of a DELETE. Clients send it with the API version of the resource being deleted. */
 
 import type { DeleteOptions } from '../generated/types/meta-v1.ts';
 import { DecodeError, decodeBySchema } from '../schema/decode.ts';

@@ -1,6 +1,6 @@
-/** Finds keys that occur twice in one JSON object, which `JSON.parse` passes over in silence. */
+/** Finds keys that occur twice in one JSON object, which `JSON.parse` silently accepts. */
 
-/** No more than this many are told. */
+/** The maximum number of duplicates reported. */
 const maxReported = 100;
 
 /**

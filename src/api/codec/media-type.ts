@@ -8,7 +8,7 @@ const formats: Readonly<Record<string, BodyFormat>> = {
   'application/vnd.kubernetes.protobuf': 'protobuf',
 };
 
-/** Told to a client that sends anything else. */
+/** Listed in the error for an unsupported media type. */
 export const acceptedMediaTypes = Object.keys(formats);
 
 /** Absent or empty means JSON: `kubectl scale --current-replicas` sends no Content-Type. */

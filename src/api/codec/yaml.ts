@@ -4,14 +4,14 @@ import { readDocuments, resolveScalar } from '../../lib/yaml/index.ts';
 
 export interface ParsedYaml {
   readonly value: unknown;
-  /** Repeated keys, in the words and the order of Go's YAML library: `line 9: key "foo" already set in map`. */
+  /** Duplicate keys, worded and ordered as by Go's YAML library: `line 9: key "foo" already set in map`. */
   readonly duplicateLines: string[];
 }
 
-/** No more repeated keys than this are told. */
+/** The maximum number of duplicate keys reported. */
 const maxReported = 100;
 
-/** @throws Error with a message that tells line and column. */
+/** @throws Error with the line and column in its message. */
 export function parseYaml(text: string): ParsedYaml {
   const { value, contents } = readDocuments(text)[0] ?? { value: null, contents: null };
   const duplicateLines: string[] = [];
@@ -19,7 +19,7 @@ export function parseYaml(text: string): ParsedYaml {
   return { value, duplicateLines };
 }
 
-/** How the library's error begins that tells of several lines. */
+/** Formats several errors as Go's YAML library does. */
 export function unmarshalErrors(lines: readonly string[]): string {
   return `yaml: unmarshal errors:\n${lines.map((line) => `  ${line}`).join('\n')}`;
 }
@@ -46,7 +46,7 @@ function keyOf({ key }: Pair): string {
   return typeof value === 'string' ? JSON.stringify(value) : String(value);
 }
 
-/** The library names the line on which the value begins, and that of the key where there is none. */
+/** Go's YAML library reports the line where the value starts, or the key's line if the value is empty. */
 function lineOf({ key, value }: Pair, text: string): number {
   const isEmpty = value === null || (isScalar(value) && value.source === '' && value.type === 'PLAIN');
   const { range } = (isEmpty ? key : value) as Node;

@@ -1,4 +1,4 @@
-/** Columns of tables, as a CustomResourceDefinition describes them. */
+/** Builds table columns from the printer columns of a CustomResourceDefinition. */
 import type { Cell, Column, TimedCell } from '../definition.ts';
 import type { CustomResourceColumnDefinition } from '../generated/types/apiextensions-v1.ts';
 import { nameColumn } from '../table/column.ts';
@@ -14,7 +14,7 @@ const ageDefinition: CustomResourceColumnDefinition = {
   jsonPath: '.metadata.creationTimestamp',
 };
 
-/** Without any, the age. */
+/** Returns the Name column followed by the defined columns, or by Age if none are defined. */
 export function customColumns(definitions: readonly CustomResourceColumnDefinition[] | undefined): Column[] {
   const described = definitions && definitions.length > 0 ? definitions : [ageDefinition];
   return [nameColumn, ...described.map(columnOf)];

@@ -1,42 +1,42 @@
-/** What sets a kind that a CustomResourceDefinition declares apart from a built-in one, for one of its versions. */
+/** The properties and behavior specific to one version of a kind that a CustomResourceDefinition declares. */
 import type { FieldType } from '../managed-fields/field-type.ts';
 import type { Decoded } from '../schema/decode.ts';
 import type { Schema } from '../schema/schema.ts';
 import type { KubernetesObject } from '../types.ts';
 import type { StructuralSchema } from './schema/schema.ts';
 
-/** From one version to another, in the order given. */
+/** Converts objects to `apiVersion`, preserving their order. */
 export type ConvertObjects = (
   objects: readonly KubernetesObject[],
   apiVersion: string,
 ) => Promise<readonly KubernetesObject[]>;
 
-/** Paths of fields that say how many replicas there are. */
+/** The field paths of the scale subresource. */
 export interface ScalePaths {
   readonly specReplicas: readonly string[];
   readonly statusReplicas: readonly string[];
-  /** To a label selector as text. */
+  /** The path of the serialized label selector. */
   readonly labelSelector: readonly string[] | undefined;
 }
 
 export interface CustomKind {
-  /** Of the CustomResourceDefinition. */
+  /** The name of the CustomResourceDefinition. */
   readonly definitionName: string;
   readonly schema: StructuralSchema;
   /** The `apiVersion` in which objects are stored. */
   readonly storageVersion: string;
-  /** Absent: versions differ in nothing but their name. */
+  /** Absent if versions differ only in `apiVersion`. */
   readonly convert?: ConvertObjects | undefined;
   readonly scale: ScalePaths | undefined;
-  /** The CustomResourceDefinition is being deleted: nothing new is taken. */
+  /** Whether the CustomResourceDefinition is being deleted, in which case new objects are rejected. */
   readonly terminating: boolean;
-  /** Aborts when this version is no longer served, or not like this: what is under way ends. */
+  /** Aborts when this version is no longer served or its definition changes, to end in-flight requests. */
   readonly ended: AbortSignal;
   fieldType(): FieldType;
-  /** As OpenAPI documents of that version show it. */
+  /** Returns the schema as published in OpenAPI v2 or v3. */
   openApi(version: 2 | 3): Schema;
-  /** From parsed JSON; unknown fields are dropped and told. @throws DecodeError */
+  /** Decodes parsed JSON. Unknown fields are dropped and reported. @throws DecodeError */
   decode(value: unknown): Decoded;
-  /** What reading does to an object in this version: in place, drops what the schema does not know, and fills in defaults. */
+  /** Prunes unknown fields and applies defaults, in place. Used when an object is read. */
   normalize(object: KubernetesObject): void;
 }

@@ -1,4 +1,6 @@
-/** From parsed JSON to a custom resource: metadata as of any object, the rest as far as the schema knows it. */
+/**
+ * Decodes parsed JSON into a custom resource. Metadata is decoded as ObjectMeta, and the rest is pruned to the schema.
+ */
 import { type Decoded, DecodeError } from '../schema/decode.ts';
 import { jsonKind } from '../schema/go-type.ts';
 import { coerceMetadata } from './schema/embedded.ts';
@@ -18,7 +20,7 @@ export function decodeCustomResource(value: unknown, schema: StructuralSchema): 
   return { value: object, unknownFields: unknown.sort() };
 }
 
-/** A copy. From a caller in this process: undefined is absent in JSON. */
+/** Returns a deep copy without undefined values, which in-process callers may pass but JSON cannot hold. */
 function withoutUndefined(value: unknown): unknown {
   if (Array.isArray(value)) return value.map((item) => withoutUndefined(item ?? null));
   if (value === null || typeof value !== 'object') return value;

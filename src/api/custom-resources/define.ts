@@ -1,4 +1,4 @@
-/** From a CustomResourceDefinition to the kinds that it declares: one for each version that is served. */
+/** Builds one resource definition for each served version of a CustomResourceDefinition. */
 import type { ResourceDefinition, SubresourceDefinition } from '../definition.ts';
 import type {
   CustomResourceDefinition,
@@ -23,14 +23,14 @@ import { valueAt } from './value-at.ts';
 export interface DefineOptions {
   readonly ended: AbortSignal;
   readonly convert?: ConvertObjects | undefined;
-  /** Of a kind of this project: what a schema cannot say. Asked about new objects and changed ones that the schema takes. */
+  /** Extra validation for Trimast's own kinds. Runs on created and updated objects that pass the schema. */
   readonly check?: CheckObject | undefined;
 }
 
-/** Discovery tells them in this order. */
+/** Discovery lists the verbs in this order. */
 const customVerbs = ['delete', 'deletecollection', 'get', 'list', 'patch', 'create', 'update', 'watch'];
 
-/** Names are accepted, and its kinds are to be served. */
+/** Whether the definition's names are accepted and its kinds should be served. */
 export function isEstablished({ status }: CustomResourceDefinition): boolean {
   return (
     status?.conditions?.some((condition) => condition.type === 'Established' && condition.status === 'True') === true

@@ -1,6 +1,6 @@
 /**
- * The paths that definitions of custom resources use: `.spec.a`, `.spec['a.b']`, `.items[0]`, `.items[*].name`,
- * `.conditions[?(@.type=="Ready")].status`, `..name`. For scale and selectable fields only the first two forms are allowed.
+ * The JSONPath subset that CustomResourceDefinitions use: `.spec.a`, `.spec['a.b']`, `.items[0]`, `.items[*].name`,
+ * `.conditions[?(@.type=="Ready")].status`, `..name`. Scale paths and selectable fields allow only the first two forms.
  */
 
 type Step =
@@ -96,7 +96,7 @@ function literal(text: string): unknown {
   }
 }
 
-/** Undefined for what is no path: nothing that was stored once may bring anybody down. */
+/** Returns undefined for an invalid path, so that a stored definition cannot crash the server. */
 export function safeJsonPath<T>(text: string, use: (path: JsonPath) => T): T | undefined {
   try {
     return use(parseJsonPath(text));
@@ -106,7 +106,7 @@ export function safeJsonPath<T>(text: string, use: (path: JsonPath) => T): T | u
   }
 }
 
-/** Everything that the path leads to, in order. */
+/** Returns all values that the path matches, in order. */
 export function evaluateJsonPath(path: JsonPath, value: unknown): unknown[] {
   let found = [value];
   for (const step of path.steps) found = found.flatMap((one) => follow(step, one));
@@ -164,7 +164,7 @@ function holds(step: Extract<Step, { kind: 'filter' }>, item: unknown): boolean 
   }
 }
 
-/** Names of a path of fields alone; undefined for any other. */
+/** Returns the field names if the path consists only of fields; otherwise undefined. */
 export function fieldsOf(path: JsonPath): string[] | undefined {
   const names = path.steps.map((step) => (step.kind === 'field' ? step.name : undefined));
   return names.every((name) => name !== undefined) ? (names as string[]) : undefined;

@@ -1,4 +1,4 @@
-/** Schemas of custom resources as OpenAPI documents show them. */
+/** Converts the schemas of custom resources to their published OpenAPI form. */
 import type { Schema } from '../schema/schema.ts';
 import type { GroupVersionKind } from '../types.ts';
 import type { StructuralSchema } from './schema/schema.ts';
@@ -23,24 +23,24 @@ const metadata = {
 const embedded = 'x-kubernetes-embedded-resource';
 const preserve = 'x-kubernetes-preserve-unknown-fields';
 
-/** `com.example.stable.v1.CronTab` of stable.example.com/v1. */
+/** For example, `com.example.stable.v1.CronTab` for CronTab in stable.example.com/v1. */
 export function definitionNameOf({ group, version, kind: name }: GroupVersionKind): string {
   return `${group.split('.').reverse().join('.')}.${version}.${name}`;
 }
 
-/** With what every object has. `version` 2: what kubectl and older clients understand of it. */
+/** Adds apiVersion, kind and metadata. For `version` 2, keeps only the parts that OpenAPI v2 clients understand. */
 export function openApiSchema(gvk: GroupVersionKind, schema: StructuralSchema, version: 2 | 3): Schema {
   const extension = {
     'x-kubernetes-group-version-kind': [{ group: gvk.group, kind: gvk.kind, version: gvk.version }],
   };
-  // Clients of version 2 would refuse every field beside those named here.
+  // Publish no properties, because OpenAPI v2 clients would reject all unlisted fields.
   if (version === 2 && schema[preserve]) return { type: 'object', ...extension } as unknown as Schema;
   const published = publish(schema, version);
   const properties = { ...(published.properties as object), apiVersion, kind, metadata };
   return { ...published, properties, ...extension } as unknown as Schema;
 }
 
-/** The items are of `item`, a definition's name. */
+/** `item` is the definition name of the list's items. */
 export function openApiListSchema(gvk: GroupVersionKind, listKind: string, item: string): Schema {
   return {
     description: `A list of ${gvk.kind}.`,
@@ -78,7 +78,10 @@ function publish(schema: StructuralSchema, version: 2 | 3): Json {
   };
 }
 
-/** Without logic and null, and without saying much where unknown fields are kept. */
+/**
+ * Removes allOf, anyOf, oneOf, not and nullable. Omits the structure of nodes that are nullable or preserve unknown
+ * fields.
+ */
 function forVersion2(schema: StructuralSchema): StructuralSchema {
   const { allOf: _, anyOf: __, oneOf: ___, not: ____, nullable, type, items, properties, required, ...rest } = schema;
   const keeps = schema[preserve] === true;
@@ -96,7 +99,7 @@ function forVersion2(schema: StructuralSchema): StructuralSchema {
   };
 }
 
-/** What the fields of metadata mean, for `kubectl explain`. */
+/** Descriptions of the metadata fields, for `kubectl explain`. */
 export const metadataDescriptions: Readonly<Record<string, string>> = {
   annotations: 'Annotations are free-form texts by key, for tools and libraries; they cannot be selected by.',
   creationTimestamp:

@@ -3,7 +3,7 @@ import type { ResourceDefinition } from '../definition.ts';
 import { type Schema, SchemaSet } from '../schema/schema.ts';
 import { metadataDescriptions, objectMetaDefinition, openApiListSchema } from './open-api.ts';
 
-/** `version`: of the OpenAPI documents. */
+/** `version` is the OpenAPI version. */
 export function withCustomSchemas(
   builtIn: SchemaSet,
   definitions: readonly ResourceDefinition[],

@@ -1,4 +1,4 @@
-/** How objects of a CustomResourceDefinition's version behave. */
+/** The strategy for custom resources of one version of a CustomResourceDefinition. */
 import type { FieldError, Strategy } from '../definition.ts';
 import type { CustomResourceDefinitionVersion } from '../generated/types/apiextensions-v1.ts';
 import { firstGeneration, keepStatus, sameJson } from '../kinds/strategy.ts';
@@ -40,7 +40,7 @@ export function customStrategy(
   const hasStatus = version.subresources?.status !== undefined;
   const rules = ruleTree(schema);
   const whole: SchemaCheck = (value, before) => validateBySchema(value, schema, before);
-  /** Of the status alone: the rest is as it was. */
+  /** Validates only the status, because a status update changes nothing else. */
   const statusOnly: SchemaCheck = ({ status }, before) =>
     validateBySchema(status, schema.properties?.status ?? {}, before && { value: before.value.status }).map(
       (error) => ({
@@ -62,7 +62,7 @@ export function customStrategy(
       ...validateScale(object, scale),
     ];
     if (!rules) return found;
-    // Rules may count on types and limits: what breaks them is not shown to the rules.
+    // CEL rules rely on types and size limits, so they are skipped if the object violates those.
     if (found.some(({ reason }) => blocking.has(reason))) return [...found, notChecked];
     return [...found, ...validateRules(value, schema, rules, before)];
   };
@@ -95,7 +95,7 @@ export function customStrategy(
     },
     warnings: finalizerWarnings,
     validateCreate: (object) => checked(object, validate(object, undefined)),
-    // What was once taken can still be labelled and deleted.
+    // Skip `check` if the spec is unchanged, so that a stored object can always be labeled and deleted.
     validateUpdate: (object, old) => {
       const errors = validate(object, old);
       return sameJson(spec(object, hasStatus), spec(old, hasStatus)) ? errors : checked(object, errors);
@@ -104,14 +104,14 @@ export function customStrategy(
   };
 }
 
-/** Managed fields are the server's; what they say is of no concern to a schema. */
+/** Strips managedFields and resourceVersion, which the server owns and the schema does not apply to. */
 function forValidation(object: KubernetesObject): KubernetesObject {
   if (!object.metadata?.managedFields && !object.metadata?.resourceVersion) return object;
   const { managedFields: _, resourceVersion: __, ...metadata } = object.metadata;
   return { ...object, metadata };
 }
 
-/** Everything whose change moves the generation. */
+/** Returns the fields whose change increments the generation. */
 function spec(object: KubernetesObject, hasStatus: boolean): KubernetesObject {
   const { metadata: _, status, ...rest } = object;
   return hasStatus ? rest : { ...rest, ...(status !== undefined && { status }) };
@@ -125,7 +125,7 @@ function validateScale(object: KubernetesObject, scale: ScalePaths | undefined):
     : [];
 }
 
-/** Told beside what the schema says, with a path of its own form. */
+/** Validates a replica count in addition to the schema. Its errors use a field path with a leading dot. */
 function validateReplicas(object: KubernetesObject, path: readonly string[]): FieldError[] {
   const field = `.${path.join('.')}`;
   const wrong = (value: unknown, wanted: string) =>

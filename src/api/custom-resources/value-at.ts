@@ -1,4 +1,4 @@
-/** Fields by their path. */
+/** Reads and writes nested fields by path. */
 import { isJsonObject } from './schema/schema.ts';
 
 export function valueAt(object: unknown, path: readonly string[]): unknown {
@@ -10,7 +10,7 @@ export function valueAt(object: unknown, path: readonly string[]): unknown {
   return value;
 }
 
-/** A copy with `value` at the path; what is on the way and no object is replaced. */
+/** Returns a copy with `value` at the path. Non-objects along the path are replaced with objects. */
 export function withValueAt<T extends object>(object: T, [name, ...rest]: readonly string[], value: unknown): T {
   if (name === undefined) return object;
   const inner = (object as Record<string, unknown>)[name];

@@ -3,12 +3,12 @@ import { type GroupVersion, groupVersions, type ServedResource } from './groups.
 
 export type AggregatedVersion = 'v2' | 'v2beta1';
 
-/** As the Content-Type of the answer must say. */
+/** Returns the Content-Type of the response. */
 export function aggregatedMediaType(version: AggregatedVersion): string {
   return `application/json;g=apidiscovery.k8s.io;v=${version};as=APIGroupDiscoveryList`;
 }
 
-/** `core`: the document at `/api`; else the one at `/apis`. */
+/** Returns the document for `/api` if `core` is set, otherwise for `/apis`. */
 export function aggregatedDiscovery(
   resources: readonly ServedResource[],
   version: AggregatedVersion,

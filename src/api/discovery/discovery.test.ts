@@ -58,9 +58,9 @@ test('kinds that are off by default are told once they are on, and change nothin
   );
 });
 
-/** What Kubernetes serves by default and we do not, or not in this way. */
+/** Resources that Kubernetes serves by default and that are not in the kind registry. */
 const missing = [
-  // Access reviews, tokens and bindings are no stored kinds: src/apiserver/virtual.
+  // Access reviews, tokens and bindings are not stored kinds. See src/apiserver/virtual.
   'core/v1 bindings',
   'authentication.k8s.io/v1',
   'authorization.k8s.io/v1',

@@ -1,8 +1,8 @@
-/** What discovery and OpenAPI need to know of a resource, and resources by group-version. */
+/** The resource information that discovery and OpenAPI need, grouped by group-version. */
 import type { ResourceDefinition } from '../definition.ts';
 import { apiVersionOf } from '../types.ts';
 
-/** Stored kinds, and those that only answer questions (access reviews). */
+/** A stored kind, or a virtual one such as an access review. */
 export type ServedResource = Pick<
   ResourceDefinition,
   | 'group'
@@ -66,7 +66,7 @@ function compareGroups(a: string, b: string): number {
 
 const versionPattern = /^v(\d+)(?:(alpha|beta)(\d+))?$/;
 
-/** Stable before beta before alpha, newer before older, what is no such version last and by name. */
+/** Sorts stable before beta before alpha, and newer before older. Non-standard versions come last, by name. */
 export function compareVersions(a: string, b: string): number {
   const [first, second] = [versionPattern.exec(a), versionPattern.exec(b)];
   if (!first || !second) return first ? -1 : second ? 1 : a < b ? -1 : a > b ? 1 : 0;
@@ -78,7 +78,7 @@ export function compareVersions(a: string, b: string): number {
   );
 }
 
-/** In the order in which clients prefer them: of groups as above, of a group's versions the newest stable one first. */
+/** Returns the group-versions in preference order: by `groupOrder`, then with the newest stable version first. */
 export function groupVersions(resources: readonly ServedResource[]): GroupVersion[] {
   const byVersion = new Map<string, ServedResource[]>();
   for (const resource of resources) {

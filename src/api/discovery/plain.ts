@@ -1,4 +1,4 @@
-/** Discovery as it was before aggregation, one document per path; `kubectl drain` and `auth can-i` still read it. */
+/** Unaggregated discovery, with one document per path. `kubectl drain` and `auth can-i` still read it. */
 import { createHash } from 'node:crypto';
 import { type GroupVersion, groupVersions, type ServedResource } from './groups.ts';
 
@@ -40,7 +40,7 @@ export function apiResourceList(
   };
 }
 
-/** Says only whether two kinds are stored in one form: eight bytes of a SHA-256 of that form's name, as upstream makes it. */
+/** Identifies the storage version: the first eight bytes of the SHA-256 of its name, as in Kubernetes. */
 function storageVersionHash({ group, version, kind, stored, custom }: ServedResource): string {
   const form = stored ?? { group, version, kind };
   const name = custom ? `${custom.storageVersion}/${kind}` : `${form.group}/${form.version}/${form.kind}`;

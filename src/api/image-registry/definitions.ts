@@ -9,9 +9,9 @@ import { defaultCacheSize, defaultCopies, registryGroup, registryName } from './
 
 interface Kind {
   readonly kind: string;
-  /** Default: the kind in lower case, and "s". */
+  /** Defaults to the lowercase kind plus "s". */
   readonly plural?: string;
-  /** There is one object, of this name, which is in no namespace. Default: objects of namespaces. */
+  /** If set, the kind is a cluster-scoped singleton with this name. Otherwise it is namespaced. */
   readonly only?: string;
   readonly spec: JSONSchemaProps;
   readonly columns: readonly (readonly [name: string, path: string, type?: string])[];

@@ -8,7 +8,7 @@ import { registryGroup } from './types.ts';
 export const hostsAnnotation = `${registryGroup}/hosts`;
 
 const maxFormerAddresses = 32;
-/** Agents use a host as a directory name, so nothing else may pass. */
+/** Agents use a host as a directory name, so the pattern must be strict. */
 const hostPattern = /^(?:[a-zA-Z0-9][a-zA-Z0-9.-]*|\[[0-9a-fA-F:.]+\]):\d{1,5}$/;
 const addressPattern = /^(?:[\d.]+|\[.+\]):\d+$/;
 

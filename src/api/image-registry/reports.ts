@@ -18,7 +18,7 @@ export interface ReportedImage {
   readonly image: string;
   readonly tags: readonly string[];
   readonly pushedAt: string;
-  /** On none of the disks that were read. `nodes`: where the record expects them. */
+  /** Layers found on none of the disks that were read. `nodes` lists where the record expects them. */
   readonly missingLayers: readonly { readonly digest: string; readonly nodes: readonly string[] }[];
 }
 
@@ -26,7 +26,7 @@ export interface UnrecordedLayer {
   readonly digest: string;
   readonly sizeBytes: number;
   readonly nodes: readonly string[];
-  /** A manifest names it, in the cluster's state or on a node. */
+  /** Whether a manifest in the cluster's state or on a node references the layer. */
   readonly hasImage: boolean;
 }
 

@@ -1,4 +1,6 @@
-/** What the cluster's own image registry knows, `registry.trimast.io/v1`: manifests, tags, and which nodes keep which blobs. */
+/**
+ * The types of `registry.trimast.io/v1`, the built-in image registry's records: manifests, tags, and blob locations.
+ */
 import type { ObjectMeta } from '../generated/types/meta-v1.ts';
 import type { GroupVersionResource } from '../types.ts';
 
@@ -8,34 +10,34 @@ export const registryApiVersion = `${registryGroup}/v1`;
 const resourceOf = <R extends string>(resource: R) => ({ group: registryGroup, version: 'v1', resource }) as const;
 
 export const registryResources = {
-  /** Rights on these are rights to the registry: get, create, delete. */
+  /** The get, create and delete permissions on this resource control access to the registry. */
   images: resourceOf('images'),
   tags: resourceOf('imagetags'),
   blobs: resourceOf('imageblobs'),
-  /** How the registry works: one object, {@link registryName}. */
+  /** The registry's settings: a singleton named {@link registryName}. */
   registries: resourceOf('imageregistries'),
 } as const satisfies Record<string, GroupVersionResource>;
 
 export const registryLabels = {
   /** A hash of the repository's name. */
   repository: `${registryGroup}/repository`,
-  /** A hash of the digest that the manifest is about. */
+  /** A hash of the manifest's subject digest. */
   subject: `${registryGroup}/subject`,
 } as const;
 
-/** Of an {@link ImageTag} that is kept for another registry: when that last said what it stands for, and when somebody last wanted it. */
+/** Annotations on a cached {@link ImageTag}: when the upstream registry last resolved it, and when it was last used. */
 export const registryAnnotations = {
   answered: `${registryGroup}/answered`,
   used: `${registryGroup}/used`,
 } as const;
 
-/** Of a namespace: how much its images may take, such as `10Gi`. */
+/** A Namespace annotation that limits the total size of its images, such as `10Gi`. */
 export const quotaAnnotation = `${registryGroup}/quota`;
 
 export const registryName = 'cluster';
-/** As much as the specification asks for. */
+/** The manifest size that the OCI distribution specification expects registries to accept. */
 export const maxManifestBytes = 4 * 1024 * 1024;
-/** Of each layer, where nothing else is said. */
+/** The default number of copies of each layer. */
 export const defaultCopies = 2;
 export const defaultCacheSize = '20Gi';
 
@@ -47,23 +49,25 @@ interface RegistryObject {
 
 export interface ImageRegistry extends RegistryObject {
   spec?: {
-    /** On so many nodes each layer is kept. */
+    /** The number of nodes that store each layer. */
     copies?: number;
-    /** Other registries of which images are kept, so that they are asked once. */
+    /** Upstream registries whose images are cached. */
     caches?: RegistryCache[];
   };
 }
 
 export interface RegistryCache {
-  /** As images name it: `docker.io`, `registry.example:5000`. */
+  /** The host as it appears in image names: `docker.io`, `registry.example:5000`. */
   registry: string;
-  /** Where it is; default `https://` and its name. */
+  /** The registry's URL. Defaults to `https://` and its host. */
   server?: string;
-  /** A Secret of `kube-system`, as `kubectl create secret docker-registry` makes it. Absent: nobody signs in. */
+  /**
+   * A Secret in `kube-system`, as created by `kubectl create secret docker-registry`. If absent, pulls are anonymous.
+   */
   secret?: string;
-  /** PEM: certificates that are trusted for it, besides those of the master's machine. */
+  /** PEM certificates to trust for this registry, in addition to those that the master's host trusts. */
   ca?: string;
-  /** Of all its images; default {@link defaultCacheSize}. */
+  /** The size limit for all images cached from this registry. Defaults to {@link defaultCacheSize}. */
   maxSize?: string;
 }
 
@@ -74,7 +78,7 @@ export interface Image extends RegistryObject {
     repository: string;
     digest: string;
     mediaType: string;
-    /** Of the manifest itself. */
+    /** The size of the manifest itself. */
     sizeBytes: number;
     /** The manifest, as it was pushed: gzip, base64. */
     manifest: string;
@@ -82,7 +86,7 @@ export interface Image extends RegistryObject {
     blobs?: string[];
     /** Digests of the manifests in an index. */
     manifests?: string[];
-    /** Digest of what it is about. */
+    /** The digest of the manifest that this one refers to. */
     subject?: string;
   };
 }
@@ -96,16 +100,16 @@ export interface ImageBlob extends RegistryObject {
   spec: {
     digest: string;
     sizeBytes: number;
-    /** Names of those that keep a copy. */
+    /** The names of the nodes that store a copy. */
     nodes: string[];
-    /** Pushes under way: the blob stays although no manifest names it yet. */
+    /** Pushes in progress. They keep the blob even though no manifest references it yet. */
     holds?: ImageBlobHold[];
   };
 }
 
 export interface ImageBlobHold {
   repository: string;
-  /** When a client last made sure that it is there. */
+  /** When a client last confirmed that the blob exists. */
   since: string;
 }
 
@@ -113,5 +117,7 @@ export interface ImageBlobHold {
 export const cacheNamespace = 'kube-system';
 export const cachePrefix = 'cache/';
 
-/** On a Node: how many layers on its disk have no record. A node group keeps such a machine. */
+/**
+ * A Node annotation: the number of layers on its disk that have no record. A node group does not remove such a machine.
+ */
 export const unrecordedLayersAnnotation = 'trimast.io/unrecorded-layers';

@@ -1,4 +1,4 @@
-/** Addresses that are taken and may not be for ever, or that mean something else than they seem to. In the words of Kubernetes. */
+/** Warnings, worded as in Kubernetes, for addresses that are accepted but are non-canonical or ambiguous. */
 import { addressToBigint, bigintToAddress, canonicalAddress, familyOf } from '../meta/address-range.ts';
 import { parseCidr, validIp } from '../meta/ip.ts';
 

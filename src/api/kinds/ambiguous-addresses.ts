@@ -35,7 +35,7 @@ function cidrs(field: string, list: readonly string[] | undefined): FieldError[]
   return each(field, list, (cidr, here) => matches(here, cidr, cidrProblem));
 }
 
-/** An error's message holds the value and not its position. */
+/** Ignores errors that the old object also has. It compares messages, which contain the value but not its position. */
 function ratcheted<T>(check: (object: T) => FieldError[]): (object: T, old?: T) => FieldError[] {
   return (object, old) => {
     const errors = check(object);

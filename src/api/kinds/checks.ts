@@ -1,4 +1,4 @@
-/** Small validators: each takes a path and a value and gives what is wrong. Absent values pass unless said otherwise. */
+/** Small validators. Each takes a field path and a value, and returns the errors. Absent values pass unless noted. */
 import type { FieldError } from '../definition.ts';
 import { fieldDuplicate, fieldInvalid, fieldNotSupported, fieldRequired, fieldTooMany } from '../meta/field-error.ts';
 import { parsePercent } from '../meta/int-or-string.ts';
@@ -12,7 +12,7 @@ export function required(field: string, value: unknown): Errors {
   return value === undefined || value === null || value === '' ? [fieldRequired(field)] : [];
 }
 
-/** `order` of the values that a refusal names. */
+/** `order` controls how the error lists the allowed values. */
 export function oneOf(
   field: string,
   value: string | undefined,
@@ -35,20 +35,20 @@ export function portNumber(field: string, value: number | undefined): Errors {
   return inRange(field, value, 1, 65_535);
 }
 
-/** A port by number or by name; required. */
+/** Requires a valid port number or port name. */
 export function portNumberOrName(field: string, value: string | number | undefined): Errors {
   if (value === undefined) return [fieldRequired(field)];
   if (typeof value === 'number') return portNumber(field, value);
   return matches(field, value, validPortName);
 }
 
-/** Empty counts as absent. */
+/** Validates the value with `rule`. An empty string counts as absent. */
 export function matches(field: string, value: string | undefined, rule: (text: string) => string | undefined): Errors {
   const problem = value ? rule(value) : undefined;
   return problem === undefined ? [] : [fieldInvalid(field, value, problem)];
 }
 
-/** Required, and right by the rule. */
+/** Requires a non-empty value that satisfies `rule`. */
 export function requiredName(
   field: string,
   value: string | undefined,
@@ -57,7 +57,7 @@ export function requiredName(
   return value ? matches(field, value, rule) : [fieldRequired(field)];
 }
 
-/** One error for each repetition; absent keys are never equal. `field(index)` is where an element's key is. */
+/** Returns one error per duplicate key, ignoring absent keys. `field(index)` returns the path of an element's key. */
 export function unique<T>(
   items: readonly T[] | undefined,
   key: (item: T) => string | undefined,
@@ -73,7 +73,7 @@ export function unique<T>(
   });
 }
 
-/** All findings of a list's elements; `field` is the list's path. */
+/** Returns the errors of all elements of a list. `field` is the list's path. */
 export function each<T>(
   field: string,
   items: readonly T[] | undefined,
@@ -82,7 +82,7 @@ export function each<T>(
   return (items ?? []).flatMap((item, index) => check(item, `${field}[${index}]`, index));
 }
 
-/** A field that may not differ from what it was. */
+/** Rejects a value that differs from the old one. */
 export function immutable(field: string, value: unknown, old: unknown): Errors {
   return sameJson(value, old) ? [] : [fieldInvalid(field, value, 'field is immutable')];
 }
@@ -92,12 +92,12 @@ export function atMost(field: string, items: readonly unknown[] | undefined, max
   return count > max ? [fieldTooMany(field, count, max)] : [];
 }
 
-/** Required, and one of a closed set. */
+/** Requires one of the allowed values. */
 export function requiredOneOf(field: string, value: string | undefined, allowed: readonly string[]): Errors {
   return value ? oneOf(field, value, allowed) : required(field, value);
 }
 
-/** A count, or a share such as `25%`. */
+/** Accepts a non-negative count or a percentage such as `25%`. */
 export function countOrPercent(field: string, value: string | number | undefined): Errors {
   if (value === undefined) return [];
   if (typeof value === 'number') return notNegative(field, value);
@@ -112,7 +112,7 @@ export function notMoreThanAll(field: string, value: string | number | undefined
   return [fieldInvalid(field, value, 'must not be greater than 100%')];
 }
 
-/** Of each number of a status; a status can say nothing below zero. */
+/** Checks that none of the named numeric fields is negative. */
 export function notNegativeFields(path: string, object: object | undefined, names: readonly string[]): Errors {
   const record = (object ?? {}) as Record<string, number | undefined>;
   return names.flatMap((name) => notNegative(`${path}.${name}`, record[name]));
@@ -124,7 +124,7 @@ export function present(object: object, names: readonly string[]): string[] {
   return names.filter((name) => record[name] !== undefined && record[name] !== null);
 }
 
-/** A canonical quantity, more than nothing. */
+/** Checks that a canonical quantity is greater than zero. */
 export function positiveQuantity(field: string, value: unknown): Errors {
   if (value === undefined || parseQuantity(String(value)).nanos > 0n) return [];
   return [fieldInvalid(field, String(value), 'must be greater than zero')];
@@ -135,7 +135,7 @@ export function notNegativeQuantity(field: string, value: unknown): Errors {
   return [fieldInvalid(field, String(value), 'must be greater than or equal to 0')];
 }
 
-/** `example.com/name`; required. */
+/** Requires a value of the form `example.com/name`. */
 export function domainPrefixedPath(field: string, value: string): Errors {
   if (value === '') return [fieldRequired(field)];
   const at = value.indexOf('/');

@@ -1,4 +1,4 @@
-/** Builds a `ResourceDefinition` from what is particular about a kind; everything else follows from Kubernetes' conventions. */
+/** Builds a `ResourceDefinition` from kind-specific options, with defaults that follow Kubernetes conventions. */
 import type { Column, ResourceDefinition, StoredForm, Strategy, SubresourceDefinition } from '../definition.ts';
 import { ageColumn, nameColumn } from '../table/column.ts';
 import type { GroupVersionKind, KubernetesObject } from '../types.ts';
@@ -18,9 +18,9 @@ export interface KindOptions {
   /** Default: all. */
   readonly verbs?: readonly string[];
   readonly subresources?: readonly SubresourceDefinition[];
-  /** Between name and age; default none. */
+  /** The columns between Name and Age. Defaults to none. */
   readonly columns?: readonly Column[];
-  /** All columns, where age is not last or absent. */
+  /** The complete column list, for kinds where Age is absent or not last. */
   readonly allColumns?: readonly Column[];
   readonly unshown?: ResourceDefinition['unshown'];
   readonly rowOrder?: ResourceDefinition['rowOrder'];
@@ -31,7 +31,7 @@ export interface KindOptions {
   readonly createOnUpdate?: boolean;
   readonly needsResourceVersion?: boolean;
   readonly orphansByDefault?: boolean;
-  /** Definition in `generated/schemas.json`; default: as Kubernetes' own API groups name theirs. */
+  /** The definition name in `generated/schemas.json`. Defaults to `io.k8s.api.GROUP.VERSION.KIND`. */
   readonly schema?: string;
   /** Default: the kind in lower case. */
   readonly singular?: string;
@@ -71,7 +71,7 @@ export function statusSubresource(kind: GroupVersionKind): SubresourceDefinition
   return { name: 'status', kind, verbs: ['get', 'patch', 'update'] };
 }
 
-/** `proxy`: any verb of HTTP. */
+/** The `proxy` subresource, which accepts any HTTP method. */
 export function proxySubresource(kind: 'Pod' | 'Service' | 'Node'): SubresourceDefinition {
   const verbs = ['create', 'delete', 'get', 'patch', 'update'];
   return { name: 'proxy', kind: { group: '', version: 'v1', kind: `${kind}ProxyOptions` }, verbs };

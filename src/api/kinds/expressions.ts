@@ -1,10 +1,10 @@
-/** CEL expressions in objects: what does not compile is refused where it is written. */
+/** Validates CEL expressions in objects, so that one that does not compile is rejected on write. */
 import type { CelEnvironment, celTypes } from '../../lib/cel/index.ts';
 import { compileAdmission, ExpressionError } from '../cel/admission.ts';
 import type { FieldError } from '../definition.ts';
 import { fieldInvalid } from '../meta/field-error.ts';
 
-/** An empty expression is somebody else's error. */
+/** An empty expression passes. The caller reports it. */
 export function validateExpression(
   field: string,
   expression: string | undefined,

@@ -1,8 +1,10 @@
 /**
- * Request bodies of `application/vnd.kubernetes.protobuf`: the magic `k8s\0`, then a `runtime.Unknown` (field 1 type, 2 the object's own bytes), turned into
- * the value that the same object has as JSON. kubectl 1.32 and later writes built-in kinds this way and knows no fallback.
+ * Decodes `application/vnd.kubernetes.protobuf` request bodies into the object's JSON value. A body is the magic
+ * `k8s\0` followed by a `runtime.Unknown` (field 1: the type, field 2: the object's bytes). kubectl 1.32 and later
+ * sends built-in kinds this way and has no fallback.
  *
- * Go writes scalars that are no pointers even when they are zero; those are dropped, as its JSON encoder would, unless the schema requires them.
+ * Go writes non-pointer scalars even when they are zero. Like Go's JSON encoder, this decoder drops them, unless the
+ * schema requires them.
  */
 import { BinaryReader, WireType } from '@bufbuild/protobuf/wire';
 import type { SchemaSet } from '../../schema/schema.ts';
@@ -10,7 +12,7 @@ import { findMessage, type MessageField } from './messages.ts';
 import { readSchemaPart, schemaType } from './schema-parts.ts';
 
 const magic = Buffer.from('k8s\0', 'latin1');
-/** As for JSON bodies: no kind needs more, and recursion must have a bound. */
+/** Bounds recursion. No kind needs deeper nesting. */
 const maxDepth = 100;
 
 export class ProtobufError extends Error {
@@ -123,7 +125,7 @@ function readMapEntry(
     else if (number === 2) value = readValue(schemas, field.type, entry, depth);
     else entry.skip(wireType, number);
   });
-  // Not an assignment: a key named __proto__ must be a key like any other.
+  // defineProperty makes `__proto__` an ordinary key, which an assignment would not.
   Object.defineProperty(into[field.jsonName], key, {
     value: value ?? emptyValue(field.type),
     enumerable: true,
@@ -205,7 +207,7 @@ function readIntOrString(reader: BinaryReader): string | number {
   return type === 1 || (number === 0 && text !== '') ? text : number;
 }
 
-/** RFC 3339 with so many decimals of a second. The zero time is an empty message and has no value. */
+/** Returns RFC 3339 with `decimals` fractional digits, or undefined for the zero time, which is an empty message. */
 function readTime(reader: BinaryReader, decimals: number): string | undefined {
   const fields = readFields(reader);
   if (fields.size === 0) return undefined;

@@ -24,7 +24,7 @@ describe.each(Object.entries(captured))('%s', (_, { protobuf }) => {
   });
 });
 
-/** A target port of 0 is none: Go has no way to tell them apart, and defaulting makes both the port itself. */
+/** Drops a target port of 0. Go cannot distinguish it from an unset one, and both default to the port. */
 function withoutZeroTarget(object: KubernetesObject): KubernetesObject {
   return JSON.parse(JSON.stringify(object), (key, value) => (key === 'targetPort' && value === 0 ? undefined : value));
 }
@@ -40,7 +40,7 @@ describe.each(
         const { value } = decodeBySchema(schemas, definition.schema, made);
         const object = { apiVersion: apiVersionOf(definition), kind: definition.kind, ...value };
         const bytes = encodeProtobuf(schemas, object);
-        // Go's structs are always there: what was absent comes back as empty, and so no more than matches.
+        // Go always writes non-pointer structs, so absent ones come back empty. Hence the partial match.
         const again = decodeProtobuf(schemas, bytes) as KubernetesObject;
         expect(again).toMatchObject(withoutZeroTarget(object));
         expect(encodeProtobuf(schemas, again).toString('hex')).toBe(bytes.toString('hex'));

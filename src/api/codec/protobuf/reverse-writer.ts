@@ -1,19 +1,19 @@
 /**
- * Writes protobuf from its end to its start, so that the length of a message is known when the time comes to write it: one pass, one buffer.
- * Whoever writes a field therefore writes its value first and its tag last, and the fields of a message from the highest to the lowest.
+ * Writes protobuf backwards, so that the length of a message is known when it must be written. This needs one pass and
+ * one buffer. Callers write a field's value before its tag, and fields from the highest number to the lowest.
  */
 
 const initialBytes = 64 * 1024;
 /** A buffer that grew beyond this is not kept for the next message. */
 const keptBytes = 1024 * 1024;
-/** Strings up to this length are copied character by character as long as they are ASCII; a call of `Buffer` costs more. */
+/** ASCII strings up to this length are copied character by character, which is cheaper than a `Buffer` call. */
 const shortString = 48;
 
 export class ReverseWriter {
   #buffer = Buffer.allocUnsafeSlow(initialBytes);
   #start = initialBytes;
 
-  /** Where the next byte goes before; the difference of two marks is a length. */
+  /** Returns the number of bytes written. The difference of two marks is a length. */
   mark(): number {
     return this.#buffer.length - this.#start;
   }
@@ -26,7 +26,7 @@ export class ReverseWriter {
     return bytes;
   }
 
-  /** After a failure: what was written so far is forgotten. */
+  /** Discards everything written so far, for use after a failure. */
   reset(): void {
     this.#start = this.#buffer.length;
   }
@@ -50,7 +50,7 @@ export class ReverseWriter {
     this.#buffer[at] = value;
   }
 
-  /** Of a whole number that a double holds exactly; negative ones take ten bytes, as int32 and int64 do. */
+  /** Writes a safe integer. Negative values take ten bytes, as for int32 and int64. */
   varint(value: number): void {
     if (value >= 0 && value < 0x80) this.byte(value);
     else if (value >= 0 && value <= 0x7fffffff) this.#smallVarint(value);
@@ -77,7 +77,7 @@ export class ReverseWriter {
     for (const byte of bytes) this.#buffer[at++] = byte;
   }
 
-  /** The text in UTF-8, behind its length. */
+  /** Writes length-prefixed UTF-8. */
   string(text: string): void {
     const { length } = text;
     if (length <= shortString && this.#ascii(text, length)) {
@@ -91,7 +91,7 @@ export class ReverseWriter {
     this.varint(bytes);
   }
 
-  /** False, with nothing written, for text that is not ASCII. */
+  /** Returns false and writes nothing if the text is not ASCII. */
   #ascii(text: string, length: number): boolean {
     const at = this.#reserve(length);
     const buffer = this.#buffer;
@@ -106,7 +106,7 @@ export class ReverseWriter {
     return true;
   }
 
-  /** Behind their length. */
+  /** Writes length-prefixed bytes. */
   bytes(bytes: Uint8Array): void {
     this.raw(bytes);
     this.varint(bytes.length);
@@ -122,7 +122,7 @@ export class ReverseWriter {
     this.#buffer.writeDoubleLE(value, at);
   }
 
-  /** Ends (that is: begins) a message of everything since `mark`. */
+  /** Writes the length prefix for everything written since `mark`. */
   length(mark: number): void {
     this.varint(this.mark() - mark);
   }

@@ -1,9 +1,9 @@
 /**
- * Three types of CustomResourceDefinitions whose JSON is one of two things and whose message has a field for each:
+ * Three CustomResourceDefinition types that are unions in JSON and have one protobuf field per alternative:
  *
- *   JSONSchemaPropsOrArray         1 schema, 2 schemas          JSON: a schema, or a list of them
+ *   JSONSchemaPropsOrArray         1 schema, 2 schemas          JSON: a schema, or a list of schemas
  *   JSONSchemaPropsOrBool          1 allows, 2 schema           JSON: a boolean, or a schema
- *   JSONSchemaPropsOrStringArray   1 schema, 2 property         JSON: a schema, or a list of texts
+ *   JSONSchemaPropsOrStringArray   1 schema, 2 property         JSON: a schema, or a list of strings
  */
 import type { BinaryReader } from '@bufbuild/protobuf/wire';
 import type { ValueWriter } from './encode.ts';
@@ -56,7 +56,7 @@ export function schemaPartEncoders(messageValue: (type: string) => ValueWriter):
   };
 }
 
-/** The JSON value of one of the three; `schema` reads a nested message. */
+/** Decodes one of the three union types into its JSON value. `schema` decodes a nested message. */
 export function readSchemaPart(type: string, reader: BinaryReader, schema: (bytes: Uint8Array) => object): unknown {
   const list: unknown[] = [];
   let one: unknown;

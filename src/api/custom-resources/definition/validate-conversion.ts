@@ -1,4 +1,4 @@
-/** How a CustomResourceDefinition converts between its versions. */
+/** Validates `spec.conversion` of a CustomResourceDefinition. */
 import type { FieldError } from '../../definition.ts';
 import type { CustomResourceConversion } from '../../generated/types/apiextensions-v1.ts';
 import { fieldForbidden, fieldInvalid, fieldNotSupported, fieldRequired } from '../../meta/field-error.ts';
@@ -6,7 +6,7 @@ import { dns1035Label } from '../../meta/names.ts';
 
 const field = 'spec.conversion';
 const config = `${field}.webhookClientConfig`;
-/** Of ConversionReview, that this server speaks. */
+/** The ConversionReview versions that this server supports. */
 const reviewVersions = ['v1', 'v1beta1'];
 
 export function validateConversion(conversion: CustomResourceConversion | undefined): FieldError[] {

@@ -1,4 +1,4 @@
-/** Defaults must be values that their own schema takes as they are. */
+/** Checks that every default is valid for its own schema and has no unknown fields. */
 import type { FieldError } from '../../definition.ts';
 import { fieldInvalid } from '../../meta/field-error.ts';
 import { prune } from '../schema/prune.ts';
@@ -35,7 +35,10 @@ function within(field: string, inner: string): string {
     : `${field}.${inner}`;
 }
 
-/** Whether anything was dropped; nothing here is a resource, whose metadata would stay. */
+/**
+ * Returns whether any field was pruned. The value is wrapped so that it is not treated as a resource root, whose
+ * metadata is never pruned.
+ */
 function pruneInner(value: Record<string, unknown>, schema: StructuralSchema): boolean {
   return prune({ value }, { type: 'object', properties: { value: schema } }).length > 0;
 }

@@ -1,4 +1,4 @@
-/** The rules that a schema brings: whether they compile, and whether their cost can be borne. */
+/** Checks that the CEL rules of a schema compile and stay within the cost limits. */
 import type { FieldError } from '../../definition.ts';
 import type { ValidationRule } from '../../generated/types/apiextensions-v1.ts';
 import { fieldForbidden, fieldInvalid, fieldNotSupported, fieldRequired } from '../../meta/field-error.ts';
@@ -6,7 +6,7 @@ import { evaluateJsonPath, fieldsOf, JsonPathError, parseJsonPath } from '../jso
 import { type CompiledRule, compileRules } from '../rules/compiled-rules.ts';
 import { additionalSchema, type StructuralSchema } from '../schema/schema.ts';
 
-/** Units of cost, of one rule and of a whole schema. */
+/** The limits on the estimated cost of one rule and of a whole schema. */
 const ruleCostLimit = 10_000_000;
 const schemaCostLimit = 100_000_000;
 const maxTold = 4;
@@ -15,9 +15,9 @@ const reasons = ['FieldValueDuplicate', 'FieldValueForbidden', 'FieldValueInvali
 interface Place {
   readonly path: string;
   readonly root: boolean;
-  /** How often there can be such a value; undefined: nothing says. */
+  /** The maximum number of values at this position; undefined if unbounded. */
   readonly cardinality: number | undefined;
-  /** Inside of a list or map whose parts have no identity: there is no telling what was there before. */
+  /** The path of the enclosing list or map whose items cannot be matched with their old values, if any. */
   readonly uncorrelatable: string | undefined;
 }
 
@@ -89,7 +89,7 @@ class RuleChecks {
     }
   }
 
-  /** Everything about a rule but the expressions themselves. */
+  /** Validates the fields of a rule without compiling its expressions. */
   #words(rule: ValidationRule, schema: StructuralSchema, field: string): void {
     const { message = '', messageExpression = '', fieldPath = '', reason } = rule;
     const invalid = (name: string, value: unknown, why: string) =>
@@ -153,7 +153,7 @@ class RuleChecks {
   }
 }
 
-/** The rule is shown as upstream's server shows it. */
+/** Formats the rule in the error as kube-apiserver does. */
 function aboutRule(field: string, rule: ValidationRule, problem: string): FieldError {
   const shown = {
     Rule: rule.rule,

@@ -1,6 +1,6 @@
 /**
- * Whether the schema that a CustomResourceDefinition gives is structural, and its markers, defaults and rules fit; with upstream's
- * field paths and reasons.
+ * Checks that the schema of a CustomResourceDefinition is structural and that its markers, defaults and rules are
+ * valid. Field paths and reasons match those of Kubernetes.
  */
 import { compilePattern } from '../../../lib/cel/functions/patterns.ts';
 import { CelEvaluationError } from '../../../lib/cel/index.ts';
@@ -13,15 +13,15 @@ import { validateSchemaRules } from './validate-schema-rules.ts';
 
 type Level = 'root' | 'item' | 'field';
 type Path = string;
-/** As it came, before anything is known to be right. */
+/** A schema as submitted, before validation. */
 type Raw = JSONSchemaProps & StructuralSchema;
 
 const types = ['array', 'boolean', 'integer', 'number', 'object', 'string'];
 const metaFields = new Set(['metadata', 'kind', 'apiVersion']);
-/** Deeper schemas are refused: everything here is recursive. */
+/** Deeper schemas are rejected, because all checks here are recursive. */
 const maxDepth = 100;
 
-/** `path`: of the schema, such as `spec.versions[0].schema.openAPIV3Schema`. */
+/** `path` is the schema's field path, such as `spec.versions[0].schema.openAPIV3Schema`. */
 export function validateSchema(given: JSONSchemaProps, path: Path, options: { costs: boolean }): FieldError[] {
   const schema = given as Raw;
   if (isTooDeep(schema, maxDepth)) {
@@ -49,16 +49,16 @@ function isTooDeep(schema: Raw, depth: number): boolean {
 
 interface MarkerContext {
   readonly root: boolean;
-  /** Inside of metadata. */
+  /** Whether the position is inside a resource's metadata, kind or apiVersion. */
   readonly meta: boolean;
-  /** Why there may be no defaults here. */
+  /** The reason why defaults are forbidden here, if they are. */
   readonly noDefaults: string | undefined;
 }
 
-/** What a schema may say at all, and how its markers go together. */
+/** Checks for unsupported keywords and for inconsistent `x-kubernetes-*` markers. */
 class MarkerChecks {
   readonly errors: FieldError[] = [];
-  /** Nothing is in it that no structural schema could have. */
+  /** False if the schema uses a keyword that a structural schema cannot represent. */
   readable = true;
 
   check(schema: Raw, path: Path, context: MarkerContext): void {
@@ -212,7 +212,7 @@ class MarkerChecks {
   }
 }
 
-/** Every part has a type, and logic says nothing but what values are allowed. */
+/** Checks the structural invariants: every node has a type, and allOf, anyOf, oneOf and not only validate values. */
 function invariants(schema: Raw, level: Level, path: Path): FieldError[] {
   const errors: FieldError[] = [];
   const { type, items, properties = {} } = schema;
@@ -343,7 +343,7 @@ function validPattern(pattern: string, field: Path): FieldError[] {
   }
 }
 
-/** What may not be said inside of logic, with the word for what it must be instead. */
+/** The keywords forbidden inside allOf, anyOf, oneOf and not, each with its error text. */
 const forbiddenInLogic: readonly (readonly [keyof Raw, string])[] = [
   ['type', 'must be empty to be structural'],
   ['additionalProperties', 'must be undefined to be structural'],
@@ -379,7 +379,7 @@ function nested(schema: Raw, path: Path, skip: Skip = noSkip): FieldError[] {
   return errors;
 }
 
-/** What logic speaks of is declared outside of it too. */
+/** Checks that every field used inside allOf, anyOf, oneOf or not is also declared outside of them. */
 function complete(logic: Raw, structure: Raw, structurePath: Path, logicPath: Path): FieldError[] {
   const errors: FieldError[] = [];
   const inner = (one: Raw, path: Path) => errors.push(...completeNested(one, structure, structurePath, path));

@@ -1,4 +1,7 @@
-/** One version of a CustomResourceDefinition: schema, subresources, columns, selectable fields, deprecation. */
+/**
+ * Validates one version of a CustomResourceDefinition: schema, subresources, columns, selectable fields and
+ * deprecation.
+ */
 import type { FieldError } from '../../definition.ts';
 import type {
   CustomResourceColumnDefinition,
@@ -16,7 +19,7 @@ const columnTypes = ['boolean', 'date', 'integer', 'number', 'string'];
 const columnFormats = ['byte', 'date', 'date-time', 'double', 'float', 'int32', 'int64', 'password'];
 const maxSelectableFields = 8;
 const maxWarningBytes = 256;
-/** What may stand at the root of a schema whose status is a subresource. */
+/** The keywords allowed at the root of a schema when the status subresource is enabled. */
 const rootFields = new Set([
   'description',
   'type',
@@ -44,7 +47,10 @@ const rootFields = new Set([
 
 type Version = CustomResourceDefinitionVersion;
 
-/** What a version says of its objects, and where it is told: in one place for what all versions say alike. */
+/**
+ * The per-version settings, each with two paths for errors: a shared one for when all versions agree, and one within
+ * the version.
+ */
 const aspects = [
   ['schema', 'spec.validation', 'schema'],
   ['subresources', 'spec.subresources', 'subresources'],
@@ -52,7 +58,7 @@ const aspects = [
   ['selectableFields', 'spec.selectableFields', 'selectableFields'],
 ] as const;
 
-/** `before`: the versions as they were; a schema that was taken then is not looked at again. */
+/** `before` holds the previous versions. An unchanged schema is not validated again. */
 export function validateVersions(versions: readonly Version[], before: readonly Version[]): FieldError[] {
   const errors = versions.flatMap((version, index) => deprecation(version, `spec.versions[${index}]`));
   for (const [aspect, common, own] of aspects) {

@@ -5,7 +5,7 @@ import { definitionOf, specOf } from '../testing.ts';
 
 const base = 'spec.validation.openAPIV3Schema';
 
-/** `field: message` of everything that is wrong. */
+/** Returns each validation error as `field: message`. */
 function problems(schema: StructuralSchema, options = {}): string[] {
   return validateNewDefinition(definitionOf(schema, options)).map(({ field, message }) => `${field}: ${message}`);
 }

@@ -1,4 +1,4 @@
-/** The rules of a schema (`x-kubernetes-validations`), compiled once; a tree of the parts that have any. */
+/** Compiles the rules of a schema (`x-kubernetes-validations`) once, into a tree of the nodes that have rules. */
 import { CelCompileError, type CompiledExpression, compile } from '../../../lib/cel/index.ts';
 import { type CelType, optionalOf } from '../../../lib/cel/types.ts';
 import { kubernetesEnvironment } from '../../cel/index.ts';
@@ -8,14 +8,14 @@ import { type Declaration, declare, maxCardinality, sizesOf } from './declaratio
 
 export interface CompiledRule {
   readonly rule: ValidationRule;
-  /** Absent: `problem` says why. */
+  /** Absent if the rule is empty or did not compile; `problem` then holds any compile error. */
   readonly expression?: CompiledExpression | undefined;
   readonly problem?: string | undefined;
   readonly message?: CompiledExpression | undefined;
   readonly messageProblem?: string | undefined;
-  /** A transition rule: only where there is an old value. */
+  /** Whether this is a transition rule, which needs an old value. */
   readonly usesOldSelf: boolean;
-  /** At the most, of one evaluation; and how often there can be one. */
+  /** The maximum estimated cost of one evaluation. `maxCardinality` bounds the number of evaluations. */
   readonly maxCost: number;
   readonly maxMessageCost: number;
   readonly maxCardinality: number;
@@ -46,7 +46,7 @@ export function ruleTree(schema: StructuralSchema, root = true): RuleTree | unde
   return { rules, properties, items, additional, all: [], declaration };
 }
 
-/** Of one place alone. */
+/** Compiles the rules of this schema node only, not those of its children. */
 export function compileRules(
   schema: StructuralSchema,
   root: boolean,

@@ -1,6 +1,6 @@
 /**
- * What rules see of a structural schema: types for the checker, and how large values can get for the cost. Fields whose names are no
- * identifiers have escaped names; what a schema does not describe is not seen at all.
+ * The view that CEL rules have of a structural schema: types for the checker, and size bounds for cost estimation.
+ * Field names that are not identifiers are escaped. Fields that the schema does not describe are invisible.
  */
 import type { Range } from '../../../lib/cel/index.ts';
 import {
@@ -23,20 +23,23 @@ import { escapeName } from './escape.ts';
 
 export interface Declaration {
   readonly type: CelType;
-  /** Letters, elements or entries at the most. */
+  /** The maximum number of characters, elements or entries. */
   readonly maxElements: number;
-  /** Of its JSON, at the least. */
+  /** The minimum size of the value as JSON. */
   readonly minBytes: number;
   readonly element?: Declaration | undefined;
   readonly fields?: ReadonlyMap<string, Declaration> | undefined;
 }
 
-/** A request cannot be larger. */
+/** The maximum size of a request. */
 export const maxRequestBytes = 3 * 1024 * 1024;
-/** Upstream counts keys as if they had no length. */
+/** Kubernetes estimates map keys as having length zero. */
 const mapKeyDeclaration: Declaration = { type: stringType, maxElements: 0, minBytes: 2 };
 
-/** Undefined for what rules do not see. `root`: of a resource, which has more than its schema says. */
+/**
+ * Returns undefined for a schema that rules cannot access. `root` marks a resource root, which also has apiVersion,
+ * kind and metadata.
+ */
 export function declare(schema: StructuralSchema, root = false): Declaration | undefined {
   return declareAt(schema, root, 'object');
 }

@@ -1,4 +1,4 @@
-/** Names of fields as rules write them: CEL's identifiers allow less than JSON does. */
+/** Escapes field names for use in rules, because CEL identifiers allow fewer characters than JSON keys. */
 
 const reserved = new Set(
   'true false null in as break const continue else for function if import let loop package namespace return var void while'.split(
@@ -12,7 +12,7 @@ const escapes: Readonly<Record<string, string>> = {
   '/': '__slash__',
 };
 
-/** Undefined for a name that cannot be written. */
+/** Returns undefined if the name cannot be escaped. */
 export function escapeName(name: string): string | undefined {
   if (!/^[A-Za-z_./-][\w./-]*$/.test(name)) return undefined;
   if (reserved.has(name)) return `__${name}__`;

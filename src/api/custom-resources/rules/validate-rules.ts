@@ -1,6 +1,6 @@
 /**
- * Values against the rules of their schema. All rules of one object share a budget. Transition rules (`oldSelf`) count only where there is
- * an old value to compare with; of other rules, one that an unchanged value breaks is not held against a change.
+ * Validates values against the CEL rules of their schema. All rules of one object share a cost budget. Transition rules
+ * (`oldSelf`) need an old value to compare with. Other rules ratchet: a failure on an unchanged value is ignored.
  */
 import { CelBudgetError, CelEvaluationError, type CompiledExpression } from '../../../lib/cel/index.ts';
 import { fromJson, none, Optional } from '../../../lib/cel/values.ts';
@@ -84,7 +84,7 @@ class RuleRun {
     }
   }
 
-  /** Undefined where there is no answer, which has been told. */
+  /** Returns undefined if the evaluation failed, after recording the error. */
   #evaluate(
     expression: CompiledExpression,
     variables: Record<string, unknown>,
@@ -126,7 +126,7 @@ class RuleRun {
     }
   }
 
-  /** Undefined: it has no value that can be shown. */
+  /** Evaluates the messageExpression. Returns undefined if there is none or its result is unusable. */
   #message({ message }: CompiledRule, variables: Record<string, unknown>): string | undefined {
     if (!message) return undefined;
     try {

@@ -1,4 +1,4 @@
-/** Which part of the old object a part of the new one was. */
+/** Matches parts of a new object with their counterparts in the old object. */
 import { canonicalJson } from '../../canonical-json.ts';
 import { isJsonObject, type StructuralSchema } from './schema.ts';
 import type { Before } from './validate.ts';
@@ -10,7 +10,7 @@ export function unchanged(value: unknown, before: Before | undefined): boolean {
   );
 }
 
-/** Items of a list like a map by their keys; of others there is no telling. */
+/** Matches the items of a list of type `map` by their keys. Items of other lists have no counterpart. */
 export function correlate(
   list: readonly unknown[],
   schema: StructuralSchema,

@@ -1,7 +1,7 @@
-/** Fills what a structural schema has defaults for. */
+/** Applies the defaults of a structural schema. */
 import { additionalSchema, isJsonObject, type StructuralSchema, schemaOfKey } from './schema.ts';
 
-/** In place: null where the schema allows none and has no default is as good as absent. */
+/** Removes, in place, null values of fields that are not nullable and have no default. */
 export function dropNulls(value: unknown, schema: StructuralSchema | undefined): void {
   if (!schema) return;
   if (Array.isArray(value)) {
@@ -16,7 +16,7 @@ export function dropNulls(value: unknown, schema: StructuralSchema | undefined):
   }
 }
 
-/** In place; defaults are copied. null counts as absent where the schema does not allow it. */
+/** Applies copies of the defaults in place. null counts as absent unless the field is nullable. */
 export function applyDefaults(value: unknown, schema: StructuralSchema | undefined): void {
   if (!schema) return;
   if (Array.isArray(value)) {

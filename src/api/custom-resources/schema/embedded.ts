@@ -1,4 +1,4 @@
-/** Objects inside of objects (`x-kubernetes-embedded-resource`): their apiVersion, kind and metadata. */
+/** Handles the apiVersion, kind and metadata of embedded resources (`x-kubernetes-embedded-resource`). */
 import type { FieldError } from '../../definition.ts';
 import { fieldInvalid, fieldRequired } from '../../meta/field-error.ts';
 import { dns1035Label, validPathSegment } from '../../meta/names.ts';
@@ -11,8 +11,8 @@ import { childPath, isJsonObject, type JsonObject, type StructuralSchema, schema
 const objectMeta = 'io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta';
 
 /**
- * Metadata as an ObjectMeta has it, in place, in every embedded object (and in `value` itself where `schema` says so). Adds the paths
- * of fields that no metadata has to `unknown`.
+ * Decodes the metadata of every embedded resource as ObjectMeta, in place, including `value` itself if `schema` marks
+ * it. Adds the paths of unknown metadata fields to `unknown`.
  *
  * @throws DecodeError
  */
@@ -39,7 +39,7 @@ export function coerceMetadata(
   }
 }
 
-/** Of those below the root, whose own metadata is checked by the generic path. */
+/** Validates the embedded resources below the root. The generic request path validates the root's metadata. */
 export function validateEmbedded(value: unknown, schema: StructuralSchema | undefined, path = ''): FieldError[] {
   if (!schema) return [];
   if (Array.isArray(value)) {

@@ -1,4 +1,4 @@
-/** Formats of strings that custom resources can ask for. Others are ignored, as Kubernetes does. */
+/** The string formats that custom resource schemas can specify. As in Kubernetes, other formats are ignored. */
 import { isIPv4, isIPv6 } from 'node:net';
 import { parseUrl } from '../../cel/url.ts';
 import { parseCidr } from '../../meta/ip.ts';
@@ -66,7 +66,7 @@ const hostname =
   /^(?:[a-zA-Z0-9](?:[a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?)(?:\.[a-zA-Z0-9](?:[a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?)*\.?$/;
 const email = /^[^\s@<>,]+@[^\s@<>,]+$/;
 
-/** By their names without hyphens. */
+/** Keyed by format name without hyphens. */
 const tests: ReadonlyMap<string, Test> = new Map<string, Test>([
   ['bsonobjectid', matches(/^[0-9a-f]{24}$/i)],
   ['uri', (text) => parseUrl(text) !== undefined],
@@ -99,7 +99,7 @@ const tests: ReadonlyMap<string, Test> = new Map<string, Test>([
   ['k8slongname', (text) => dns1123Subdomain(text) === undefined],
 ]);
 
-/** `date-time` and `datetime` are one. */
+/** Hyphens are ignored, so `date-time` equals `datetime`. */
 function testOf(format: string): Test | undefined {
   return tests.get(format.replaceAll('-', ''));
 }
@@ -108,7 +108,7 @@ export function isKnownFormat(format: string): boolean {
   return testOf(format) !== undefined;
 }
 
-/** True for a format that nobody knows. */
+/** Returns true for an unknown format. */
 export function matchesFormat(format: string, text: string): boolean {
   return testOf(format)?.(text) ?? true;
 }

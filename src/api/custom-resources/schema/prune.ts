@@ -1,13 +1,13 @@
-/** Drops what a structural schema does not know. */
+/** Removes fields that a structural schema does not declare. */
 import { additionalSchema, childPath, isJsonObject, type JsonObject, type StructuralSchema } from './schema.ts';
 
-/** No more paths than this are told. */
+/** The maximum number of paths reported. */
 const maxReported = 100;
 const preserve = 'x-kubernetes-preserve-unknown-fields';
 const keepAll: StructuralSchema = { [preserve]: true };
 const resourceFields = new Set(['apiVersion', 'kind', 'metadata']);
 
-/** In place. The paths of what was dropped; apiVersion, kind and metadata of the resource itself always stay. */
+/** Prunes in place and returns the removed paths. The resource's apiVersion, kind and metadata are always kept. */
 export function prune(value: JsonObject, schema: StructuralSchema): string[] {
   const dropped: string[] = [];
   pruneObject(value, { ...schema, 'x-kubernetes-embedded-resource': true }, '', dropped);
@@ -16,7 +16,7 @@ export function prune(value: JsonObject, schema: StructuralSchema): string[] {
 
 function pruneValue(value: unknown, schema: StructuralSchema, path: string, dropped: string[]): void {
   if (Array.isArray(value)) {
-    // A list that keeps what is unknown keeps it in its items.
+    // If a list preserves unknown fields, so do its items.
     const items = keepsUnknown(schema) ? { ...schema.items, [preserve]: true } : (schema.items ?? {});
     for (const [index, item] of value.entries()) pruneValue(item, items, `${path}[${index}]`, dropped);
   } else if (isJsonObject(value)) pruneObject(value, schema, path, dropped);

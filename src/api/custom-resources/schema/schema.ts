@@ -1,6 +1,6 @@
 /**
- * Structural schemas: the OpenAPI schemas of custom resources, in which every field has one type, said outside of any logic.
- * What is read here was accepted before by `definition/`.
+ * Structural schemas: the OpenAPI schemas of custom resources, in which every field has one type, declared outside of
+ * allOf, anyOf, oneOf and not. `definition/` has already validated the schemas used here.
  */
 import type { ValidationRule } from '../../generated/types/apiextensions-v1.ts';
 
@@ -42,7 +42,7 @@ export interface StructuralSchema {
   readonly 'x-kubernetes-validations'?: readonly ValidationRule[] | undefined;
 }
 
-/** Those right below, in logic too. */
+/** Returns the direct child schemas, including those in allOf, anyOf, oneOf and not. */
 export function subschemas(schema: StructuralSchema): StructuralSchema[] {
   const { items, additionalProperties, not } = schema;
   const single = [items, additionalProperties, not].filter((one) => one !== null && typeof one === 'object');
@@ -56,19 +56,19 @@ export function isJsonObject(value: unknown): value is JsonObject {
   return value !== null && typeof value === 'object' && !Array.isArray(value);
 }
 
-/** Of a key that is no declared property; undefined where none is allowed or anything goes. */
+/** Returns the schema of undeclared keys, or undefined if `additionalProperties` is absent or a boolean. */
 export function additionalSchema(schema: StructuralSchema): StructuralSchema | undefined {
   return typeof schema.additionalProperties === 'object' ? schema.additionalProperties : undefined;
 }
 
-/** The declared one, else that of additional keys. */
+/** Returns the schema of a declared property, or else that of additional properties. */
 export function schemaOfKey(schema: StructuralSchema, key: string): StructuralSchema | undefined {
   const { properties } = schema;
   if (properties && Object.hasOwn(properties, key)) return properties[key];
   return additionalSchema(schema);
 }
 
-/** `a`, then `a.b` or `a[3]`; nothing before the first. */
+/** Appends `key` to a dotted path, which may be empty. */
 export function childPath(path: string, key: string): string {
   return path === '' ? key : `${path}.${key}`;
 }

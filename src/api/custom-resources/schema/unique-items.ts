@@ -1,4 +1,4 @@
-/** Lists that are sets have no item twice; those that are maps have no key twice. */
+/** Rejects duplicate items in lists of type `set`, and duplicate keys in lists of type `map`. */
 import { canonicalJson } from '../../canonical-json.ts';
 import type { FieldError } from '../../definition.ts';
 import { fieldDuplicate, fieldInvalid } from '../../meta/field-error.ts';
@@ -39,7 +39,7 @@ function validateList(list: readonly unknown[], schema: StructuralSchema, path: 
   return repeated(keys).map((index) => fieldDuplicate(at(index), keys[index]));
 }
 
-/** The second appearance of each value that is there more than once. */
+/** Returns the index of the second occurrence of each repeated value. */
 function repeated(values: readonly unknown[]): number[] {
   const seen = new Map<string, number>();
   const found: number[] = [];

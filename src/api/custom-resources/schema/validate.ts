@@ -1,6 +1,6 @@
 /**
- * Values against a structural schema, in the words of upstream's validator. Of a change, what is as it was before is not held
- * against it (ratcheting): a schema may become stricter without locking anybody out.
+ * Validates values against a structural schema, with the error messages of Kubernetes. On update, unchanged values are
+ * not validated (ratcheting), so a stricter schema does not block updates to existing objects.
  */
 import { compilePattern } from '../../../lib/cel/functions/patterns.ts';
 import { codePoints } from '../../../lib/cel/values.ts';
@@ -11,10 +11,10 @@ import { correlate, unchanged } from './correlate.ts';
 import { matchesFormat } from './formats.ts';
 import { additionalSchema, childPath, isJsonObject, type JsonObject, type StructuralSchema } from './schema.ts';
 
-/** More are not told. */
+/** Validation stops after this many errors. */
 const maxErrors = 200;
 
-/** What was there before. */
+/** The corresponding value in the old object. */
 export interface Before {
   readonly value: unknown;
 }
@@ -186,7 +186,7 @@ function isMultiple(value: number, factor: number): boolean {
   return Math.abs(quotient - Math.round(quotient)) < 1e-9;
 }
 
-/** Of alternatives that all failed: what the one that came closest lacks. */
+/** Returns the errors of the failed alternative that has the fewest. */
 function closest(results: readonly FieldError[][]): FieldError[] {
   return results.reduce((best, errors) => (errors.length < best.length ? errors : best));
 }

@@ -1,4 +1,4 @@
-/** Which requests an admission policy or its binding is about. */
+/** Defaults and validation for the MatchResources of admission policies and their bindings. */
 import type { FieldError } from '../../definition.ts';
 import type { MatchResources, NamedRuleWithOperations } from '../../generated/types/admissionregistration-v1.ts';
 import { fieldRequired } from '../../meta/field-error.ts';
@@ -15,7 +15,7 @@ export function setMatchDefaults(match: MatchResources | undefined): void {
   for (const rule of [...(match.resourceRules ?? []), ...(match.excludeResourceRules ?? [])]) rule.scope ??= '*';
 }
 
-/** Of a policy: its rules say which types there are. */
+/** Validates a policy's matchConstraints. It must have resource rules, which determine the types of its expressions. */
 export function validateMatchConstraints(match: MatchResources | undefined, field: string): FieldError[] {
   if (!match) return [fieldRequired(field)];
   const errors = validateMatchResources(match, field);

@@ -1,4 +1,4 @@
-/** What the parameters of an admission policy are, and which of them a binding gives it. */
+/** Validation and columns for the paramKind of admission policies and the paramRef of their bindings. */
 import type { FieldError } from '../../definition.ts';
 import type { ParamKind, ParamRef } from '../../generated/types/admissionregistration-v1.ts';
 import { fieldForbidden, fieldInvalid, fieldRequired } from '../../meta/field-error.ts';

@@ -29,7 +29,7 @@ export function checkVariables(
     const environment = admissionEnvironment({ params, authorizer: true, variables: types });
     const wrong = validateExpression(`${here}.expression`, expression, environment, undefined);
     const isSound = wrong.length === 0 && expression?.trim();
-    // One that does not compile counts as of any type, so that it is told of once.
+    // A variable that does not compile gets the type dyn, so that its error is reported only once.
     if (name) types.set(name, isSound ? compileAdmission(expression, environment, undefined).resultType : dynType);
     return [
       ...validateVariableName(`${here}.name`, name),

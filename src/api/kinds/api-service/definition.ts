@@ -1,4 +1,4 @@
-/** apiregistration.k8s.io/v1 APIService: the kind itself. */
+/** The definition of apiregistration.k8s.io/v1 APIService. */
 import type { FieldError } from '../../definition.ts';
 import type { APIService } from '../../generated/types/apiregistration-v1.ts';
 import { fieldForbidden, fieldInvalid, fieldRequired } from '../../meta/field-error.ts';
@@ -29,14 +29,14 @@ export const apiServiceDefinition = defineKind({
     ageColumn,
   ],
   strategy: typedStrategy<APIService>({
-    // `v1.` is the one of the core group.
+    // The core group's APIService is named `v1.`, which is not a DNS name.
     validateName: validPathSegment,
     setDefaults({ spec }) {
       if (spec?.service) spec.service.port ??= servicePort;
     },
     prepareForCreate(service) {
       service.status = {};
-      // What the server itself answers is available.
+      // An API that this server serves itself is always available.
       if (service.spec && !service.spec.service) {
         service.status.conditions = [
           {

@@ -1,6 +1,6 @@
 /**
- * What is particular about CertificateSigningRequests: the server writes down who asked, nothing of the request changes afterwards, and approving and
- * signing are two endpoints that each may write their own part of the status only.
+ * The CertificateSigningRequest strategy. The server records the requesting user, and the spec is immutable. Approval
+ * and signing use separate endpoints, each of which may write only its own part of the status.
  */
 import type { StrategyContext } from '../../definition.ts';
 import type {
@@ -31,7 +31,7 @@ export const certificateSigningRequestStrategy = typedStrategy<CertificateSignin
   prepareForStatusUpdate(request, old, context) {
     keepAllButStatus(request, old);
     request.status ??= {};
-    // A signer does not decide.
+    // A signer cannot approve or deny, so keep the stored decisions.
     const kept = (old.status?.conditions ?? []).filter(({ type }) => decisions.includes(type));
     const own = (request.status.conditions ?? []).filter(({ type }) => !decisions.includes(type));
     request.status.conditions = [...kept, ...own];

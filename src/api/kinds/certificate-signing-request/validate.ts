@@ -1,4 +1,4 @@
-/** CertificateSigningRequests. */
+/** Validation of CertificateSigningRequests. */
 import { X509Certificate } from 'node:crypto';
 import type { FieldError } from '../../definition.ts';
 import type { CertificateSigningRequest } from '../../generated/types/certificates-v1.ts';
@@ -65,7 +65,7 @@ export function validateRequest({ spec }: Request): FieldError[] {
   return errors;
 }
 
-/** Exactly one block of that type, and nothing before it. */
+/** Whether the data is exactly one PEM block of the given type. */
 function isPem(base64: string, type: string): boolean {
   const text = Buffer.from(base64, 'base64').toString('latin1');
   const escaped = type.replace(/[^A-Z ]/g, '');
@@ -93,7 +93,7 @@ function validateConditions({ status }: Request, old: Request): FieldError[] {
   if (seen.has('Approved') && seen.has('Denied')) {
     errors.push(fieldInvalid(field, 'Denied', 'Approved and Denied conditions are mutually exclusive'));
   }
-  // What was decided stays decided.
+  // Approved, Denied and Failed conditions cannot be removed.
   for (const { type } of old.status?.conditions ?? []) {
     if (['Approved', 'Denied', 'Failed'].includes(type) && !seen.has(type)) {
       errors.push(fieldForbidden(field, `updates may not remove a condition of type ${JSON.stringify(type)}`));

@@ -1,4 +1,4 @@
-/** core/v1 ComponentStatus: deprecated since 1.19, still asked for. The API server computes it. */
+/** core/v1 ComponentStatus. It is deprecated since 1.19, but clients still request it. The API server computes it. */
 import type { ComponentStatus } from '../../generated/types/core-v1.ts';
 import { column, nameColumn } from '../../table/column.ts';
 import { defineKind } from '../define.ts';

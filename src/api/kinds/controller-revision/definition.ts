@@ -1,4 +1,4 @@
-/** apps/v1 ControllerRevision: what a DaemonSet or StatefulSet was, never changed. */
+/** apps/v1 ControllerRevision: an immutable snapshot of a DaemonSet's or StatefulSet's template. */
 import type { ControllerRevision } from '../../generated/types/apps-v1.ts';
 import { fieldRequired } from '../../meta/field-error.ts';
 import { column } from '../../table/column.ts';

@@ -1,4 +1,7 @@
-/** Schedules of CronJobs: five fields of cron, or a descriptor such as `@daily`. When one is due is the controller's business. */
+/**
+ * Parses CronJob schedules: five cron fields, or a descriptor such as `@daily`. The controller computes when they are
+ * due.
+ */
 import { parseDurationMs } from '../../../lib/duration.ts';
 
 const descriptors: Readonly<Record<string, string>> = {
@@ -16,7 +19,7 @@ const days = ['sun', 'mon', 'tue', 'wed', 'thu', 'fri', 'sat'];
 interface FieldKind {
   readonly low: number;
   readonly high: number;
-  /** The first stands for `low`. */
+  /** Names for consecutive values, starting at `low`. */
   readonly names?: readonly string[];
 }
 
@@ -33,17 +36,17 @@ const crontabKinds = kinds.with(4, { low: 0, high: 7, names: days });
 
 export interface CronField {
   readonly values: ReadonlySet<number>;
-  /** `*` or `?`, without a step: of the two fields for days the other one decides. */
+  /** Whether the field is unrestricted (`*` or `?`). If one of the two day fields is, only the other one applies. */
   readonly isAny: boolean;
 }
 
 export type Schedule =
-  /** From one start to the next. */
+  /** A fixed interval between starts. */
   | { readonly everyMs: number }
   /** Minute, hour, day of the month, month, day of the week. */
   | { readonly fields: readonly CronField[]; readonly zone?: string | undefined };
 
-/** What is wrong with a schedule; undefined when nothing is. */
+/** Returns why the schedule is invalid, or undefined. */
 export function scheduleProblem(schedule: string): string | undefined {
   const read = readSchedule(schedule);
   return typeof read === 'string' ? read : undefined;
@@ -59,7 +62,7 @@ export function readSchedule(schedule: string, dialect: 'kubernetes' | 'crontab'
   if (text.startsWith('@every ')) {
     const ms = parseDurationMs(text.slice('@every '.length));
     if (ms === undefined) return `failed to parse duration ${text}`;
-    // Whole seconds and at least one, as upstream.
+    // Round down to whole seconds, with a minimum of one, as Kubernetes does.
     return { everyMs: Math.max(1, Math.floor(ms / 1_000)) * 1_000 };
   }
   if (text.startsWith('@') && !descriptors[text]) return `unrecognized descriptor: ${text}`;
@@ -82,7 +85,7 @@ export function readSchedule(schedule: string, dialect: 'kubernetes' | 'crontab'
   return { fields, zone: zone?.[1] };
 }
 
-/** Adds what the range means; returns what is wrong with it. */
+/** Adds the values of the range to `values`. Returns an error message if the range is invalid. */
 function readRange(text: string, field: FieldKind, values: Set<number>): string | undefined {
   const [range = '', step, ...more] = text.split('/');
   if (more.length > 0) return `too many slashes: ${text}`;

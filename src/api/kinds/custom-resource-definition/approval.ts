@@ -1,4 +1,4 @@
-/** Definitions in groups of Kubernetes' own say who has approved of them, in an annotation. */
+/** A CustomResourceDefinition in a Kubernetes-owned group must record its approval in an annotation. */
 import type { CustomResourceDefinition } from '../../generated/types/apiextensions-v1.ts';
 
 export const approvalAnnotation = 'api-approved.kubernetes.io';
@@ -12,7 +12,7 @@ export interface Approval {
   readonly message: string;
 }
 
-/** Undefined where nobody has to approve. */
+/** Returns undefined if the group needs no approval. */
 export function approvalOf({ spec, metadata }: Partial<CustomResourceDefinition>): Approval | undefined {
   const group = spec?.group ?? '';
   if (!owners.some((owner) => group === owner || group.endsWith(`.${owner}`))) return undefined;

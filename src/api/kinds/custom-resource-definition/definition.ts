@@ -1,4 +1,7 @@
-/** apiextensions.k8s.io/v1 CustomResourceDefinition: the kind itself. What one brings about is not its business. */
+/**
+ * The definition of apiextensions.k8s.io/v1 CustomResourceDefinition. See `src/api/custom-resources` for the kinds that
+ * it declares.
+ */
 
 import { defineKind, statusSubresource } from '../define.ts';
 import { customResourceDefinitionColumns } from './columns.ts';

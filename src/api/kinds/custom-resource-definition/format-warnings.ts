@@ -1,9 +1,9 @@
-/** Warnings about the schemas of a CRD: formats that nobody checks, and sets whose items cannot be compared. */
+/** Warnings about the schemas of a CRD: unrecognized formats, and sets whose items cannot be compared. */
 import { isKnownFormat } from '../../custom-resources/schema/formats.ts';
 import { type StructuralSchema, subschemas } from '../../custom-resources/schema/schema.ts';
 import type { CustomResourceDefinition } from '../../generated/types/apiextensions-v1.ts';
 
-/** Of a change, only those that it brings. */
+/** On update, returns only the warnings that the old definition did not have. */
 export function formatWarnings(definition: CustomResourceDefinition, old?: CustomResourceDefinition): string[] {
   const before = old ? schemaWarnings(old) : new Set();
   return [...schemaWarnings(definition)].filter((warning) => !before.has(warning));

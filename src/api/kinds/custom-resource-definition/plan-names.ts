@@ -1,4 +1,4 @@
-/** Which names a CustomResourceDefinition gets, and what its status says of that and of its approval. */
+/** Computes the accepted names of a CustomResourceDefinition and its naming and approval conditions. */
 import type {
   CustomResourceDefinition,
   CustomResourceDefinitionCondition,
@@ -10,7 +10,9 @@ import { type Approval, approvalOf } from './approval.ts';
 
 type Condition = CustomResourceDefinitionCondition;
 
-/** The status that it should have; undefined when it has it. `others`: the definitions of the same group. */
+/**
+ * Returns the desired status, or undefined if it is up to date. `others` are the other definitions in the same group.
+ */
 export function planNames(
   definition: CustomResourceDefinition,
   others: readonly CustomResourceDefinition[],
@@ -62,7 +64,7 @@ function accept(definition: CustomResourceDefinition, others: readonly CustomRes
   return { names, condition };
 }
 
-/** Once served, always served: a later conflict leaves the names that were accepted. */
+/** A definition stays established. After a later conflict it is served under its accepted names. */
 function establishedCondition({ status }: CustomResourceDefinition, names: Condition): Condition {
   const before = status?.conditions?.find(({ type }) => type === 'Established');
   if (before?.status === 'True') return before;
@@ -92,7 +94,7 @@ function approvalConditions(definition: CustomResourceDefinition): Condition[] {
   return [{ type: 'KubernetesAPIApprovalPolicyConformant', status, reason: approvalReasons[state], message }];
 }
 
-/** The same list where nothing changes. */
+/** Sets a condition. Returns the same list if nothing changes. */
 export function withCondition(list: readonly Condition[], next: Condition, nowMs: number): Condition[] {
   const before = list.find(({ type }) => type === next.type);
   if (before && before.status === next.status && before.reason === next.reason && before.message === next.message) {

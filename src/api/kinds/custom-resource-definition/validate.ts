@@ -1,4 +1,7 @@
-/** CustomResourceDefinitions: names, versions and what they say of their objects; `src/api/custom-resources/definition` knows schemas. */
+/**
+ * Validates the names and versions of CustomResourceDefinitions. `src/api/custom-resources/definition` validates
+ * schemas.
+ */
 import { validateConversion } from '../../custom-resources/definition/validate-conversion.ts';
 import { validateVersions } from '../../custom-resources/definition/validate-version.ts';
 import type { FieldError } from '../../definition.ts';
@@ -98,7 +101,7 @@ function validateVersionNames(versions: Versions): FieldError[] {
   return errors;
 }
 
-/** As upstream's server shows them, which keeps what they have in common elsewhere. */
+/** Formats versions as kube-apiserver does in errors. Its internal type holds their shared settings elsewhere. */
 function shown(versions: Versions): unknown {
   return versions.map(({ name, served, storage, deprecated, deprecationWarning }) => ({
     Name: name,
@@ -134,7 +137,7 @@ function validateStoredVersions(stored: readonly string[], versions: Versions): 
   ];
 }
 
-/** A word on who approved is asked for only where it is new. */
+/** Validates the approval annotation only on create or when it changes. */
 function validateApproval(
   definition: CustomResourceDefinition,
   old: CustomResourceDefinition | undefined,
@@ -147,7 +150,7 @@ function validateApproval(
   return approval.state === 'invalid' ? [fieldInvalid(field, given, approval.message)] : [];
 }
 
-/** Once names are accepted, what addresses the resources is fixed. */
+/** The group and plural are immutable. The scope and kind become immutable once the definition is established. */
 export function validateDefinitionUpdate(
   definition: CustomResourceDefinition,
   old: CustomResourceDefinition,

@@ -1,4 +1,4 @@
-/** What is particular about DaemonSets: one annotation counts the versions of the template, as it has since before there were revisions. */
+/** The DaemonSet strategy. As in Kubernetes, a deprecated annotation counts the generations of the pod template. */
 
 import type { DaemonSet } from '../../generated/types/apps-v1.ts';
 import { immutable } from '../checks.ts';
@@ -15,7 +15,7 @@ export const daemonSetStrategy = typedStrategy<DaemonSet>({
   warnings: (object, old) => templateWarnings(object, old, object.spec?.template),
   setDefaults(daemonSet) {
     const { spec } = daemonSet;
-    // Every writer says it, known or not: so it has an owner.
+    // Set the annotation on every write, so that it has a field manager.
     countTemplate(daemonSet, templateCount(daemonSet));
     if (!spec) return;
     spec.revisionHistoryLimit ??= revisionHistoryLimit;

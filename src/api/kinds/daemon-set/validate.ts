@@ -1,4 +1,4 @@
-/** DaemonSets. */
+/** Validation of DaemonSets. */
 import type { FieldError } from '../../definition.ts';
 import type {
   DaemonSet,
@@ -14,7 +14,7 @@ import { validateSelector, validateTemplate } from '../workload/validate-templat
 export function validateDaemonSet({ spec }: DaemonSet): FieldError[] {
   if (!spec) return [fieldRequired('spec.selector'), fieldRequired('spec.template')];
   return [
-    // A missing selector is told of by the template that it does not select.
+    // A missing selector is reported as not matching the template.
     ...(spec.selector ? validateSelector(spec.selector, 'daemonset') : []),
     ...validateTemplate(spec.template, spec.selector, 'DaemonSet'),
     ...notNegative('spec.minReadySeconds', spec.minReadySeconds),

@@ -1,10 +1,10 @@
-/** What ConfigMaps and Secrets share: keys, size, and the promise never to change. */
+/** Validation shared by ConfigMaps and Secrets: keys, size and immutability. */
 import type { FieldError } from '../../definition.ts';
 import { fieldForbidden, fieldInvalid, fieldTooLong } from '../../meta/field-error.ts';
 import { validConfigMapKey } from '../../meta/names.ts';
 import { sameJson } from '../strategy.ts';
 
-/** Of all values together. */
+/** The limit on the total size of all values. */
 export const maxDataBytes = 1024 * 1024;
 
 type Data = Readonly<Record<string, string>> | undefined;
@@ -16,7 +16,7 @@ export function validateKeys(data: Data, field: string): FieldError[] {
   });
 }
 
-/** `field` is where an excess is told; `[]` is how upstream says "the object as a whole". */
+/** `field` is the path for the error. Kubernetes uses `[]` for the whole object. */
 export function validateSize(field: string, text: Data, base64: Data): FieldError[] {
   let bytes = 0;
   for (const value of Object.values(text ?? {})) bytes += Buffer.byteLength(value);

@@ -1,4 +1,4 @@
-/** What is particular about Deployments. */
+/** The Deployment strategy. */
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Deployment } from '../../generated/types/apps-v1.ts';
@@ -21,7 +21,7 @@ export const deploymentStrategy = typedStrategy<Deployment>({
   prepareForUpdate(deployment, old) {
     keepStatus(deployment, old);
     moveGeneration(deployment, old);
-    // Annotations are copied to the ReplicaSets, so the controller has to look again.
+    // Annotations are copied to the ReplicaSets, so changing them also increments the generation.
     const { metadata } = deployment;
     if (!isDeepStrictEqual(metadata?.annotations ?? {}, old.metadata?.annotations ?? {}))
       metadata!.generation = (old.metadata?.generation ?? 0) + 1;

@@ -57,7 +57,7 @@ export const deviceTaintRuleDefinition = defineKind({
 function validateRule({ spec }: DeviceTaintRule): FieldError[] {
   const { driver, pool, device } = spec?.deviceSelector ?? {};
   const field = 'spec.deviceSelector';
-  // An empty value must not pass for an absent one, which would select every device.
+  // Reject empty values: if treated as absent, they would select every device.
   const empty = Object.entries({ driver, pool, device }).filter(([, value]) => value === '');
   return [
     ...empty.map(([name]) => fieldRequired(`${field}.${name}`)),

@@ -1,4 +1,4 @@
-/** What is particular about EndpointSlices. */
+/** The EndpointSlice and Endpoints strategies. */
 
 import type { FieldError } from '../../definition.ts';
 import type { EndpointSubset, Endpoints } from '../../generated/types/core-v1.ts';
@@ -33,7 +33,7 @@ export const endpointSliceStrategy = typedStrategy<EndpointSlice>({
   },
   warnings: ({ metadata, addressType, endpoints = [] }, old) => [
     ...(addressType === 'FQDN' && !old ? ['spec.addressType: FQDN endpoints are deprecated'] : []),
-    // Controllers write what they have read from others in its best form.
+    // Skip slices of the built-in controllers, which write addresses in canonical form.
     ...(metadata?.labels?.[managedBy]?.endsWith('-controller.k8s.io') || addressType === 'FQDN'
       ? []
       : endpoints.flatMap(({ addresses = [] }, index) =>
@@ -80,7 +80,7 @@ function validateSlice({ addressType, endpoints, ports }: EndpointSlice): FieldE
   ];
 }
 
-/** Addresses that mean something else on every machine. */
+/** Rejects unspecified, loopback and link-local addresses, whose meaning depends on the host. */
 export function specialIp(field: string, address: string): FieldError[] {
   const told = (range: string) => [fieldInvalid(field, address, `may not be in the ${range}`)];
   if (/^0\.0\.0\.0$|^::$/.test(address)) return [fieldInvalid(field, address, `may not be unspecified (${address})`)];

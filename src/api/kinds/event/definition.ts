@@ -21,7 +21,7 @@ export const eventDefinition = defineKind({
     'involvedObject.fieldPath': fieldAt('involvedObject.fieldPath'),
     reason: fieldAt('reason'),
     reportingComponent: fieldAt('reportingComponent'),
-    // The older way to name the reporter; upstream lets this selector find both.
+    // As in Kubernetes, this selector falls back from the legacy `source.component` to `reportingComponent`.
     source: (event) => fieldAt('source.component')(event) || fieldAt('reportingComponent')(event),
     type: fieldAt('type'),
   },

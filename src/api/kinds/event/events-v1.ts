@@ -7,7 +7,7 @@ import { eventsV1Strategy } from './strategy.ts';
 
 const served = { group: 'events.k8s.io', version: 'v1', kind: 'Event', resource: 'events' } as const;
 
-/** Name here, name in core/v1. All other fields have one name in both. */
+/** Pairs of the events.k8s.io/v1 name and the core/v1 name. All other fields have the same name in both. */
 const renamed = [
   ['regarding', 'involvedObject'],
   ['note', 'message'],
@@ -29,7 +29,7 @@ const stored: StoredForm = {
   fromStored: (object) => rename(object, newName, 'events.k8s.io/v1'),
 };
 
-/** Where core/v1 shows an empty text. */
+/** Fields that core/v1 serializes even when they are empty. */
 const leftOutWhenEmpty = new Set(['reportingComponent', 'reportingInstance']);
 
 function rename(object: KubernetesObject, names: ReadonlyMap<string, string>, apiVersion: string): KubernetesObject {

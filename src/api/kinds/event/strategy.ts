@@ -1,17 +1,17 @@
-/** What is particular about Events: they live beside what they are about. */
+/** The Event strategies. An event must be in the namespace of its involved object. */
 
 import type { FieldError } from '../../definition.ts';
 import type { Event } from '../../generated/types/core-v1.ts';
 import { fieldInvalid, fieldRequired } from '../../meta/field-error.ts';
 import { sameJson, type TypedStrategy, typedStrategy } from '../strategy.ts';
 
-/** Where events about cluster-scoped objects go. */
+/** The namespace for events about cluster-scoped objects. */
 const clusterScopedNamespace = 'default';
 
 const common: TypedStrategy<Event> = {
   setDefaults(event) {
     event.source ??= {};
-    // As upstream shows them, set or not.
+    // Kubernetes serializes these fields even when they are unset.
     const shown = event as unknown as Record<string, unknown>;
     for (const time of ['eventTime', 'firstTimestamp', 'lastTimestamp']) shown[time] ??= null;
     for (const name of ['reportingComponent', 'reportingInstance']) shown[name] ??= '';
@@ -26,7 +26,7 @@ const common: TypedStrategy<Event> = {
 
 export const eventStrategy = typedStrategy<Event>(common);
 
-/** Characters; upstream's limits. */
+/** The limits of Kubernetes, in characters. */
 const maxLengths = { reportingInstance: 128, action: 128, reason: 128, message: 1024 } as const;
 
 /** Nothing but metadata and series may change through events.k8s.io/v1. */
@@ -46,7 +46,10 @@ const immutable = [
   'reportingInstance',
 ] as const;
 
-/** events.k8s.io/v1 is strict where core/v1 takes what clients have always sent. Objects and errors are in core/v1's terms, as upstream. */
+/**
+ * events.k8s.io/v1 validates strictly, while core/v1 stays lenient for old clients. As in Kubernetes, objects and
+ * errors use the core/v1 form.
+ */
 export const eventsV1Strategy = typedStrategy<Event>({
   ...common,
   validateCreate(event) {

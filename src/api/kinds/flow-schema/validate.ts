@@ -1,4 +1,4 @@
-/** FlowSchemas. */
+/** Validation of FlowSchemas. */
 import type { FieldError } from '../../definition.ts';
 import type { FlowSchema, PolicyRulesWithSubjects, Subject } from '../../generated/types/flowcontrol-v1.ts';
 import { fieldForbidden, fieldInvalid, fieldNotSupported, fieldRequired } from '../../meta/field-error.ts';
@@ -74,7 +74,7 @@ function validateRule(rule: PolicyRulesWithSubjects, field: string): FieldError[
   ];
 }
 
-/** Not empty; `*` alone; of a closed set where there is one. */
+/** Requires a non-empty list in which `*` appears only alone, with values from `allowed` if given. */
 function list(field: string, items: readonly string[] | undefined, allowed?: readonly string[]): FieldError[] {
   const given = items ?? [];
   const what = field.slice(field.lastIndexOf('.') + 1);

@@ -1,6 +1,6 @@
 /**
- * autoscaling/v1 HorizontalPodAutoscaler: the same stored objects as autoscaling/v2's, in the form that only knew one metric, the utilization of CPU.
- * What does not fit travels in annotations, as JSON in that version's own older form.
+ * autoscaling/v1 HorizontalPodAutoscaler, stored as autoscaling/v2. v1 supports only CPU utilization. Other metrics,
+ * conditions and behavior round-trip through annotations, as JSON in v1's legacy form.
  */
 import type { StoredForm } from '../../definition.ts';
 import type { HorizontalPodAutoscaler as V1 } from '../../generated/types/autoscaling-v1.ts';
@@ -61,7 +61,7 @@ export function toV1(object: V2): V1 {
     if (list && list.length > 0) added[name] = JSON.stringify(list);
   };
   keep(annotations.metrics, metrics.filter((one) => one !== cpu).map(toOldSpec));
-  // The average value has no place of its own, so that the CPU's status is told in full beside the short form.
+  // v1 has no field for the average value, so the annotation also includes the full CPU status.
   keep(annotations.current, currentMetrics?.map(toOldStatus));
   keep(annotations.conditions, conditions);
   if (behavior) added[annotations.behavior] = JSON.stringify(behavior);
@@ -125,7 +125,7 @@ export function toV2(object: V1): V2 {
   };
 }
 
-/** What somebody wrote into an annotation by hand may be anything: what cannot be read is not there, as upstream. */
+/** Annotations can be edited by hand. As in Kubernetes, an unparsable one is ignored. */
 function parsed<T extends object | undefined>(text: string | undefined): T | undefined {
   if (text === undefined) return undefined;
   try {

@@ -1,8 +1,8 @@
-/** Objects made up from a kind's schema, for tests: any shape that fits, valid or not. */
+/** Generates test objects that match a kind's schema but need not pass validation. */
 import fc from 'fast-check';
 import type { Schema, SchemaSet } from '../../../schema/schema.ts';
 
-/** Field names whose type the schema does not tell: JSON of any form. */
+/** Values for fields that accept arbitrary JSON. */
 const anyJson = fc.constantFrom<unknown>({ a: [1, 'x'] }, { b: { c: true } });
 
 function special(name: string): fc.Arbitrary<unknown> | undefined {
