@@ -44,7 +44,7 @@ describe("Kubernetes' libraries", () => {
     it(expression, () => expect(compile(expression, environment).evaluate({})).toEqual(value));
   }
 
-  it('what cannot be read is an error of the evaluation', () => {
+  it('unparsable input causes an evaluation error', () => {
     for (const text of [
       'quantity("x").sign()',
       'url("x y").getHost()',
@@ -55,7 +55,7 @@ describe("Kubernetes' libraries", () => {
     }
   });
 
-  it('the authorizer is asked for what the expression puts together', () => {
+  it('the authorizer receives the attributes that the expression builds', () => {
     const asked: AuthorizerQuestion[] = [];
     const authorizer = new AuthorizerValue((question) => {
       asked.push(question);

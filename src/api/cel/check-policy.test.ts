@@ -16,7 +16,7 @@ function warningsOf(expressions: readonly string[], rules = [rule('apps', 'deplo
   return checkPolicy(spec, createKindRegistry(), builtInSchemas());
 }
 
-test('what fits the kind is not mentioned', () => {
+test("expressions that match the kind's types produce no warnings", () => {
   const fine = [
     'object.spec.replicas > 1',
     "object.metadata.labels['a'] == 'b'",
@@ -27,7 +27,7 @@ test('what fits the kind is not mentioned', () => {
   expect(warningsOf(fine)).toEqual([]);
 });
 
-test('fields that the kind does not have, and types that do not go together, are told with their kind', () => {
+test('warns about unknown fields and type mismatches, and names the kind', () => {
   expect(warningsOf(['object.spec.replica > 1', "object.spec.replicas > '1'"])).toEqual([
     {
       fieldRef: 'spec.validations[0].expression',
@@ -42,7 +42,7 @@ test('fields that the kind does not have, and types that do not go together, are
   ]);
 });
 
-test('each kind by itself; wildcards are not looked at; variables and params have types, too', () => {
+test('checks each kind separately, skips wildcards, and uses the types of variables and params', () => {
   const both = [rule('apps', 'deployments'), rule('', 'configmaps')];
   const [warning] = warningsOf(['object.spec.replicas > 1'], both);
   expect(warning?.warning).toMatch(/^\/v1, Kind=ConfigMap: .*undefined field 'spec'/);

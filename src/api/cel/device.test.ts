@@ -30,7 +30,7 @@ test.each([
   expect(evaluate(expression)).toBe(true);
 });
 
-test('an attribute that is not there is an error, and so is a field that no device has', () => {
+test('a missing attribute and an unknown device field are errors', () => {
   expect(() => evaluate('device.attributes["other.example.com"].model == "large"')).toThrow('no such key: model');
   expect(() => evaluate('device.name == "gpu-0"')).toThrow("undefined field 'name'");
 });

@@ -8,7 +8,7 @@ const compile = (patchType: string, expression: string) =>
 const misplaced = (expression: string) =>
   misplacedTypes(compile('ApplyConfiguration', expression).run({ object: { a: 1 } }).value);
 
-test('an expression gives what its type of patch asks for', () => {
+test('an expression must evaluate to the type that its patch type requires', () => {
   const patch = '[1, 2].map(i, JSONPatch{op: "add", path: "/a/" + string(i), value: Object.a{b: i}})';
   expect(compile('JSONPatch', patch).evaluate({})).toEqual([
     { op: 'add', path: '/a/1', value: { b: 1 } },
@@ -19,7 +19,7 @@ test('an expression gives what its type of patch asks for', () => {
   expect(() => compile('JSONPatch', '[JSONPatch{operation: "add"}]')).toThrow("undefined field 'operation'");
 });
 
-test('types are named after the path to them, lists and maps aside', () => {
+test('type names must match their field path, ignoring lists and maps', () => {
   expect(misplaced('Object{a: [Object.a{b: {"x": Object.a.b{}}}], c: object.a}')).toEqual([]);
   expect(misplaced('Object{a: [Object.b{}], b: Object.b{c: Object.c{}}}')).toEqual([
     'unexpected type name "Object.b", expected "Object.a", which matches field name path from root Object type',

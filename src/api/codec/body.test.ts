@@ -36,7 +36,7 @@ function failure(run: () => unknown): ApiError {
   throw new Error('nothing was thrown');
 }
 
-test('a wrong type is told with struct, path and type as kube-apiserver does', () => {
+test('reports a wrong type with struct, path and type, like kube-apiserver', () => {
   const error = failure(() => decode(deploymentDefinition, { spec: { replicas: '3' } }));
   expect(error.reason).toBe('BadRequest');
   expect(error.message).toBe(
@@ -56,7 +56,7 @@ test('a wrong type is told with struct, path and type as kube-apiserver does', (
   );
 });
 
-test('strict validation refuses unknown and repeated fields, Warn tells them, Ignore is silent', () => {
+test('unknown and duplicate fields are rejected by Strict, reported by Warn and ignored by Ignore', () => {
   const body =
     '{"spec":{"foo":1,"replicas":1,"replicas":2,"template":{"spec":{"containers":[{"name":"a","imag":"x"}]}}}}';
   expect(failure(() => decode(deploymentDefinition, body)).message).toBe(
@@ -78,7 +78,7 @@ test('YAML bodies decode as JSON ones do, repeated keys included', () => {
   expect(object).toEqual({ apiVersion: 'v1', kind: 'Pod', spec: { hostNetwork: true } });
 });
 
-test('repeated keys of YAML are told by the line on which the later value begins, inner ones first', () => {
+test('reports duplicate YAML keys at the line where the later value starts, nested keys first', () => {
   const yaml = `data:
   one: a
   one: |
@@ -124,7 +124,7 @@ test('null means absent, quantities and times become canonical, base64 is checke
   expect(decode(secretDefinition, { data: { a: null } }).object.data).toEqual({ a: '' });
 });
 
-test('another kind, another version and another media type are refused', () => {
+test('rejects a wrong kind, version or media type', () => {
   expect(failure(() => decode(podDefinition, { apiVersion: 'v1', kind: 'Service' })).message).toContain(
     'Service in version "v1" cannot be handled as a Pod',
   );
@@ -155,7 +155,7 @@ test('parseYaml() refuses broken text and alias bombs', () => {
 });
 
 test.each([{ kind: { toString: 1 } }, { apiVersion: { toString: 1 } }])(
-  'a type that is no text is told: %j',
+  'rejects a non-string apiVersion or kind and quotes it: %j',
   (body) => {
     expect(failure(() => decode(podDefinition, body))).toMatchObject({
       code: 400,

@@ -28,7 +28,7 @@ test('plain discovery lists every subresource; eviction is of group policy, whic
   });
 });
 
-test('how a kind is stored is told as upstream tells it', () => {
+test('storageVersionHash matches that of Kubernetes', () => {
   const hashOf = (version: string, group: string, resource: string) => {
     const list = apiResourceList(resources, group, version) as {
       resources: { name: string; storageVersionHash?: string }[];
@@ -40,13 +40,13 @@ test('how a kind is stored is told as upstream tells it', () => {
   expect(hashOf('v1', '', 'pods/status')).toBeUndefined();
 });
 
-test('what is not served is not told', () => {
+test('omits groups and versions that are not served', () => {
   expect(apiGroup(resources, 'apps')).toMatchObject({ kind: 'APIGroup', preferredVersion: { version: 'v1' } });
   expect(apiGroup(resources, 'example.com')).toBeUndefined();
   expect(apiResourceList(resources, 'apps', 'v1beta1')).toBeUndefined();
 });
 
-test('kinds that are off by default are told once they are on, and change nothing else', () => {
+test('lists kinds that are off by default once they are enabled, without affecting other versions', () => {
   const all = createKindRegistry({ mutatingAdmissionPolicies: true }).definitions;
   expect(apiResourceList(resources, 'admissionregistration.k8s.io', 'v1beta1')).toBeUndefined();
   expect(apiResourceList(all, 'admissionregistration.k8s.io', 'v1beta1')).toMatchObject({
@@ -66,7 +66,7 @@ const missing = [
   'authorization.k8s.io/v1',
 ];
 
-test('resources, names, verbs and subresources are those of the generated release, in its order', () => {
+test('resources, names, verbs and subresources match those of Kubernetes, in the same order', () => {
   const wanted = readFileSync(new URL('testdata/kubernetes.txt', import.meta.url), 'utf8')
     .trimEnd()
     .split('\n');
@@ -92,7 +92,7 @@ test('resources, names, verbs and subresources are those of the generated releas
   expect(lines).toEqual(wanted.filter((line) => !isMissing(line)));
 });
 
-test('versions in the order of preference', () => {
+test('sorts versions by preference', () => {
   const sorted = ['v1', 'foo10', 'v11alpha2', 'v10', 'v3beta1', 'v2', 'v11beta2', 'foo1', 'v12alpha1', 'v10beta3'];
   expect(sorted.sort(compareVersions)).toEqual([
     'v10',

@@ -282,7 +282,7 @@ const samples: readonly (readonly [kind: string, ...objects: KubernetesObject[]]
   ],
 ];
 
-test('tables as kubectl will show them', async () => {
+test('the table of each kind matches the snapshot', async () => {
   const text = samples.map(([kind, ...objects]) => `# ${kind}\n${table(kind, objects)}\n`).join('\n');
   await expect(text).toMatchFileSnapshot('testdata/columns.txt');
 });

@@ -22,7 +22,7 @@ function withoutNulls(value: unknown): unknown {
 }
 
 test.each(Object.entries(captured))(
-  'what kubectl sends for a %s is the object that it prints',
+  'the protobuf that kubectl sends for a %s decodes to the JSON that it prints',
   (_, { protobuf, json }) => {
     expect(decode(Buffer.from(protobuf, 'base64'))).toEqual(withoutNulls(json));
   },
@@ -33,7 +33,7 @@ test('a pointer to zero is kept', () => {
   expect(spec.replicas).toBe(0);
 });
 
-test('any damage gives a ProtobufError or an object, nothing else', () => {
+test('corrupted input either decodes or throws a ProtobufError', () => {
   const bodies = Object.values(captured).map(({ protobuf }) => Buffer.from(protobuf, 'base64'));
   fc.assert(
     fc.property(fc.constantFrom(...bodies), fc.nat(), fc.nat(255), fc.nat(), (body, at, byte, cut) => {
@@ -49,7 +49,7 @@ test('any damage gives a ProtobufError or an object, nothing else', () => {
   );
 });
 
-test('a kind that is not known, and a body without the magic, are named', () => {
+test('reports an unknown kind and a missing magic prefix', () => {
   expect(() => decode(Buffer.from('{}'))).toThrow('does not start with');
   const typeMeta = Buffer.from([0x0a, 2, 0x76, 0x31, 0x12, 1, 0x58]);
   expect(() => decode(Buffer.concat([Buffer.from('k8s\0'), Buffer.from([0x0a, typeMeta.length]), typeMeta]))).toThrow(

@@ -17,7 +17,7 @@ const captured = JSON.parse(readFileSync(new URL('testdata/kubectl-1.33.json', i
 >;
 
 describe.each(Object.entries(captured))('%s', (_, { protobuf }) => {
-  test('what Go wrote comes out the same, byte for byte', () => {
+  test('re-encodes a message written by Go byte for byte', () => {
     const bytes = Buffer.from(protobuf, 'base64');
     const object = decodeProtobuf(schemas, bytes) as KubernetesObject;
     expect(encodeProtobuf(schemas, object).toString('hex')).toBe(bytes.toString('hex'));
@@ -34,7 +34,7 @@ describe.each(
 )('%s', (_, definition) => {
   const arbitrary = fitting(schemas, { $ref: definition.schema }, 5);
 
-  test('what is written reads back as the same object', () => {
+  test('an encoded object decodes to the same object', () => {
     fc.assert(
       fc.property(arbitrary, (made) => {
         const { value } = decodeBySchema(schemas, definition.schema, made);
@@ -50,7 +50,7 @@ describe.each(
   });
 });
 
-test('a list is what a list object would be, and a frame holds its event', () => {
+test('a list encoded in parts equals the encoded list object, and a watch frame holds its event', () => {
   const items = [{ metadata: { name: 'a' } }, { metadata: { name: 'b' }, data: { k: 'v' } }];
   const list = { apiVersion: 'v1', kind: 'ConfigMapList', metadata: { resourceVersion: '7', remainingItemCount: 3 } };
   const messages = items.map((item) => encodeMessage('io.k8s.api.core.v1.ConfigMap', item));

@@ -12,7 +12,7 @@ function problems(schema: StructuralSchema, options = {}): string[] {
 
 const text: StructuralSchema = { type: 'string' };
 
-describe('schemas of definitions, as kube-apiserver 1.35 judges them', () => {
+describe('schema validation matches kube-apiserver 1.35', () => {
   const cases: readonly [string, StructuralSchema, readonly string[]][] = [
     ['a plain one', specOf({ a: text }), []],
     ['no type at the root', { properties: {} }, [`${base}.type: Required value: must not be empty at the root`]],
@@ -75,7 +75,7 @@ describe('schemas of definitions, as kube-apiserver 1.35 judges them', () => {
   ];
   for (const [name, schema, expected] of cases) it(name, () => expect(problems(schema)).toEqual(expected));
 
-  it('nesting has a limit', () => {
+  it('rejects a schema that is nested too deeply', () => {
     const deep = Array.from({ length: 500 }).reduce<StructuralSchema>(
       (inner) => ({ type: 'object', properties: { a: inner } }),
       text,
@@ -84,7 +84,7 @@ describe('schemas of definitions, as kube-apiserver 1.35 judges them', () => {
   });
 });
 
-describe('rules of definitions', () => {
+describe('CEL rules in a CustomResourceDefinition', () => {
   const rules = (...list: object[]) =>
     specOf(
       { a: { type: 'integer' }, l: { type: 'array', items: text } },
@@ -92,16 +92,16 @@ describe('rules of definitions', () => {
     );
   const place = `${base}.properties[spec].x-kubernetes-validations[0]`;
 
-  it('that compile and cost little are taken', () =>
+  it('accepts a cheap rule that compiles', () =>
     expect(problems(rules({ rule: 'self.a > 1', message: 'too small' }))).toEqual([]));
 
-  it('what does not compile is shown with its place', () => {
+  it('reports a compile error with its position', () => {
     expect(problems(rules({ rule: 'self.b > 1' }))).toEqual([
       `${place}.rule: Invalid value: {"Rule":"self.b \\u003e 1","Message":"","MessageExpression":"","Reason":null,"FieldPath":"","OptionalOldSelf":null}: compilation failed: ERROR: <input>:1:5: undefined field 'b'\n | self.b > 1\n | ....^`,
     ]);
   });
 
-  it('that may cost too much are refused, with the same estimate', () => {
+  it('rejects a rule whose estimated cost exceeds the budget', () => {
     const found = problems(rules({ rule: 'self.l.all(x, self.l.all(y, x == y))' }));
     expect(found[0]).toBe(
       `${place}.rule: Forbidden: estimated rule cost exceeds budget by factor of more than 100x (try simplifying the rule, or adding maxItems, maxProperties, and maxLength where arrays, maps, and strings are declared)`,
@@ -109,14 +109,14 @@ describe('rules of definitions', () => {
     expect(found.at(-1)).toContain('estimated rule cost total for entire OpenAPIv3 schema exceeds budget');
   });
 
-  it('matches() as a function is estimated as cheap, as a method by the text that it reads', () => {
+  it('estimates matches() as cheap when called as a function, and by input size when called as a method', () => {
     const link = { type: 'string', maxLength: 300 };
     const withRule = (rule: string) => specOf({ a: { ...link, 'x-kubernetes-validations': [{ rule }] } });
     expect(problems(withRule("matches(url(self).getEscapedPath(), '^/v[0-9]+$')"))).toEqual([]);
     expect(problems(withRule("url(self).getEscapedPath().matches('^/v[0-9]+$')"))[0]).toContain('exceeds budget');
   });
 
-  it('a field that is called like a reserved word needs no other name', () => {
+  it('a field named like a reserved word can be used without escaping', () => {
     const rule = 'self.namespace == self.__namespace__';
     expect(
       problems(specOf({ namespace: { ...text, maxLength: 63 } }, { 'x-kubernetes-validations': [{ rule }] })),
@@ -129,7 +129,7 @@ describe('rules of definitions', () => {
     expect(problems(specOf({ a: { ...network, 'x-kubernetes-validations': [{ rule }] } }))).toEqual([]);
   });
 
-  it('oldSelf needs something to compare with', () => {
+  it('rejects oldSelf in uncorrelatable lists, and optionalOldSelf without oldSelf', () => {
     const items = { type: 'string', 'x-kubernetes-validations': [{ rule: 'self == oldSelf' }] };
     expect(problems(specOf({ a: { type: 'array', maxItems: 3, items } }))).toEqual([
       `${base}.properties[spec].properties[a].items.x-kubernetes-validations[0].rule: Invalid value: "self == oldSelf": oldSelf cannot be used on the uncorrelatable portion of the schema within ${base}.properties[spec].properties[a]`,
@@ -140,7 +140,7 @@ describe('rules of definitions', () => {
   });
 });
 
-it('columns, scale, selectable fields', () => {
+it('rejects invalid columns, scale paths and selectable fields', () => {
   const options = {
     additionalPrinterColumns: [{ name: 'x', type: 'foo', jsonPath: 'a' }],
     subresources: { scale: { specReplicasPath: '.a', statusReplicasPath: '.status.r' } },

@@ -15,7 +15,7 @@ function problems(value: unknown, schema: StructuralSchema, before?: unknown): s
   return validateBySchema(value, schema, old).map(({ field, message }) => `${field}: ${message}`);
 }
 
-it('what a schema does not know is dropped and told, but where it says to keep it', () => {
+it('prunes and reports unknown fields, unless the schema preserves them', () => {
   const schema = specOf({
     a: text,
     kept: { type: 'object', ...keep, properties: { k: specOf({}) } },
@@ -35,7 +35,7 @@ it('what a schema does not know is dropped and told, but where it says to keep i
   });
 });
 
-it('defaults fill what is absent, and null where null is not allowed', () => {
+it('defaults replace absent fields and nulls in non-nullable fields', () => {
   const schema: StructuralSchema = {
     type: 'object',
     properties: {
@@ -54,7 +54,7 @@ it('defaults fill what is absent, and null where null is not allowed', () => {
   expect(object.b).toEqual({ c: 4 });
 });
 
-it('values are judged in the words of upstream', () => {
+it('validation errors match the wording of Kubernetes', () => {
   const schema = specOf(
     {
       s: { type: 'string', minLength: 2, pattern: '^[a-z]+$' },
@@ -81,7 +81,7 @@ it('values are judged in the words of upstream', () => {
   );
 });
 
-it('what was there before is not held against a change', () => {
+it('an update may keep invalid values that are unchanged', () => {
   const item: StructuralSchema = { type: 'object', properties: { k: text, v: { type: 'string', maxLength: 1 } } };
   const schema = specOf({
     a: { type: 'string', maxLength: 1 },
@@ -108,7 +108,7 @@ it('what was there before is not held against a change', () => {
   ]);
 });
 
-it('sets have no item twice, and lists like maps no key', () => {
+it('rejects duplicate items in set lists and duplicate keys in map lists', () => {
   const schema = specOf({
     set: { type: 'array', 'x-kubernetes-list-type': 'set', items: text },
     map: { type: 'array', 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['k'], items: specOf({}) },
@@ -120,7 +120,7 @@ it('sets have no item twice, and lists like maps no key', () => {
   ]);
 });
 
-it('formats', () => {
+it('each string format accepts a valid value and rejects an invalid one', () => {
   const right = {
     'date-time': '2024-02-29T12:00:00Z',
     date: '2024-02-29',

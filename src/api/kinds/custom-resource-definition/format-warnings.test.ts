@@ -7,12 +7,12 @@ const withFormats = (...formats: string[]) =>
     specOf(Object.fromEntries(formats.map((format, index) => [`f${index}`, { type: 'string' as const, format }]))),
   );
 
-test('a text of a format that nobody checks is warned of, once', () => {
+test('warns once per unrecognized string format', () => {
   const definition = withFormats('int32', 'date-time', 'int32', 'k8s-short-name', 'ipv4', 'semver');
   expect(formatWarnings(definition)).toEqual(['unrecognized format "int32"', 'unrecognized format "semver"']);
 });
 
-test('formats of numbers, and those in lists and maps', () => {
+test('ignores the formats of numbers, and checks strings nested in lists and maps', () => {
   const number = { type: 'integer', format: 'int128' };
   const text = { type: 'string', format: 'int-or-string' };
   const definition = definitionOf(
@@ -21,13 +21,13 @@ test('formats of numbers, and those in lists and maps', () => {
   expect(formatWarnings(definition)).toEqual(['unrecognized format "int-or-string"']);
 });
 
-test('a change is warned of what it brings', () => {
+test('an update warns only about newly added formats', () => {
   expect(formatWarnings(withFormats('int32', 'semver'), withFormats('int32'))).toEqual([
     'unrecognized format "semver"',
   ]);
 });
 
-test('a set of objects is warned of, and a set of strings is not', () => {
+test('warns about a set of objects, but not about a set of strings', () => {
   const setOf = (type: 'object' | 'string') =>
     definitionOf(specOf({ a: { type: 'array', 'x-kubernetes-list-type': 'set', items: { type } } }));
   expect(formatWarnings(setOf('object'))).toEqual([expect.stringContaining('set for items of type "object"')]);

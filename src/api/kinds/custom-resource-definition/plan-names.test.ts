@@ -17,14 +17,14 @@ function accepted(
   return { ...definition, status: planNames(definition, others, nowMs) ?? definition.status };
 }
 
-it('names that nobody has are accepted, and the kind is served', () => {
+it('accepts unused names and establishes the definition', () => {
   const first = accepted(definitionOf(schema));
   expect(conditions(first)).toEqual(['NamesAccepted=True NoConflicts', 'Established=True InitialNamesAccepted']);
   expect(first.status?.acceptedNames).toMatchObject({ plural: 'things', kind: 'Thing', shortNames: ['th'] });
   expect(planNames(first, [], nowMs)).toBeUndefined();
 });
 
-it('who comes second waits for the names', () => {
+it('a second definition with conflicting names is not established', () => {
   const first = accepted(definitionOf(schema));
   const wanted = definitionOf(schema);
   const second = {
@@ -41,7 +41,7 @@ it('who comes second waits for the names', () => {
   ]);
 });
 
-it('what is served stays served under its names when it wants others that are taken', () => {
+it('an established definition keeps its accepted names when new ones conflict', () => {
   const first = accepted(definitionOf(schema));
   const other = structuredClone(first);
   other.status!.acceptedNames = { plural: 'others', kind: 'Other', shortNames: ['ot'] };
@@ -59,7 +59,7 @@ it.each([
   ['unapproved, for tests', 'False UnapprovedAnnotation'],
   ['me', 'False InvalidAnnotation'],
   [undefined, 'False MissingAnnotation'],
-])('in a group of Kubernetes’ own it says who has approved: %s', (approved, expected) => {
+])('reports the approval condition in a Kubernetes-owned group: %s', (approved, expected) => {
   const { metadata, spec, ...rest } = definitionOf(schema);
   const annotations = approved === undefined ? {} : { 'api-approved.kubernetes.io': approved };
   const definition = { ...rest, metadata: { ...metadata, annotations }, spec: { ...spec, group: 'things.k8s.io' } };
