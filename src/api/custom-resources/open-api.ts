@@ -105,17 +105,20 @@ export const metadataDescriptions: Readonly<Record<string, string>> = {
   creationTimestamp:
     'CreationTimestamp is a timestamp: the server time at which the object was created, in UTC. Set by the server.',
   deletionGracePeriodSeconds:
-    'DeletionGracePeriodSeconds is how long the object may take to end by itself. Set with deletionTimestamp.',
+    'DeletionGracePeriodSeconds is how long the object has to terminate gracefully. Set with deletionTimestamp.',
   deletionTimestamp:
-    'DeletionTimestamp is when the object will be gone, once its deletion was asked for and its finalizers are removed.',
-  finalizers: 'Finalizers name what must still be done before the object may go. Each is removed by who does it.',
+    'DeletionTimestamp is when the object will be deleted, provided that its finalizers are removed. Set when deletion is requested.',
+  finalizers:
+    'Finalizers must be empty before the object is deleted. Each entry is removed by the responsible controller.',
   generateName: 'GenerateName is a prefix: the server makes a unique name of it where no name is given.',
   generation: 'Generation counts the changes of the desired state. Set by the server.',
   labels: 'Labels are short texts by key, by which objects are organized and selected.',
   managedFields: 'ManagedFields says which writer owns which fields. Kept by the server.',
   name: 'Name is unique among the objects of its kind in its namespace, and cannot be changed.',
-  namespace: 'Namespace is where the name is unique; empty for what lies in none. It cannot be changed.',
-  ownerReferences: 'OwnerReferences name the objects that this one belongs to: it goes when they all have gone.',
+  namespace:
+    'Namespace is the scope in which the name is unique; empty for cluster-scoped objects. It cannot be changed.',
+  ownerReferences:
+    'OwnerReferences list the owners of this object. It is garbage collected once all of them are deleted.',
   resourceVersion: 'ResourceVersion changes with every change of the object. Compare it for equality only.',
   selfLink: 'SelfLink is no longer set.',
   uid: 'UID is unique in time and space. Set by the server.',

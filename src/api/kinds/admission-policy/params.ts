@@ -49,7 +49,7 @@ export function validateParamRef(paramRef: ParamRef | undefined, field: string):
 
 export const paramKindColumn = column<{ spec?: { paramKind?: ParamKind | undefined } | undefined }>(
   'ParamKind',
-  'What its parameters are.',
+  "The kind of the policy's parameters.",
   ({ spec }) => (spec?.paramKind ? `${spec.paramKind.apiVersion}/${spec.paramKind.kind}` : unset),
 );
 
@@ -58,8 +58,8 @@ interface Binding {
 }
 
 export const bindingColumns = [
-  column<Binding>('PolicyName', 'What it puts to work.', ({ spec }) => spec?.policyName ?? ''),
-  column<Binding>('ParamRef', 'With which parameters.', ({ spec }) => {
+  column<Binding>('PolicyName', 'The policy that this binding applies.', ({ spec }) => spec?.policyName ?? ''),
+  column<Binding>('ParamRef', 'The parameters passed to the policy.', ({ spec }) => {
     const { name, namespace, selector } = spec?.paramRef ?? {};
     if (name) return `${namespace || '*'}/${name}`;
     return selector ? formatSelector(selector) : unset;

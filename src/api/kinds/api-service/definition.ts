@@ -25,7 +25,7 @@ export const apiServiceDefinition = defineKind({
     column<APIService>('Service', 'Who answers.', ({ spec }) =>
       spec?.service ? `${spec.service.namespace}/${spec.service.name}` : 'Local',
     ),
-    column<APIService>('Available', 'Whether it does.', available),
+    column<APIService>('Available', 'Whether the API is available.', available),
     ageColumn,
   ],
   strategy: typedStrategy<APIService>({

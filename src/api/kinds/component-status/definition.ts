@@ -18,8 +18,12 @@ export const componentStatusDefinition = defineKind({
       const status = healthy(component)?.status;
       return status === undefined ? 'Unknown' : status === 'True' ? 'Healthy' : 'Unhealthy';
     }),
-    column<ComponentStatus>('Message', 'What it says.', (component) => healthy(component)?.message ?? ''),
-    column<ComponentStatus>('Error', 'What is wrong.', (component) => healthy(component)?.error ?? ''),
+    column<ComponentStatus>(
+      'Message',
+      'The message of the health check.',
+      (component) => healthy(component)?.message ?? '',
+    ),
+    column<ComponentStatus>('Error', 'The error of the health check.', (component) => healthy(component)?.error ?? ''),
   ],
 });
 

@@ -14,7 +14,7 @@ export const controllerRevisionDefinition = defineKind({
   resource: 'controllerrevisions',
   namespaced: true,
   columns: [
-    column<ControllerRevision>('Controller', 'Whose revision it is.', controller),
+    column<ControllerRevision>('Controller', 'The controller that owns the revision.', controller),
     column<ControllerRevision>('Revision', 'Its number.', ({ revision }) => revision ?? 0),
   ],
   strategy: typedStrategy<ControllerRevision>({

@@ -30,26 +30,28 @@ export const csiDriverDefinition = defineKind({
     ),
     column<CSIDriver>(
       'PodInfoOnMount',
-      'Whether it is told of the pod.',
+      'Whether the driver receives pod information on mount.',
       ({ spec }) => spec?.podInfoOnMount ?? false,
       boolean,
     ),
     column<CSIDriver>(
       'StorageCapacity',
-      'Whether it tells its capacity.',
+      'Whether the driver reports its storage capacity.',
       ({ spec }) => spec?.storageCapacity ?? false,
       boolean,
     ),
-    column<CSIDriver>('TokenRequests', 'Tokens that it is given.', ({ spec }) =>
+    column<CSIDriver>('TokenRequests', 'The audiences of the tokens that the driver receives.', ({ spec }) =>
       spec?.tokenRequests ? spec.tokenRequests.map(({ audience }) => audience).join(',') : unset,
     ),
     column<CSIDriver>(
       'RequiresRepublish',
-      'Whether it is called again and again.',
+      'Whether volumes are republished periodically.',
       ({ spec }) => spec?.requiresRepublish ?? false,
       boolean,
     ),
-    column<CSIDriver>('Modes', 'Which lives its volumes can have.', ({ spec }) => joined(spec?.volumeLifecycleModes)),
+    column<CSIDriver>('Modes', 'The supported volume lifecycle modes.', ({ spec }) =>
+      joined(spec?.volumeLifecycleModes),
+    ),
     ageColumn,
   ],
   strategy: typedStrategy<CSIDriver>({

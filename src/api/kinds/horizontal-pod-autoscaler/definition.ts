@@ -18,11 +18,11 @@ export const horizontalPodAutoscalerDefinition = defineKind({
   strategy: horizontalPodAutoscalerStrategy,
   allColumns: [
     nameColumn,
-    column<HorizontalPodAutoscaler>('Reference', 'What it scales.', ({ spec }) => {
+    column<HorizontalPodAutoscaler>('Reference', 'The scale target.', ({ spec }) => {
       const { kind = '', name = '' } = spec?.scaleTargetRef ?? {};
       return `${kind}/${name}`;
     }),
-    column<HorizontalPodAutoscaler>('Targets', 'Metrics: what they are, and what they should be.', ({ spec, status }) =>
+    column<HorizontalPodAutoscaler>('Targets', 'The current and target values of the metrics.', ({ spec, status }) =>
       formatMetrics(spec?.metrics, status?.currentMetrics ?? []),
     ),
     column<HorizontalPodAutoscaler>('MinPods', 'Fewest pods.', ({ spec }) => String(spec?.minReplicas ?? unset)),
