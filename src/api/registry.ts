@@ -141,7 +141,7 @@ const builtIn: readonly ResourceDefinition[] = [
   volumeAttributesClassDefinition,
 ];
 
-/** Kinds that are off until a cluster's owner wants them, as they are in Kubernetes. */
+/** Kinds that are disabled by default, as in Kubernetes. */
 export interface OptionalKinds {
   /** The `v1beta1` version of MutatingAdmissionPolicy and its binding. `v1` is always served. */
   readonly mutatingAdmissionPolicies?: boolean | undefined;

@@ -1,9 +1,9 @@
-/** Pods of one template are mostly equal. A cache that holds their equal parts once is less than half the size. */
+/** Deduplicates the equal parts of pods from one template, which more than halves the size of a pod cache. */
 import { evictOldest } from '../lib/cache/evict-oldest.ts';
 import type { KubernetesObject } from './types.ts';
 
 const maxModels = 1_024;
-/** A model outlives its pod, so large ones must not be kept. */
+/** Large pods are skipped, because a pod used as a model stays in memory after it is deleted. */
 const maxPodBytes = 16 << 10;
 
 type Container = Record<string | number, unknown>;
@@ -11,7 +11,7 @@ type Container = Record<string | number, unknown>;
 /** The latest pod by owner and phase, and by phase alone for the first pod of an owner. */
 const models = new Map<string, KubernetesObject>();
 
-/** Changes `pod`, which must be freshly decoded. Afterwards it is shared, and nobody may change it. */
+/** Mutates `pod`, which must be freshly decoded. Afterwards its parts are shared and must not be mutated. */
 export function shareWithSimilarPods(pod: KubernetesObject, encodedBytes: number): void {
   if (encodedBytes > maxPodBytes) return;
   const phase = String((pod.status as { phase?: string } | undefined)?.phase);
@@ -24,7 +24,10 @@ export function shareWithSimilarPods(pod: KubernetesObject, encodedBytes: number
   evictOldest(models, maxModels);
 }
 
-/** Replaces each part of a JSON value that `model` has in the same place by the model's. True: the two are equal. */
+/**
+ * Replaces each part of a JSON value with the equal part at the same position in `model`. Returns whether the two
+ * values are equal.
+ */
 export function shareParts(value: unknown, model: unknown): boolean {
   if (typeof value !== 'object' || typeof model !== 'object' || !value || !model) return value === model;
   const [own, theirs] = [value as Container, model as Container];
@@ -41,7 +44,7 @@ export function shareParts(value: unknown, model: unknown): boolean {
   let count = 0;
   for (const key in own) {
     count++;
-    // Also strings: equal ones can be separate copies.
+    // Strings are shared too, because equal strings can be separate copies.
     if (Object.hasOwn(theirs, key) && shareParts(own[key], theirs[key])) own[key] = theirs[key];
     else isEqual = false;
   }

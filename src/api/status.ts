@@ -1,6 +1,6 @@
 /**
- * Failures as the Kubernetes API tells them: `Status` objects. Every layer above the store throws {@link ApiError};
- * REST and gRPC each map it to the wire in one place.
+ * API errors as Kubernetes `Status` objects. Every layer above the store throws {@link ApiError}. REST and gRPC each
+ * map it to the wire in one place.
  */
 import type { StatusCause as CauseObject, ListMeta, Status as StatusObject } from './generated/types/meta-v1.ts';
 
@@ -47,9 +47,9 @@ export class ApiError extends Error {
   readonly reason: StatusReason;
   readonly code: number;
   readonly details: ApiErrorDetails | undefined;
-  /** Of the Status: the fresh `continue` token that an expired one is answered with. */
+  /** The metadata of the Status. It carries a fresh `continue` token when the client's has expired. */
   readonly metadata: ListMeta;
-  /** What somebody outside (a webhook) said, told as it is. */
+  /** A Status from an external source, such as a webhook, that is returned unchanged. */
   readonly #verbatim: Status | undefined;
 
   constructor(
@@ -80,7 +80,7 @@ export class ApiError extends Error {
     };
   }
 
-  /** From a `Status` that a server sent. */
+  /** Creates an error from a `Status` that a server sent. */
   static fromStatus(status: Status): ApiError {
     const reason = status.reason && status.reason in reasonCodes ? (status.reason as StatusReason) : 'InternalError';
     return new ApiError(reason, status.message ?? reason, status.details as ApiErrorDetails | undefined, {

@@ -85,7 +85,7 @@ test('managedFields are read apart from the rest, whatever is in both', () => {
 });
 
 test('withMembers() equals encoding the changed object, whatever else is in it', () => {
-  // Few names, so that those that are set are often there already.
+  // Use few names, so that the members being set often exist already.
   const members = fc.dictionary(
     fc.stringMatching(/^[a-c][A-Bb]?$/),
     fc.oneof(fc.jsonValue(), fc.constant('"spec":{}')),

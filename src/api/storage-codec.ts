@@ -1,10 +1,10 @@
 /**
- * API objects as the store keeps them: canonical JSON (`canonical-json.ts`) that begins
+ * The stored form of API objects: canonical JSON (`canonical-json.ts`) that begins
  *
  *     {"apiVersion":"…","kind":"…","metadata":{…
  *
- * without `metadata.resourceVersion`, which is the key's mod revision and so is not known before the write commits. It is
- * spliced in right after `"metadata":{` when bytes go out: get, list and watch copy bytes and parse nothing.
+ * It omits `metadata.resourceVersion`, which is the key's mod revision and is unknown until the write commits.
+ * Responses splice it in right after `"metadata":{`, so get, list and watch copy bytes without parsing them.
  */
 import { assert } from '../lib/assert.ts';
 import { GenerationalCache } from '../lib/cache/generational-cache.ts';
@@ -12,7 +12,7 @@ import { canonicalJson, KnownJson, sortedKeys } from './canonical-json.ts';
 import type { ManagedFieldsEntry } from './generated/types/meta-v1.ts';
 import type { KubernetesObject } from './types.ts';
 
-/** A mod revision: whole, positive; a bigint where the store counts in bigints. */
+/** A mod revision: a positive integer, as a number or bigint. */
 export type Revision = number | bigint;
 
 const leadingKeys = ['apiVersion', 'kind', 'metadata'];
@@ -37,7 +37,8 @@ export function encodeForStorage(object: KubernetesObject): Uint8Array {
 }
 
 /**
- * As {@link encodeForStorage} of `after`, where `bytes` are those of `before`. Members that both have in common, as the very same value, are copied.
+ * Equivalent to {@link encodeForStorage} of `after`, given the `bytes` of `before`. Members that are identical by
+ * reference are copied from `bytes`.
  */
 export function encodeChanged(bytes: Uint8Array, before: KubernetesObject, after: KubernetesObject): Uint8Array {
   const names = Object.keys(after).filter((name) => after[name] !== undefined && !leadingKeys.includes(name));
@@ -61,7 +62,7 @@ export function encodeChanged(bytes: Uint8Array, before: KubernetesObject, after
       isFound = stored.toString('utf8', at + 2, nameEnd) === name;
       if (isFound) parts.push(stored.subarray(at, end));
       at = end;
-      // Others may have written them in another order.
+      // The stored members may be in another order, so fall back to a full encoding.
       if (!isFound && at >= stored.length - 1) return encodeForStorage(after);
     }
   }
@@ -69,7 +70,10 @@ export function encodeChanged(bytes: Uint8Array, before: KubernetesObject, after
   return Buffer.concat(parts);
 }
 
-/** For encoding only: managed fields that are the very same stay the text that they are, all of them or those of one manager. */
+/**
+ * Returns metadata for encoding only. Unchanged managed fields, as a whole or per manager, reuse their existing JSON
+ * text.
+ */
 function metadataAfter(
   stored: Buffer,
   before: KubernetesObject,
@@ -87,7 +91,7 @@ function metadataAfter(
   return { ...metadata, managedFields };
 }
 
-/** Of fields that were read, and so never change. Objects that were made together share them. */
+/** Caches the JSON text of decoded field sets, which are immutable and shared among objects created together. */
 const fieldTexts = new WeakMap<object, KnownJson>();
 
 function textOfFields(fields: object): KnownJson {
@@ -109,7 +113,10 @@ export function decodeStored(bytes: Uint8Array, modRevision: Revision): Kubernet
   return object;
 }
 
-/** As {@link decodeStored}, but without `metadata.managedFields`, which take longer to read than all the rest of a small object. */
+/**
+ * Like {@link decodeStored}, but skips `metadata.managedFields`, which take longer to parse than the rest of a small
+ * object.
+ */
 export function decodeWithoutManagedFields(bytes: Uint8Array, modRevision: Revision): KubernetesObject {
   const stored = asBuffer(bytes);
   const object = JSON.parse(textWithoutManagedFields(stored, stored.length)) as KubernetesObject;
@@ -118,7 +125,7 @@ export function decodeWithoutManagedFields(bytes: Uint8Array, modRevision: Revis
   return object;
 }
 
-/** Up to `length`, which is behind the metadata. */
+/** Returns the text up to `length`, which must be past the end of the metadata, without managedFields. */
 function textWithoutManagedFields(stored: Buffer, length: number): string {
   const found = findManagedFields(stored);
   if (!found) return stored.toString('utf8', 0, length);
@@ -128,10 +135,13 @@ function textWithoutManagedFields(stored: Buffer, length: number): string {
   return before + stored.toString('utf8', isLast ? end : end + 1, length);
 }
 
-/** By their text: objects that were made together have the same, and are changed together. */
+/**
+ * Caches parsed managed fields by their text, because objects created together have the same ones and are updated
+ * together.
+ */
 const knownManagedFields = new GenerationalCache<string, ManagedFieldsEntry[]>(128 * 1024);
 
-/** What {@link decodeWithoutManagedFields} leaves out. Shared with other readers: never change it. */
+/** Decodes only the managed fields. The result is shared with other readers and must not be mutated. */
 export function decodeManagedFields(bytes: Uint8Array): ManagedFieldsEntry[] | undefined {
   const text = managedFieldsText(asBuffer(bytes));
   if (text === undefined) return undefined;
@@ -143,7 +153,7 @@ export function decodeManagedFields(bytes: Uint8Array): ManagedFieldsEntry[] | u
   return entries;
 }
 
-/** Where that member of the metadata begins, and what follows it. */
+/** Returns the start and end offsets of the `managedFields` member of the metadata. */
 function findManagedFields(stored: Buffer): { readonly begin: number; readonly end: number } | undefined {
   let begin = stored.indexOf(metadataStart) + metadataStart.length;
   while (stored[begin] === quote) {
@@ -154,15 +164,16 @@ function findManagedFields(stored: Buffer): { readonly begin: number; readonly e
   return undefined;
 }
 
-/** `at` is where its name begins; returns what follows its value. */
+/** Returns the offset just past the value of the member whose name starts at `at`. */
 function endOfMember(json: Buffer, at: number): number {
   const begin = endOfString(json, at) + 2;
   return (standsAt(json, at, managedFieldsName) && endOfFlatList(json, begin)) || endOfValue(json, begin);
 }
 
 /**
- * Managed fields are half of a small object, and seldom have a bracket in them: a search finds their end sooner than reading does. A bracket before
- * `,"name":"` is in no string, since quotes in strings are escaped. Undefined: it is no such list.
+ * Finds the end of managedFields by a byte search, which is faster than scanning. They are half of a small object and
+ * rarely contain brackets. A bracket before `,"name":"` cannot be inside a string, because quotes in strings are
+ * escaped. Returns undefined if this shortcut does not apply.
  */
 function endOfFlatList(json: Buffer, at: number): number | undefined {
   if (json[at] !== openingBracket) return undefined;
@@ -185,7 +196,7 @@ function endOfMetadata(stored: Buffer): number {
   return at + 1;
 }
 
-/** Only its `apiVersion`, `kind` and `metadata` without `managedFields`, with which stored bytes begin: what comes behind them is not looked at. */
+/** Decodes only `apiVersion`, `kind` and `metadata` without `managedFields`. The remaining bytes are not read. */
 export function decodeHead(bytes: Uint8Array, modRevision: Revision): KubernetesObject {
   const stored = asBuffer(bytes);
   const head = JSON.parse(`${textWithoutManagedFields(stored, endOfMetadata(stored))}}`) as KubernetesObject;
@@ -193,7 +204,7 @@ export function decodeHead(bytes: Uint8Array, modRevision: Revision): Kubernetes
   return head;
 }
 
-/** `at` is where it begins; returns what follows it. */
+/** Returns the offset just past the value that starts at `at`. */
 function endOfValue(json: Buffer, at: number): number {
   let depth = 0;
   for (let next = at; next < json.length; next++) {
@@ -206,7 +217,9 @@ function endOfValue(json: Buffer, at: number): number {
   return json.length;
 }
 
-/** Where the closing quote is of the string that opens at `at`, or behind the end. */
+/**
+ * Returns the offset of the closing quote of the string that opens at `at`, or an offset past the end if there is none.
+ */
 function endOfString(json: Buffer, at: number): number {
   let next = at + 1;
   while (next < json.length && json[next] !== quote) next += json[next] === backslash ? 2 : 1;
@@ -217,8 +230,9 @@ function endOfString(json: Buffer, at: number): number {
 type Members = Readonly<Record<string, unknown>>;
 
 /**
- * Stored bytes with these members in `metadata` and `spec`, and with this `status`: as if the object were encoded anew, without reading the rest of it. For
- * kinds that have nothing else behind their metadata; undefined if the object has no `spec`.
+ * Returns the stored bytes with the given `metadata` and `spec` members set and `status` replaced, without parsing the
+ * rest. Only for kinds that have nothing but spec and status after the metadata. Returns undefined if the object has no
+ * `spec`.
  */
 export function withMembers(
   bytes: Uint8Array,
@@ -236,7 +250,10 @@ export function withMembers(
   return Buffer.concat(parts);
 }
 
-/** Adds to `parts` all from `from` to the end of the object whose members begin at `begin`; returns what follows that. */
+/**
+ * Appends to `parts` the bytes from `from` to the end of the object whose members start at `begin`, with `members` set.
+ * Returns the offset just past that object.
+ */
 function copyWith(stored: Buffer, from: number, begin: number, members: Members, parts: Uint8Array[]): number {
   const names = sortedKeys(members).filter((name) => members[name] !== undefined);
   const textOf = (name: string) => `${JSON.stringify(name)}:${canonicalJson(members[name])}`;
@@ -258,7 +275,7 @@ function copyWith(stored: Buffer, from: number, begin: number, members: Members,
   return at + 1;
 }
 
-/** Of a field, with the one whose name begins at `at`: those are ASCII letters. */
+/** Compares `name` with the stored member name that starts at `at`. Both must be ASCII. */
 function compareName(name: string, stored: Buffer, at: number): number {
   for (let index = 0; index < name.length; index++) {
     const difference = name.charCodeAt(index) - stored[at + index]!;
@@ -267,17 +284,20 @@ function compareName(name: string, stored: Buffer, at: number): number {
   return stored[at + name.length] === quote ? 0 : -1;
 }
 
-/** The stored bytes with the resource version in place. */
+/** Returns the stored bytes with the resource version inserted. */
 export function withResourceVersion(bytes: Uint8Array, modRevision: Revision): Buffer {
   const stored = asBuffer(bytes);
   const target = Buffer.allocUnsafe(stored.length + maxResourceVersionBytes);
   return target.subarray(0, writeWithResourceVersion(target, 0, stored, modRevision));
 }
 
-/** What the resource version adds at most. */
+/** The maximum number of bytes that the resource version adds. */
 export const maxResourceVersionBytes = Buffer.byteLength(`"resourceVersion":"${2n ** 64n}",`);
 
-/** The same into `target` at `at`, which has room for it; returns where it ends. */
+/**
+ * Like {@link withResourceVersion}, but writes to `target` at `at` and returns the end offset. `target` must be large
+ * enough.
+ */
 export function writeWithResourceVersion(target: Buffer, at: number, bytes: Uint8Array, modRevision: Revision): number {
   const stored = asBuffer(bytes);
   // Quotes inside JSON strings are escaped, so the first occurrence is the member itself.

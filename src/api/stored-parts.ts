@@ -1,19 +1,20 @@
 /**
- * A stored object (storage-codec.ts) in two parts, for answers that show its metadata whole and of the rest a few fields: the metadata stays text, and what is
- * parsed leaves out what is never shown in a field of its own: `managedFields`, often the larger part of an object, and what the kind names.
+ * Splits a stored object (storage-codec.ts) for responses, such as tables, that include all metadata but few other
+ * fields. The metadata stays text. The parsed part omits `managedFields`, often the larger part of an object, and the
+ * spec members that the kind lists.
  */
 import { assert } from '../lib/assert.ts';
 import type { KubernetesObject } from './types.ts';
 
 export interface StoredParts {
-  /** `{…}`, with the resource version where there is one. */
+  /** The metadata as JSON text, including the resource version if there is one. */
   readonly metadata: string;
-  /** Without `metadata.managedFields`, `metadata.resourceVersion` and what was to be left out. */
+  /** The object without `metadata.managedFields`, `metadata.resourceVersion` and the omitted spec members. */
   readonly object: KubernetesObject;
 }
 
 const metadataName = '"metadata":{';
-/** What follows the metadata of most kinds. */
+/** The text that follows the metadata in most kinds. */
 const specName = ',"spec":{';
 const managedFields = ['managedFields'];
 const quote = 0x22;
@@ -25,7 +26,7 @@ const curly = 0x20;
 const opening = 0x7b;
 const closing = 0x7d;
 
-/** `revision` 0: the object was not written. `omitted`: lists and objects in `spec`, by name. */
+/** `revision` is 0 if the object was not written. `omitted` names lists and objects in `spec` to skip. */
 export function splitStored(bytes: Uint8Array, revision: number, omitted: readonly string[] = []): StoredParts {
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString();
   const start = text.indexOf(metadataName) + metadataName.length;
@@ -55,7 +56,10 @@ function without(text: string, cuts: readonly Cut[]): string {
   return rest + text.slice(at);
 }
 
-/** Where the object ends whose first member begins at `start`. Its members of these names, with a comma each, become cuts. */
+/**
+ * Returns the end of the object whose first member starts at `start`. Adds a cut for each member in `names`, including
+ * one comma.
+ */
 function endOfObject(text: string, start: number, names: readonly string[], cuts: Cut[]): number {
   let depth = 1;
   let named = -1;
@@ -81,13 +85,16 @@ function isNamed(text: string, start: number, end: number, names: readonly strin
   return names.some((name) => name.length === end - start - 1 && text.startsWith(name, start + 1));
 }
 
-/** The comma before the member, or, where it is the first that stays, the one behind it. Up to `taken` all is cut already. */
+/**
+ * Extends a cut by the preceding comma, or by the following one if no member remains before it. Earlier cuts end at
+ * `taken`.
+ */
 function withComma(text: string, from: number, to: number, taken: number): Cut {
   if (from > taken && text.charCodeAt(from - 1) === comma) return { from: from - 1, to };
   return { from, to: text.charCodeAt(to) === comma ? to + 1 : to };
 }
 
-/** Of its closing quote. */
+/** Returns the index of the string's closing quote. */
 function endOfString(text: string, start: number): number {
   for (let at = text.indexOf('"', start + 1); ; at = text.indexOf('"', at + 1)) {
     assert(at > 0, 'stored bytes are no JSON', { head: text.slice(0, 80) });

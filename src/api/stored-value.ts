@@ -1,8 +1,8 @@
 import { canonicalJson, sortedKeys } from './canonical-json.ts';
 
 /**
- * What reading the canonical JSON text of `value` gives (`canonical-json.ts`), without reading it: sorted members, nothing undefined. Parts
- * that `known`, which was read before, has as the very same value are taken from there.
+ * Returns what parsing the canonical JSON of `value` would return, without serializing it: sorted members and no
+ * undefined values. Parts that are identical by reference in `known`, a previously decoded value, are reused.
  */
 export function storedValue<T>(value: T, known?: unknown): T {
   return stored(value, known) as T;
@@ -20,7 +20,7 @@ function stored(value: unknown, known: unknown): unknown {
   for (const key of sortedKeys(record)) {
     const inner = record[key];
     if (inner === undefined) continue;
-    // Such a label must become a member, not a prototype.
+    // Assigning `__proto__` would set the prototype, so fall back to parsing.
     if (key === '__proto__') return JSON.parse(canonicalJson(value));
     result[key] = stored(inner, before[key]);
   }

@@ -1,6 +1,6 @@
 /**
- * Some fields Kubernetes writes even where there is nothing to say, as null: those of its Go types that are lists or pointers and not `omitempty`. Clients
- * that compare objects, or look into a field without asking whether it is there, count on that. In place.
+ * Sets absent or empty fields to null, in place. Kubernetes serializes list and pointer fields without `omitempty` as
+ * null, and some clients rely on these fields being present.
  */
 export function sayNull<T extends object>(object: T | undefined, ...fields: readonly (keyof T)[]): void {
   if (!object) return;

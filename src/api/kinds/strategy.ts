@@ -1,4 +1,4 @@
-/** What most strategies share: status kept apart from spec, and a generation that moves with the spec. */
+/** Helpers shared by most strategies: separating status from spec updates, and tracking the generation. */
 import { canonicalJson } from '../canonical-json.ts';
 import type { FieldError, Strategy, StrategyContext } from '../definition.ts';
 import type { KubernetesObject, TypedObject } from '../types.ts';
@@ -38,12 +38,15 @@ export function sameJson(a: unknown, b: unknown): boolean {
   return a === b || canonicalJson(a) === canonicalJson(b);
 }
 
-/** In place: the status of `old`, whatever the client sent. */
+/** Replaces the status that the client sent with that of `old`, in place. */
 export function keepStatus(object: TypedObject, old: TypedObject): void {
   keepField(object as KubernetesObject, old as KubernetesObject, 'status');
 }
 
-/** In place, for the status subresource: everything but metadata and status as in `old`; the generation stays. */
+/**
+ * Restores everything except metadata and status from `old`, in place, for the status subresource. Also restores the
+ * generation, ownerReferences and finalizers.
+ */
 export function keepAllButStatus(object: TypedObject, old: TypedObject): void {
   const target = object as KubernetesObject;
   const source = old as KubernetesObject;
@@ -56,7 +59,7 @@ export function keepAllButStatus(object: TypedObject, old: TypedObject): void {
   }
 }
 
-/** As {@link keepAllButStatus}, and labels and annotations stay too. */
+/** Like {@link keepAllButStatus}, but also restores labels and annotations. */
 export function changeOnlyStatus(object: TypedObject, old: TypedObject): void {
   keepAllButStatus(object, old);
   if (!object.metadata || !old.metadata) return;
@@ -73,20 +76,20 @@ export function keepField<T extends object, K extends keyof T>(target: T, source
   else target[field] = source[field];
 }
 
-/** In place: the first generation. */
+/** Sets the generation to 1, in place. */
 export function firstGeneration(object: TypedObject): void {
   object.metadata ??= {};
   object.metadata.generation = 1;
 }
 
-/** In place: the old generation, one more when the spec differs. */
+/** Sets the generation to the old one, plus one if the spec changed. */
 export function moveGeneration(object: TypedObject & { spec?: unknown }, old: TypedObject & { spec?: unknown }): void {
   object.metadata ??= {};
   const before = old.metadata?.generation ?? 0;
   object.metadata.generation = sameJson(object.spec, old.spec) ? before : before + 1;
 }
 
-/** As {@link moveGeneration}, but an object without a generation gets none until its spec changes. */
+/** Like {@link moveGeneration}, but an object without a generation gets none until its spec changes. */
 export function moveOptionalGeneration(
   object: TypedObject & { spec?: unknown },
   old: TypedObject & { spec?: unknown },
@@ -95,7 +98,7 @@ export function moveOptionalGeneration(
   if (object.metadata?.generation === 0) delete object.metadata.generation;
 }
 
-/** For kinds with a status that only its own endpoint changes, and no generation. */
+/** The strategy for kinds without a generation whose status changes only through the status subresource. */
 export const statusApart: Strategy = {
   prepareForCreate(object) {
     delete object.status;

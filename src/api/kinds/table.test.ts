@@ -1,6 +1,6 @@
 /**
- * One row for each kind that is not tested in a file of its own: a valid object, what defaults make of it, what is refused where and why, and what
- * may not change. Causes are `field reason`, as in a Status.
+ * Table-driven tests for the kinds without their own test file. Each row has a valid object, its defaults, invalid
+ * variants and immutable fields. Causes are `field reason`, as in a Status.
  */
 import { describe, expect, test } from 'vitest';
 import type { KubernetesObject } from '../types.ts';

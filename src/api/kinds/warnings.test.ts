@@ -1,4 +1,4 @@
-/** What people are told of objects that are taken all the same, in the words of Kubernetes. */
+/** Tests the warnings for accepted objects, which are worded as in Kubernetes. */
 import { expect, test } from 'vitest';
 import { createCa, issueCertificate } from '../../pki/certificate-authority.ts';
 import type { KubernetesObject } from '../types.ts';

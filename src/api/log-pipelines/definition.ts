@@ -1,4 +1,4 @@
-/** The CustomResourceDefinition of LogPipeline: what it may say, and what its writer is told otherwise. */
+/** The CustomResourceDefinition of LogPipeline, with its schema and validation rules. */
 import type { CustomResourceDefinition, JSONSchemaProps } from '../generated/types/apiextensions-v1.ts';
 import { record, rules, text } from '../volume-snapshots/schema.ts';
 import { logFormats, logGroup, logPipelines, logSources, logSystemNamespace, usualNodeFiles } from './types.ts';
@@ -16,7 +16,10 @@ const names = (description: string): JSONSchemaProps => ({
 
 const field = (description: string): JSONSchemaProps => text(description, { minLength: 1, maxLength: 253 });
 
-/** An expression that cannot be read is an error of the rule, which says what is wrong with it. */
+/**
+ * A string that must be a valid RE2 pattern. An invalid one fails the rule's evaluation, which reports the syntax
+ * error.
+ */
 const pattern = (description: string): JSONSchemaProps =>
   text(`${description} RE2.`, {
     minLength: 1,

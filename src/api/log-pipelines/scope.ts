@@ -1,8 +1,8 @@
 import { type LogPipeline, logSystemNamespace } from './types.ts';
 
 /**
- * Whether every node runs the pipeline, and not only those with pods of its namespace. Events are on whichever node a
- * master has handed them to.
+ * Whether every node runs the pipeline, rather than only nodes with pods in its namespace. A master may forward Events
+ * to any node.
  */
 export function isOnEveryNode({ metadata, spec }: Pick<LogPipeline, 'metadata' | 'spec'>): boolean {
   return metadata.namespace === logSystemNamespace || spec.sources?.includes('events') === true;

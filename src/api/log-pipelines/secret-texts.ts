@@ -1,4 +1,4 @@
-/** Settings of an output that are in Secrets: `{secretKeyRef: {name, key}}` stands anywhere in place of a text. Pure. */
+/** Secret references in output settings: `{secretKeyRef: {name, key}}` may replace any string. Pure. */
 import type { LogPipelineOutput, LogPipelineSpec, SecretText } from './types.ts';
 
 /** Names of the Secrets that a pipeline needs, each once. */
@@ -11,7 +11,7 @@ export function secretsOf({ output }: LogPipelineSpec): string[] {
   return [...names];
 }
 
-/** The settings with texts in the places of references. @throws what `read` throws */
+/** Returns the settings with each Secret reference replaced by the result of `read`. Errors from `read` propagate. */
 export function replaceSecrets(output: LogPipelineOutput, read: (text: SecretText) => unknown): LogPipelineOutput {
   const replace = (value: unknown): unknown => {
     if (Array.isArray(value)) return value.map(replace);

@@ -1,6 +1,7 @@
 /**
- * Server-side apply: an applied configuration on a live object. The applier owns exactly what its configuration names; what it named before and does
- * not any more goes, unless somebody else owns it; changing what others own is a conflict, or, forced, takes it from them.
+ * Server-side apply. The applier owns exactly the fields in its configuration. Fields that it applied earlier and omits
+ * now are removed, unless another manager owns them. Changing another manager's field is a conflict, unless `force`
+ * transfers the ownership.
  */
 import type { KubernetesObject } from '../types.ts';
 import { type Conflict, conflictError } from './conflicts.ts';
@@ -24,18 +25,18 @@ import { fieldsOf, withNamedFields } from './to-fields.ts';
 import { Comparisons, trackUpdate, type Writer, withoutUnowned } from './track-update.ts';
 import type { Versions } from './versions.ts';
 
-/** Owner of what was there before anybody applied, where nobody kept track. */
+/** The manager that owns the existing fields of an object without managed fields. */
 export const beforeFirstApply = 'before-first-apply';
 
 export interface Applied {
-  /** In the version of the request; parts that went may be null. */
+  /** The object in the request's version. Removed parts may be null. */
   readonly object: KubernetesObject;
   readonly managers: readonly Manager[];
 }
 
 /**
- * @param live as stored; of a new object only its type
- * @param configuration as sent, in the version of the request
+ * @param live the stored object; for a new object, only its apiVersion and kind
+ * @param configuration the applied object, in the request's version
  * @throws ApiError Conflict
  */
 export function applyConfiguration(
@@ -66,7 +67,7 @@ export function applyConfiguration(
   const owned = withoutUnowned(fields);
   const { changed, removed } = comparisons.of(apiVersion)!;
   const same = isEmptySet(withoutUnowned(changed)) && isEmptySet(withoutUnowned(removed));
-  // Only a change of the object counts as one.
+  // Update the entry's timestamp only if the object changed.
   const kept = same ? last?.time : time;
   const rest = comparisons.rest(others);
   if (isEmptySet(owned)) return { object: after, managers: rest };
@@ -86,7 +87,7 @@ function conflictsWith(comparisons: Comparisons, others: readonly Manager[]): Co
   });
 }
 
-/** kubectl may take over what it applied itself on the client's side, as long as it is still as it was. */
+/** Drops conflicts on fields that kubectl set with client-side apply and that are unchanged since. */
 function withoutLastApplied(
   conflicts: readonly Conflict[],
   live: ReturnType<Versions['current']>,
@@ -96,7 +97,7 @@ function withoutLastApplied(
   return own ? conflicts.filter(({ path }) => !hasPath(own, path)) : conflicts;
 }
 
-/** Without what this applier named last time, names no more, and nobody else owns. */
+/** Removes the fields that this applier set last time, now omits, and no other manager owns. */
 function prune(
   versions: Versions,
   merged: KubernetesObject,
@@ -121,7 +122,7 @@ function prune(
     const gone = difference(named(type, fieldsOf(type, whole.object)), keep);
     pruned = toStored(withoutFields(type, whole.object, gone), version);
   }
-  // Items that only hold what somebody else still has below them stay.
+  // Keep items that still contain fields owned by another manager.
   const part = versions.convert(pruned, last.apiVersion)!;
   const gone = difference(
     named(seen.type, fieldsOf(seen.type, seen.object)),
@@ -140,7 +141,7 @@ function managedByVersion(first: string, managers: readonly Manager[]): Map<stri
   return result;
 }
 
-/** The entry of an apply that makes a new object. */
+/** Returns the managed fields for an apply that creates the object. */
 export function managedFieldsOfApplied(type: FieldType, configuration: KubernetesObject, applier: Writer) {
   const { name, apiVersion, subresource, time } = applier;
   const fields = withoutUnowned(recursiveDifference(fieldsOf(type, configuration), applier.ignored));

@@ -1,6 +1,6 @@
 /**
- * What one state of an object has that another has not: which paths a writer changed or added, and which are gone. Runs with every write, so it
- * builds the sets while it walks.
+ * Compares two states of an object and returns the changed, added and removed paths. It runs on every write, so it
+ * builds the sets in a single pass.
  */
 import { emptyFields, type FieldSet, type MutableFieldSet, nodeOf } from './field-set.ts';
 import { type FieldType, fieldTypeOf, type ListType, type MapType, typeOfValue } from './field-type.ts';
@@ -13,14 +13,14 @@ export interface Comparison {
   readonly removed: FieldSet;
 }
 
-/** From `before` to `after`; neither is changed. */
+/** Returns the changes from `before` to `after`, without mutating either. */
 export function compareFields(type: FieldType, before: JsonMap, after: JsonMap): Comparison {
   const walk = new Comparer();
   walk.compare(type, before, after);
   return { changed: walk.changed ?? emptyFields, removed: walk.removed ?? emptyFields };
 }
 
-/** All paths of a value that is new or gone as a whole; never empty, as the value itself counts. */
+/** Returns all paths of a value that was added or removed as a whole, including the value's own. */
 function everything(type: FieldType, value: unknown): FieldSet {
   const actual = typeOfValue(type, value);
   if (actual.kind === 'scalar' || (actual.kind === 'list' ? actual.mode === 'atomic' : actual.atomic))
@@ -36,7 +36,7 @@ function everything(type: FieldType, value: unknown): FieldSet {
     for (const item of asList(value)) {
       const element = itemElement(actual, item);
       if (element === undefined) continue;
-      // Of items that are there twice, only that they are there.
+      // For duplicate items, record only the item's path and not its fields.
       below[element] = element in below ? emptyFields : everything(actual.element, item);
     }
   }
@@ -48,7 +48,7 @@ function elementOf(type: MapType, key: string): string {
 }
 
 class Comparer {
-  /** Of the last comparison; undefined for nothing. */
+  /** The result of the last comparison; undefined if empty. */
   changed: FieldSet | undefined;
   removed: FieldSet | undefined;
 
@@ -111,7 +111,7 @@ class Comparer {
         if (!sameValue(old, fresh)) found.change(element, emptyFields);
         return;
       }
-      // Of items that are there twice, only that they are there.
+      // For duplicate items, record only the item's path and not its fields.
       this.compare(type.element, old.length > 1 ? undefined : old[0], fresh.length > 1 ? undefined : fresh[0]);
       found.add(element, this);
       if (old.length > 1) found.remove(element, emptyFields);
@@ -124,7 +124,7 @@ class Comparer {
   }
 }
 
-/** What was found below one path. */
+/** Collects the changes below one path. */
 class Found {
   changed: MutableFieldSet | undefined;
   removed: MutableFieldSet | undefined;

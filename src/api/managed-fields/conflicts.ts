@@ -1,4 +1,4 @@
-/** An apply that would change what others own. */
+/** Builds the error for an apply that would change fields owned by other managers. */
 import { ApiError, type StatusCause } from '../status.ts';
 import type { Manager } from './managers.ts';
 import { formatPath } from './path-element.ts';
@@ -8,10 +8,10 @@ export interface Conflict {
   readonly path: readonly string[];
 }
 
-/** More causes than this are counted, but not told. */
+/** Further conflicts are counted but not listed. */
 const maxToldConflicts = 1000;
 
-/** 409 in upstream's words, which clients show as they are. */
+/** Returns a 409 worded as in Kubernetes, because clients display it verbatim. */
 export function conflictError(conflicts: readonly Conflict[]): ApiError {
   const told = conflicts.slice(0, maxToldConflicts);
   const causes: StatusCause[] = told.map(({ manager, path }) => ({

@@ -1,22 +1,22 @@
 /**
- * Sets of field paths, in the very form in which they are stored: FieldsV1. A key is one path element (`f:NAME`, `k:{…}`, `v:VALUE`, `i:INDEX`;
- * see `path-element.ts`), its value the set below it; `.` says that the path itself is a member, and an empty object is a member without
- * anything below. The root stands for no path: there `{}` is the empty set.
+ * Sets of field paths, represented directly in their stored form, FieldsV1. Each key is a path element (`f:NAME`,
+ * `k:{…}`, `v:VALUE`, `i:INDEX`; see `path-element.ts`), and its value is the set below it. `.` marks the path itself
+ * as a member, and an empty object is a member without children. At the root, `{}` is the empty set.
  *
  *     {"f:spec": {"f:replicas": {}, "f:selector": {".": {}, "f:app": {}}}}     .spec.replicas, .spec.selector, .spec.selector.app
  *
- * Sets are values: no function here changes one, results may share parts.
+ * Sets are immutable, and results may share parts with their inputs.
  */
 export interface FieldSet {
   readonly [element: string]: FieldSet;
 }
 
-/** A set while it is built. */
+/** A set under construction. */
 export type MutableFieldSet = { [element: string]: FieldSet };
 
 export const emptyFields: FieldSet = Object.freeze({});
 
-/** The key that makes a path with something below it a member. */
+/** The key that marks a path with children as a member. */
 export const self = '.';
 
 export function isEmptySet(set: FieldSet): boolean {
@@ -24,12 +24,12 @@ export function isEmptySet(set: FieldSet): boolean {
   return true;
 }
 
-/** Of what stands at an element: is the path itself in the set? */
+/** Whether the node's own path is in the set. */
 export function isMember(node: FieldSet): boolean {
   return self in node || isEmptySet(node);
 }
 
-/** What stands at an element, from its two parts; undefined when neither is there. */
+/** Builds a node from its membership and its children. Returns undefined if it has neither. */
 export function nodeOf(member: boolean, below: FieldSet): FieldSet | undefined {
   if (isEmptySet(below)) return member ? emptyFields : undefined;
   return member ? { [self]: emptyFields, ...below } : below;
@@ -58,7 +58,7 @@ function unionNode(a: FieldSet, b: FieldSet): FieldSet {
   return nodeOf(member, union(withoutSelf(a), withoutSelf(b))) ?? emptyFields;
 }
 
-/** Paths of `a` that are not in `b`. What is below a path of `b` stays. */
+/** Returns the paths of `a` that are not in `b`. Children of a path in `b` are kept. */
 export function difference(a: FieldSet, b: FieldSet): FieldSet {
   return combine(a, b, (left, right) =>
     nodeOf(isMember(left) && !isMember(right), difference(below(left), below(right))),
@@ -77,7 +77,7 @@ function below(node: FieldSet): FieldSet {
   return withoutSelf(node);
 }
 
-/** `a` with `change` where both have something. */
+/** Returns `a` with `change` applied to every element that both sets have. */
 function combine(
   a: FieldSet,
   b: FieldSet,
@@ -134,7 +134,7 @@ export function setOfPath(path: readonly string[]): FieldSet {
   return path.reduceRight<FieldSet>((node, element) => ({ [element]: node }), emptyFields);
 }
 
-/** All paths, the shorter first at each level, in the order of their elements. */
+/** Returns all paths. At each level, members come before deeper paths, sorted by element. */
 export function pathsOf(set: FieldSet, prefix: readonly string[] = []): string[][] {
   const elements = Object.keys(set)
     .filter((element) => element !== self)

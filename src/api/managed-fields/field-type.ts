@@ -1,6 +1,7 @@
 /**
- * What managed fields need to know of a schema: which maps and lists are one value (atomic), which are merged, and by which keys.
- * Made once from the schemas of the built-in kinds, or from a structural schema; where a schema says nothing, maps are merged and lists are atomic.
+ * The schema information that managed fields need: which maps and lists are atomic, which are merged, and by which
+ * keys. It is compiled from a built-in or structural schema. Without schema information, maps are merged and lists are
+ * atomic.
  */
 import type { Schema, SchemaSet } from '../schema/schema.ts';
 
@@ -11,7 +12,7 @@ export interface ScalarType {
   readonly scalar: 'string' | 'numeric' | 'boolean' | 'untyped';
 }
 
-/** Whatever value is there decides: maps merged key by key, lists atomic. */
+/** The type follows from the value: maps are merged by key, and lists are atomic. */
 export interface AnyType {
   readonly kind: 'any';
 }
@@ -20,9 +21,9 @@ export interface MapType {
   readonly kind: 'map';
   readonly atomic: boolean;
   readonly fields: ReadonlyMap<string, StructField>;
-  /** Of keys that are no declared field; absent: there are none. */
+  /** The type of undeclared keys; undefined if none are allowed. */
   readonly element: FieldType | undefined;
-  /** Fields that are always there. */
+  /** The fields whose `always` flag is set. */
   readonly always: readonly StructField[];
 }
 
@@ -32,8 +33,8 @@ export interface StructField {
   readonly element: string;
   readonly type: FieldType;
   /**
-   * A client in Go cannot leave the field out: absent is the same as `zero`. It decides whether `.spec` counts as changed by whoever writes
-   * the first field in it.
+   * Whether Go clients always serialize the field, so that absent equals `zero`. This determines whether writing the
+   * first field in `.spec` also counts as changing `.spec` itself.
    */
   readonly always: boolean;
   readonly zero: unknown;
@@ -42,7 +43,7 @@ export interface StructField {
 export interface ListType {
   readonly kind: 'list';
   readonly mode: 'atomic' | 'set' | 'map';
-  /** Of `map`, sorted by name. */
+  /** The keys of a `map` list, sorted by name. */
   readonly keys: readonly ListKey[];
   readonly element: FieldType;
 }
@@ -59,19 +60,19 @@ const anyMap: MapType = { kind: 'map', atomic: false, fields: new Map(), element
 const anyList: ListType = { kind: 'list', mode: 'atomic', keys: [], element: anyType };
 const anyScalar: ScalarType = { kind: 'scalar', scalar: 'untyped' };
 
-/** The type by which a value is walked: `any` becomes what the value is. */
+/** Resolves the type `any` to the concrete type of the value. */
 export function typeOfValue(type: FieldType, value: unknown): Exclude<FieldType, AnyType> {
   if (type.kind !== 'any') return type;
   if (Array.isArray(value)) return anyList;
   return value !== null && typeof value === 'object' ? anyMap : anyScalar;
 }
 
-/** Of a key of a map. */
+/** Returns the type of the value at `key` in a map. */
 export function fieldTypeOf(type: MapType, key: string): FieldType | undefined {
   return type.fields.get(key)?.type ?? type.element;
 }
 
-/** Of a definition in the set, such as `io.k8s.api.apps.v1.Deployment`. */
+/** Returns the cached type of a definition, such as `io.k8s.api.apps.v1.Deployment`. */
 export function fieldTypeOfDefinition(schemas: SchemaSet, name: string): FieldType {
   let compiler = compilers.get(schemas);
   if (!compiler) {
@@ -83,12 +84,12 @@ export function fieldTypeOfDefinition(schemas: SchemaSet, name: string): FieldTy
 
 const compilers = new WeakMap<SchemaSet, Compiler>();
 
-/** Of a structural schema. Its owner keeps the result: it is made anew each time. */
+/** Compiles the type of a structural schema. The result is not cached, so callers should keep it. */
 export function fieldTypeOfSchema(schemas: SchemaSet, schema: Schema): FieldType {
   return new Compiler(schemas, true).schema(schema);
 }
 
-/** Of a custom resource, whose own schema says nothing of the metadata; absent: any fields. */
+/** Compiles the type of a custom resource, adding the standard metadata. Without a schema, any field is allowed. */
 export function fieldTypeOfCustomResource(schemas: SchemaSet, schema: Schema | undefined): FieldType {
   return fieldTypeOfSchema(schemas, asResource(schema ?? { 'x-kubernetes-preserve-unknown-fields': true }));
 }
@@ -114,7 +115,7 @@ class Compiler {
   readonly #schemas: SchemaSet;
   readonly #definitions = new Map<string, FieldType>();
 
-  /** Objects are kept as they are sent: no field is there by itself. */
+  /** Whether objects are stored as sent, so that no field has an implicit zero value. */
   readonly #structural: boolean;
 
   constructor(schemas: SchemaSet, structural: boolean) {
@@ -131,7 +132,7 @@ class Compiler {
       this.#definitions.set(name, type);
       return type;
     }
-    // Entered before it is filled: definitions may contain themselves.
+    // Register the type before filling it, because definitions can be recursive.
     const type = newMap(schema);
     this.#definitions.set(name, type);
     this.#fill(type, schema);
@@ -221,7 +222,7 @@ function newMap(schema: Schema): Mutable<MapType> {
   };
 }
 
-/** A marker beside a `$ref` counts more than the one in the definition. */
+/** A map type marker next to a `$ref` overrides the one in the referenced definition. */
 function withMapType(type: FieldType, schema: Schema): FieldType {
   const wanted = schema['x-kubernetes-map-type'];
   if (wanted === undefined || type.kind !== 'map' || type.atomic === (wanted === 'atomic')) return type;

@@ -1,6 +1,6 @@
 /**
- * The annotation in which `kubectl apply` without `--server-side` keeps what it applied: it lets kubectl move an object to server-side apply
- * without conflicts with itself, and back.
+ * The annotation in which client-side `kubectl apply` records the applied configuration. It lets kubectl switch an
+ * object to server-side apply and back without conflicting with itself.
  */
 import { canonicalJson } from '../canonical-json.ts';
 import type { KubernetesObject } from '../types.ts';
@@ -13,10 +13,12 @@ import { isMap } from './values.ts';
 
 export const lastAppliedAnnotation = 'kubectl.kubernetes.io/last-applied-configuration';
 
-/** Only under this name. */
+/** The annotation is honored only for this field manager. */
 export const kubectlManager = 'kubectl';
 
-/** What the annotation names and is still in the object as it was; undefined when there is none that can be used. */
+/**
+ * Returns the fields in the annotation that are unchanged in the object, or undefined if there is no usable annotation.
+ */
 export function fieldsFromLastApplied(
   type: FieldType,
   live: KubernetesObject,
@@ -39,7 +41,10 @@ function parsed(text: string): unknown {
   }
 }
 
-/** In place: where kubectl keeps the annotation, it tells of the new configuration; left out when there is no room for it. */
+/**
+ * Updates an existing last-applied annotation to the new configuration, in place. Removes it if the annotations would
+ * exceed `maxBytes`.
+ */
 export function updateLastApplied(object: KubernetesObject, configuration: KubernetesObject, maxBytes: number): void {
   const annotations = object.metadata?.annotations;
   if (!annotations?.[lastAppliedAnnotation] || !object.metadata) return;

@@ -1,4 +1,7 @@
-/** The rules of structured merge, on schemas made for them; what they make of Kubernetes' own kinds is in `src/apiserver/verbs/apply.test.ts`. */
+/**
+ * Tests the structured merge rules on purpose-built schemas. `src/apiserver/verbs/apply.test.ts` covers the built-in
+ * kinds.
+ */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { builtInSchemas, type Schema, SchemaSet } from '../schema/schema.ts';
@@ -525,7 +528,10 @@ describe('for any configurations', () => {
 
 type Configuration = Partial<Record<string, unknown>>;
 
-/** A part that shares no field with the other half: of what is one value, one side only; of maps and lists, own keys. */
+/**
+ * Returns a half that shares no field with the other: each atomic value goes to one side, and maps and lists get
+ * distinct keys.
+ */
 function half(whole: Configuration, prefix: string, field: string, sides: readonly boolean[]): Configuration {
   const { map, set, named, struct } = whole as {
     map?: Record<string, string>;

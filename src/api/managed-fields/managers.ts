@@ -1,4 +1,6 @@
-/** `metadata.managedFields`: who owns which fields, one entry for each manager, operation, version and subresource. */
+/**
+ * Encodes and decodes `metadata.managedFields`, which has one entry per manager, operation, version and subresource.
+ */
 import type { ManagedFieldsEntry } from '../generated/types/meta-v1.ts';
 import { emptyFields, type FieldSet, isEmptySet, union } from './field-set.ts';
 import { canonicalSet } from './path-element.ts';
@@ -12,7 +14,7 @@ export interface Manager {
   readonly fields: FieldSet;
 }
 
-/** Writers that only update are kept apart up to this many; the oldest beyond it share an entry. */
+/** The maximum number of Update entries. Beyond it, the oldest are merged. */
 export const maxUpdateManagers = 10;
 const oldUpdatesName = 'ancient-changes';
 
@@ -20,14 +22,15 @@ const oldUpdatesName = 'ancient-changes';
 export const maxManagerNameLength = 128;
 export const maxSubresourceNameLength = 256;
 
-/** Says which entries are one. An applier keeps its entry when it changes to another version. */
+/** Returns the identity of an entry. An applier keeps its entry when it switches to another version. */
 export function managerKey(manager: Pick<Manager, 'name' | 'operation' | 'apiVersion' | 'subresource'>): string {
   const version = manager.operation === 'Apply' ? '' : manager.apiVersion;
   return JSON.stringify([manager.operation, version, manager.subresource ?? '', manager.name]);
 }
 
 /**
- * From the wire. `trusted` entries are those of the store, whose sets are in canonical form. Undefined when an entry is none.
+ * Decodes managed fields, or returns undefined if an entry is invalid. `trusted` entries come from the store and are
+ * already canonical.
  */
 export function decodeManagers(
   entries: readonly ManagedFieldsEntry[] | undefined,
@@ -53,7 +56,10 @@ export function decodeManagers(
   return [...managers.values()];
 }
 
-/** To the wire, sorted: appliers first, then by time, name, version, subresource. Undefined for none. */
+/**
+ * Encodes managers with appliers first, then sorted by time, name, version and subresource. Returns undefined if none
+ * owns a field.
+ */
 export function encodeManagers(managers: readonly Manager[]): ManagedFieldsEntry[] | undefined {
   const kept = managers.filter((manager) => !isEmptySet(manager.fields));
   if (kept.length === 0) return undefined;
@@ -83,7 +89,7 @@ function compareText(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-/** A client asks for all of it to be forgotten: an empty list, or a list of one empty entry. */
+/** Whether the client requests a reset of the managed fields, with an empty list or a single empty entry. */
 export function isReset(entries: readonly ManagedFieldsEntry[] | undefined): boolean {
   if (!entries) return false;
   return (
@@ -91,7 +97,7 @@ export function isReset(entries: readonly ManagedFieldsEntry[] | undefined): boo
   );
 }
 
-/** The oldest updates of a version in one entry, so that there are no more than `maxUpdateManagers`. */
+/** Merges the oldest Update entries of each version, to stay within `maxUpdateManagers`. */
 export function capUpdateManagers(managers: readonly Manager[]): readonly Manager[] {
   let count = managers.filter(({ operation }) => operation === 'Update').length;
   if (count <= maxUpdateManagers) return managers;

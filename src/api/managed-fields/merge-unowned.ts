@@ -1,16 +1,21 @@
 /**
- * A configuration merged into an object on nobody's behalf, as admission policies do it: no field gets an owner, and nothing that was named before goes.
- * What is atomic must not be in it: the rest of such a list or map would be lost without anybody having meant that.
+ * Merges a configuration into an object without tracking ownership, as mutating admission policies do. No field gets an
+ * owner or is pruned. Atomic values are rejected, because replacing one would unintentionally drop the rest of its
+ * content.
  */
 import { type FieldType, typeOfValue } from './field-type.ts';
 import { mergeApplied } from './merge.ts';
 import { listErrors, validateApplied } from './validate.ts';
 import { isMap, type JsonMap } from './values.ts';
 
-/** The configuration does not fit the object's type, or is of no use. */
+/** The configuration does not match the object's type, or contains atomic values. */
 export class MergeError extends Error {}
 
-/** The result shares parts with both; neither is changed. @throws MergeError in upstream's words */
+/**
+ * Mutates neither argument, but the result shares parts with both.
+ *
+ * @throws MergeError worded as in Kubernetes
+ */
 export function mergeUnowned(type: FieldType, object: JsonMap, configuration: JsonMap): JsonMap {
   const errors = validateApplied(type, configuration);
   if (errors.length > 0) {
@@ -34,7 +39,7 @@ function atomicPaths(type: FieldType, value: unknown, path: string): string[] {
   if (actual.kind !== 'map' || !isMap(value)) return [];
   const below = Object.entries(value).flatMap(([name, inner]) => {
     const field = actual.fields.get(name);
-    // Upstream does not look into maps with keys of their own.
+    // Like Kubernetes, check only declared fields and not the values of free-form maps.
     return field ? atomicPaths(field.type, inner, `${path}.${name}`) : [];
   });
   return actual.atomic ? [path, ...below] : below;

@@ -1,4 +1,4 @@
-/** An applied configuration merged into the live object. What the configuration does not speak of stays; deleting is `remove.ts`. */
+/** Merges an applied configuration into the live object. Fields that it omits are kept; `remove.ts` handles removal. */
 import { setOwn } from '../patch/merge-patch.ts';
 import { type FieldType, type ListType, type MapType, typeOfValue } from './field-type.ts';
 import { itemElement } from './path-element.ts';
@@ -33,14 +33,14 @@ function mergeMaps(type: MapType, live: unknown, applied: unknown): unknown {
 }
 
 /**
- * The items of both, each once. Those of `applied` stand in its order; those that only `live` has keep their place relative to the
- * shared ones before them, ahead of what is new.
+ * Merges the items of both lists. Applied items keep their applied order. Items only in `live` keep their position
+ * relative to the preceding shared items, ahead of new ones.
  */
 function mergeLists(type: ListType, live: readonly unknown[], applied: readonly unknown[]): unknown[] {
   const left = keyed(type, live);
   const right = keyed(type, applied);
   const inLive = new Map<string, unknown>();
-  // What is there twice is not merged with, but replaced.
+  // Duplicate live items are replaced rather than merged.
   for (const { element, item } of left) inLive.set(element, inLive.has(element) ? undefined : item);
   const inApplied = new Set(right.map(({ element }) => element));
   const shared = right.map(({ element }) => element).filter((element) => inLive.has(element));
@@ -65,7 +65,7 @@ function mergeLists(type: ListType, live: readonly unknown[], applied: readonly 
       result.push(mine.item);
       at++;
     } else if (mine && (done.has(mine.element) || (theirs && shared[nextShared] !== mine.element))) {
-      // Shared, but it stands elsewhere in what is applied.
+      // The item is in both lists, but at another position in the applied one.
       at++;
     } else if (theirs) {
       take(theirs);

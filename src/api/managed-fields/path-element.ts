@@ -1,12 +1,13 @@
 /**
- * One step of a field path, as text: `f:NAME` a field or map key, `k:{"name":"a"}` the item of a list with these keys (sorted), `v:"x"` the item of a set
- * with this value, `i:0` the item at an index. Equal steps have equal texts, as long as they were made here.
+ * The text form of one step in a field path: `f:NAME` is a field or map key, `k:{"name":"a"}` the list item with these
+ * (sorted) keys, `v:"x"` the set item with this value, and `i:0` the item at an index. This module produces equal text
+ * for equal steps.
  */
 import type { FieldSet, MutableFieldSet } from './field-set.ts';
 import { emptyFields, self } from './field-set.ts';
 import type { ListType } from './field-type.ts';
 
-/** Undefined for an item that has none of the keys, or is no item for such a list. */
+/** Returns undefined if the item has none of the list's keys or has the wrong type. */
 export function itemElement(type: ListType, item: unknown): string | undefined {
   if (type.mode === 'set') {
     return item === null || typeof item === 'object' || item === undefined ? undefined : `v:${JSON.stringify(item)}`;
@@ -22,7 +23,7 @@ export function itemElement(type: ListType, item: unknown): string | undefined {
   return text === '' ? undefined : `${text}}`;
 }
 
-/** As people read it: `.spec`, `[name="a"]`, `[="x"]`, `[0]`. */
+/** Formats an element for display: `.spec`, `[name="a"]`, `[="x"]`, `[0]`. */
 export function formatElement(element: string): string {
   const value = element.slice(2);
   switch (element.slice(0, 2)) {
@@ -43,12 +44,11 @@ export function formatPath(path: readonly string[]): string {
   return path.map(formatElement).join('');
 }
 
-/** Levels of a set that a client may send. */
+/** The maximum depth of a set from a client. */
 const maxDepth = 200;
 
 /**
- * A set from a client, with each element in the one form that is compared here; elements of unknown kinds are dropped.
- * Undefined when it is no set.
+ * Canonicalizes a set from a client, dropping elements of unknown kinds. Returns undefined if it is not a valid set.
  */
 export function canonicalSet(value: unknown, depth = 0): FieldSet | undefined {
   if (value === null || typeof value !== 'object' || Array.isArray(value) || depth > maxDepth) return undefined;
@@ -65,12 +65,12 @@ export function canonicalSet(value: unknown, depth = 0): FieldSet | undefined {
     if (!set) return undefined;
     result[element] = set;
   }
-  // A member alone is written without its mark.
+  // A member without children is written as `{}`, without the `.` key.
   if (self in result && Object.keys(result).length === 1) return emptyFields;
   return result;
 }
 
-/** Empty for one of an unknown kind. */
+/** Returns an empty string for an unknown kind of element, and undefined for a malformed one. */
 function canonicalElement(element: string): string | undefined {
   const kind = element.slice(0, 2);
   if (kind.length < 2 || kind[1] !== ':') return undefined;

@@ -1,9 +1,9 @@
-/** Sets that were stored under an older schema: whoever owned parts of what is atomic now owns it as a whole. */
+/** Adapts sets stored under an older schema: a manager that owned part of a now atomic value owns all of it. */
 import { emptyFields, type FieldSet, isEmptySet, isMember, type MutableFieldSet, self } from './field-set.ts';
 import type { FieldType } from './field-type.ts';
 import { elementType } from './to-fields.ts';
 
-/** The same set when there is nothing to do. */
+/** Returns the same set if nothing changes. */
 export function reconcileSet(type: FieldType | undefined, set: FieldSet): FieldSet {
   let result: MutableFieldSet | undefined;
   for (const element in set) {

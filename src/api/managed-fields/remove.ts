@@ -1,11 +1,11 @@
-/** An object without the paths of a set. */
+/** Removes the paths of a field set from an object. */
 import { setOwn } from '../patch/merge-patch.ts';
 import { type FieldSet, isEmptySet, isMember } from './field-set.ts';
 import { type FieldType, fieldTypeOf, typeOfValue } from './field-type.ts';
 import { itemElement } from './path-element.ts';
 import { isMap } from './values.ts';
 
-/** Null where nothing is left of a map or list. The result shares parts with `value`, which is not changed. */
+/** A map or list that ends up empty becomes null. `value` is not mutated, but the result shares parts with it. */
 export function removeFields(type: FieldType, value: unknown, set: FieldSet): unknown {
   const actual = typeOfValue(type, value);
   if (actual.kind === 'scalar') return value;
@@ -32,7 +32,7 @@ export function removeFields(type: FieldType, value: unknown, set: FieldSet): un
   return null;
 }
 
-/** As `removeFields`, for a whole object: an empty set takes nothing. */
+/** Like `removeFields`, for a whole object. An empty set removes nothing. */
 export function withoutFields(type: FieldType, object: Readonly<Record<string, unknown>>, set: FieldSet) {
   if (isEmptySet(set)) return object;
   return (removeFields(type, object, set) ?? {}) as Readonly<Record<string, unknown>>;

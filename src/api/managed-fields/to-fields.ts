@@ -1,10 +1,10 @@
-/** The set of a configuration: what whoever applies it says to own. Leaves, items of merged lists, and keys that no schema declares. */
+/** Computes the fields that applying a configuration claims: leaves, items of merged lists, and undeclared keys. */
 import { emptyFields, type FieldSet, isEmptySet, isMember, type MutableFieldSet, nodeOf, self } from './field-set.ts';
 import { type FieldType, fieldTypeOf, typeOfValue } from './field-type.ts';
 import { itemElement } from './path-element.ts';
 import { asList, asMap, hasKeys, isMap } from './values.ts';
 
-/** Of the object as a whole; the root itself is no path. */
+/** Returns the field set of a whole object. The root itself is not a member. */
 export function fieldsOf(type: FieldType, value: unknown): FieldSet {
   const node = nodeFields(type, value);
   return node?.below ?? emptyFields;
@@ -46,7 +46,9 @@ function nodeFields(type: FieldType, value: unknown): Node {
   return isEmptySet(below) ? nothing : { member: false, below };
 }
 
-/** The set with every declared field on the way to a path: taking a path away takes what holds nothing else with it. */
+/**
+ * Adds every declared field that leads to a path of the set, so that removing a path also removes parents left empty.
+ */
 export function withNamedFields(type: FieldType | undefined, set: FieldSet): FieldSet {
   const result: MutableFieldSet = {};
   for (const element in set) {
@@ -62,7 +64,7 @@ export function withNamedFields(type: FieldType | undefined, set: FieldSet): Fie
   return result;
 }
 
-/** Of what stands at an element; undefined when the schema has no such. */
+/** Returns the type of the value at a path element, or undefined if the schema has no such element. */
 export function elementType(type: FieldType | undefined, element: string): FieldType | undefined {
   if (type?.kind === 'any') return type;
   if (type?.kind === 'map' && element.startsWith('f:')) return fieldTypeOf(type, element.slice(2));

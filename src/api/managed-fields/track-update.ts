@@ -1,4 +1,7 @@
-/** What a write that is no apply makes of the managers: the writer owns what it changed, and nobody owns that any more, nor what is gone. */
+/**
+ * Updates managed fields for writes other than apply. The writer becomes the only owner of the fields that it changed,
+ * and removed fields lose their owners.
+ */
 import type { KubernetesObject } from '../types.ts';
 import { type Comparison, compareFields } from './compare.ts';
 import { difference, type FieldSet, intersection, isEmptySet, recursiveDifference, union } from './field-set.ts';
@@ -6,14 +9,14 @@ import { capUpdateManagers, encodeManagers, type Manager, managerKey } from './m
 import { reconcileSet } from './reconcile.ts';
 import type { VersionedObject, Versions } from './versions.ts';
 
-/** Who writes, through what, when. */
+/** The field manager, version, subresource and time of a write. */
 export interface Writer {
   readonly name: string;
   readonly apiVersion: string;
   readonly subresource: string | undefined;
   /** RFC 3339. */
   readonly time: string;
-  /** Fields that this path does not write, whatever a client sends. */
+  /** Fields that this endpoint never writes, regardless of what the client sends. */
   readonly ignored: FieldSet;
 }
 
@@ -29,7 +32,7 @@ const unownedMetadata = [
   'resourceVersion',
 ];
 
-/** What has no owner: the server's part of the metadata, and what every object has. */
+/** Fields that never have an owner: apiVersion, kind and server-managed metadata. */
 const stripped: FieldSet = {
   ...Object.fromEntries(unowned.map((field) => [`f:${field}`, {}])),
   'f:metadata': { '.': {}, ...Object.fromEntries(unownedMetadata.map((field) => [`f:${field}`, {}])) },
@@ -39,10 +42,12 @@ export function withoutUnowned(fields: FieldSet): FieldSet {
   return difference(fields, stripped);
 }
 
-/** Name of an entry whose writer did not say its own. */
+/** The manager name for a writer that gave none. */
 export const unknownManager = 'unknown';
 
-/** Of a new object, as the writer means it: before admission and what the server fills in beyond defaults. */
+/**
+ * Returns the managed fields of a new object. Pass it after defaulting, but before admission and other server changes.
+ */
 export function managedFieldsOfNew(versions: Versions, object: KubernetesObject, writer: Writer) {
   const view = versions.current(object);
   const { changed } = compareFields(view.type, {}, view.object);
@@ -56,9 +61,9 @@ function entryOf(writer: Writer, fields: FieldSet): Manager {
 }
 
 /**
- * Undefined: nothing changed, so the managers stay as they were.
+ * Returns the updated managers, or undefined if the object did not change.
  *
- * @param managers as they were, or as the client wants them
+ * @param managers the stored managers, or those that the client sent
  */
 export function trackUpdate(
   versions: Versions,
@@ -80,12 +85,12 @@ export function trackUpdate(
   return capUpdateManagers([...rest.filter((manager) => manager !== previous), merged]);
 }
 
-/** What is left to the managers after fields changed and went. */
+/** Removes the changed and removed fields from each manager. */
 function afterChange(comparisons: Comparisons, managers: readonly Manager[]): Manager[] {
   const result: Manager[] = [];
   for (const manager of managers) {
     const comparison = comparisons.of(manager.apiVersion);
-    // Of a version that is not known any more.
+    // Drop managers of a version that is no longer served.
     if (!comparison) continue;
     const fields = difference(
       difference(reconcileSet(comparison.type, manager.fields), comparison.changed),
@@ -96,7 +101,7 @@ function afterChange(comparisons: Comparisons, managers: readonly Manager[]): Ma
   return result;
 }
 
-/** The same change seen in each version that a manager speaks. */
+/** Computes and caches the same change in each API version that a manager uses. */
 export class Comparisons {
   readonly #versions: Versions;
   readonly #before: KubernetesObject;
@@ -129,7 +134,7 @@ export class Comparisons {
     return comparison;
   }
 
-  /** What of a manager's fields changes. */
+  /** Returns the manager's fields that this change modifies. */
   conflict(manager: Manager): FieldSet | undefined {
     const comparison = this.of(manager.apiVersion);
     return comparison && intersection(reconcileSet(comparison.type, manager.fields), comparison.changed);

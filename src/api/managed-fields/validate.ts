@@ -1,19 +1,22 @@
-/** Does an applied configuration fit the schema? Here an unknown field or an item that is there twice is an error: nobody could own it. */
+/**
+ * Checks an applied configuration against the schema. Unknown fields and duplicate items are errors, because no manager
+ * could own them.
+ */
 import { type FieldType, fieldTypeOf, type ListType, type MapType, typeOfValue } from './field-type.ts';
 import { formatElement, itemElement } from './path-element.ts';
 import { isMap } from './values.ts';
 
-/** More is not told. */
+/** Validation stops after this many errors. */
 const maxErrors = 100;
 
-/** What is wrong, each with its path in front; empty when nothing is. */
+/** Returns the errors, each prefixed with its path. */
 export function validateApplied(type: FieldType, value: unknown): string[] {
   const errors: string[] = [];
   visit(type, value, '', errors);
   return errors;
 }
 
-/** What was found, as one text. */
+/** Joins the errors into one message. */
 export function listErrors(errors: readonly string[]): string {
   return errors.length === 1 ? errors[0]! : ['errors:', ...errors.map((error) => `  ${error}`)].join('\n');
 }
@@ -97,7 +100,7 @@ function goTypeOf(value: unknown): string {
   return typeof value === 'boolean' ? 'bool' : typeof value;
 }
 
-/** How much of a wrong value is told. */
+/** The maximum length of an invalid value in an error. */
 const maxShownLength = 200;
 
 function shown(value: unknown): string {

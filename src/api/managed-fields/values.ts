@@ -1,4 +1,4 @@
-/** JSON values as managed fields see them. */
+/** Helpers for the JSON values that managed fields operate on. */
 
 export type JsonMap = Readonly<Record<string, unknown>>;
 
@@ -6,7 +6,7 @@ export function isMap(value: unknown): value is JsonMap {
   return value !== null && typeof value === 'object' && !Array.isArray(value);
 }
 
-/** What a map or list type finds in a value: null and what is no map are as an empty one. */
+/** Treats null and non-map values as an empty map. */
 export function asMap(value: unknown): JsonMap {
   return isMap(value) ? value : noMap;
 }
@@ -18,7 +18,7 @@ export function asList(value: unknown): readonly unknown[] {
 const noMap: JsonMap = Object.freeze({});
 const noList: readonly unknown[] = Object.freeze([]);
 
-/** A label may be called `constructor`: what a map inherits is not in it. */
+/** Ignores inherited properties, because a key such as a label may be named `constructor`. */
 export function memberOf(map: JsonMap, key: string): unknown {
   const value = map[key];
   if (typeof value === 'function' || (key === '__proto__' && !Object.hasOwn(map, key))) return undefined;
@@ -30,7 +30,7 @@ export function hasKeys(value: JsonMap): boolean {
   return false;
 }
 
-/** Equal as JSON: a member that is undefined is as one that is absent. */
+/** Compares as JSON: an undefined member equals an absent one. */
 export function sameValue(a: unknown, b: unknown): boolean {
   if (a === b) return true;
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false;

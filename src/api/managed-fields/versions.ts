@@ -1,4 +1,4 @@
-/** The versions of one kind, each with its schema, and the way between them: managers may speak different ones. */
+/** Converts between the versions of one kind, because managers may use different versions. */
 import type { KubernetesObject } from '../types.ts';
 import type { FieldType } from './field-type.ts';
 
@@ -8,10 +8,10 @@ export interface VersionedObject {
 }
 
 export interface Versions {
-  /** The object in the version of the request. Given in the form in which it is stored. */
+  /** Converts a stored object to the request's version. */
   current(stored: KubernetesObject): VersionedObject;
-  /** In another version; undefined when the kind is not served in it. */
+  /** Converts a stored object to `apiVersion`. Returns undefined if that version is not served. */
   convert(stored: KubernetesObject, apiVersion: string): VersionedObject | undefined;
-  /** Back from `current`'s version, or that of a conversion. */
+  /** Converts an object in `apiVersion` back to its stored form. */
   toStored(object: KubernetesObject, apiVersion: string): KubernetesObject;
 }

@@ -8,7 +8,7 @@ export function familyOf(address: string): IpFamily {
   return isIPv4(address) ? 'IPv4' : 'IPv6';
 }
 
-/** @throws RangeError when it is no address */
+/** @throws RangeError if the text is not an IP address */
 export function addressToBigint(address: string): bigint {
   if (isIPv4(address)) return address.split('.').reduce((sum, part) => sum * 256n + BigInt(part), 0n);
   if (isIP(address) !== 6) throw new RangeError(`not an address: "${address}"`);
@@ -24,7 +24,7 @@ export function addressToBigint(address: string): bigint {
   return all.reduce((sum, group) => (sum << 16n) + BigInt(`0x${group}`), 0n);
 }
 
-/** In the canonical form: IPv6 as in RFC 5952. */
+/** Returns the canonical form, which for IPv6 is that of RFC 5952. */
 export function bigintToAddress(value: bigint, family: IpFamily): string {
   if (family === 'IPv4') return [24n, 16n, 8n, 0n].map((shift) => (value >> shift) & 255n).join('.');
   const groups = Array.from({ length: 8 }, (_, i) => Number((value >> BigInt(112 - 16 * i)) & 0xffffn));
@@ -42,16 +42,16 @@ export function canonicalAddress(address: string): string {
   return bigintToAddress(addressToBigint(address), familyOf(address));
 }
 
-/** The addresses of a block that a host can have: without that of the network and, with IPv4, the broadcast address. */
+/** The assignable addresses of a CIDR: all but the network address and, for IPv4, the broadcast address. */
 export interface AddressRange {
   readonly cidr: string;
   readonly family: IpFamily;
   readonly first: bigint;
-  /** How many there are from `first` on. */
+  /** The number of addresses, starting at `first`. */
   readonly size: bigint;
 }
 
-/** Undefined when the text is no block. */
+/** Returns undefined if the text is not a CIDR. */
 export function usableRange(text: string): AddressRange | undefined {
   const cidr = parseCidr(text);
   if (!cidr) return undefined;

@@ -1,4 +1,4 @@
-/** IP addresses and prefixes as numbers, and in canonical text. IPv4 in IPv6 form and zones are not taken, as Kubernetes wants. */
+/** Parses and formats IP addresses and prefixes. As in Kubernetes, IPv4-mapped addresses and zones are rejected. */
 
 import { isIPv4, isIPv6 } from 'node:net';
 import { parseCidr } from './ip.ts';
@@ -9,7 +9,7 @@ export interface Address {
 }
 
 export interface Prefix {
-  /** As written: bits beyond the length may be set. */
+  /** The address as written, so host bits may be set. */
   readonly address: Address;
   /** In bits. */
   readonly length: number;

@@ -1,4 +1,4 @@
-/** The class that an object gets when it names none: one that is marked as default. Pure. */
+/** Selects the default class for an object that names none. Pure. */
 import type { TypedObject } from '../types.ts';
 
 const storageAnnotations = [
@@ -8,7 +8,7 @@ const storageAnnotations = [
 
 export const defaultStorageClassOf = (classes: readonly TypedObject[]) => defaultOf(classes, storageAnnotations);
 
-/** The newest if there are several, of classes of the same age the first by name. */
+/** Returns the name of the newest class marked as default. Ties go to the first by name. */
 export function defaultOf(classes: readonly TypedObject[], annotations: readonly string[]): string | undefined {
   const defaults = classes.filter(({ metadata }) =>
     annotations.some((annotation) => metadata?.annotations?.[annotation] === 'true'),

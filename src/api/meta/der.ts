@@ -4,7 +4,7 @@ export const derTags = { bitString: 0x03, objectIdentifier: 0x06, sequence: 0x30
 
 export interface DerElement {
   readonly tag: number;
-  /** With tag and length. */
+  /** The whole element, including tag and length. */
   readonly bytes: Buffer;
   readonly content: Buffer;
 }

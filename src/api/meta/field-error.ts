@@ -1,4 +1,4 @@
-/** Validation findings: a path, a reason, a message, in upstream's forms; and the one place that makes a Status of them. */
+/** Builds validation errors (path, reason and message) in the Kubernetes format, and converts them to a Status. */
 import type { FieldError } from '../definition.ts';
 import { ApiError, type StatusCause } from '../status.ts';
 
@@ -33,7 +33,7 @@ export function fieldNotFound(field: string, value: unknown): FieldError {
   return make('FieldValueNotFound', field, `Not found: ${shown(value)}`);
 }
 
-/** As `fieldInvalid`, where the value is not told: the object as a whole, or a secret. */
+/** Like `fieldInvalid`, but omits the value. Used for whole objects and secrets. */
 export function fieldWrong(field: string, detail: string): FieldError {
   return make('FieldValueInvalid', field, `Invalid value: ${detail}`);
 }
@@ -68,8 +68,8 @@ export function fieldTooLong(field: string, maxBytes: number): FieldError {
 }
 
 /**
- * 422 Invalid: `Pod "a" is invalid: spec.containers[0].image: Required value`, every finding as a cause.
- * `kind` is the kind with its group (`Deployment.apps`) in the message.
+ * Returns a 422 Invalid with one cause per error: `Pod "a" is invalid: spec.containers[0].image: Required value`. The
+ * message qualifies the kind with its group (`Deployment.apps`).
  */
 export function invalid(
   kind: { readonly group: string; readonly kind: string },

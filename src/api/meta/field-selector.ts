@@ -33,7 +33,7 @@ export function matchesFields(terms: FieldTerms, definition: ResourceDefinition,
   return terms.every(({ field, value, negated }) => (fieldValue(definition, field, object) === value) !== negated);
 }
 
-/** The name that every match must have, when the selector says so: a list of one object needs no scan. */
+/** Returns the name that the selector requires, if any, so that listing one object needs no scan. */
 export function requiredName(terms: FieldTerms): string | undefined {
   return terms.find(({ field, negated }) => field === 'metadata.name' && !negated)?.value;
 }
@@ -59,7 +59,7 @@ function splitUnescaped(text: string): string[] {
 }
 
 function parseTerm(text: string, part: string): FieldTerm {
-  // A field's name knows no escapes.
+  // Field names have no escape sequences.
   for (let at = 0; at < part.length; at++) {
     for (const operator of ['!=', '==', '=']) {
       if (!part.startsWith(operator, at)) continue;

@@ -1,9 +1,9 @@
 /** Names from `metadata.generateName`. */
 
-/** Upstream's alphabet: no vowels (no words), nothing easily confused. */
+/** The Kubernetes alphabet, without vowels (to avoid words) and easily confused characters. */
 export const nameSuffixAlphabet = 'bcdfghjklmnpqrstvwxz2456789';
 export const nameSuffixLength = 5;
-/** What is left of 63 for the prefix. */
+/** The prefix and the suffix must fit into 63 characters. */
 const maxPrefixLength = 63 - nameSuffixLength;
 
 /** `prefix` cut to fit, and five characters chosen by `randomIndex(n)`, a uniform whole number from 0 to n - 1. */

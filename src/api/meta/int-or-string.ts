@@ -9,8 +9,8 @@ export function parsePercent(text: string): number | undefined {
 }
 
 /**
- * A count, or a share of `total` rounded up or down (maxSurge rounds up, maxUnavailable down).
- * Undefined when the value is a string that is no percentage.
+ * Returns a count, or a percentage of `total` rounded up (maxSurge) or down (maxUnavailable). Returns undefined for a
+ * string that is not a percentage.
  */
 export function scaledValue(value: string | number, total: number, roundUp: boolean): number | undefined {
   if (typeof value === 'number') return value;
@@ -21,8 +21,8 @@ export function scaledValue(value: string | number, total: number, roundUp: bool
 }
 
 /**
- * A Deployment's bounds while it rolls: how many pods above and below `replicas`. Both zero would never move, so then one may be
- * unavailable.
+ * Returns how many pods a rolling update may have above and below `replicas`. If both would be zero, one pod may be
+ * unavailable, so that the rollout can progress.
  */
 export function rollingUpdateBounds(
   maxSurge: string | number | undefined,

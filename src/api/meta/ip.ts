@@ -1,4 +1,4 @@
-/** Addresses and blocks of addresses, in the words of upstream's errors. */
+/** Validation of IP addresses and CIDRs, with the error messages of Kubernetes. */
 import { BlockList, isIP } from 'node:net';
 
 export const notAnIp = 'must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)';
@@ -22,7 +22,7 @@ export interface Cidr {
   readonly family: 4 | 6;
 }
 
-/** Undefined when the text is none. */
+/** Returns undefined if the text is not a CIDR. */
 export function parseCidr(text: string): Cidr | undefined {
   const [address = '', length = '', ...rest] = text.split('/');
   const family = address.includes('%') ? 0 : isIP(address);
@@ -36,7 +36,7 @@ export function validCidr(text: string): string | undefined {
   return parseCidr(text) ? undefined : notACidr;
 }
 
-/** Every address of `inner` lies in `outer`, which has more. */
+/** Whether `outer` contains `inner` and is larger. */
 export function isStrictSubset(inner: Cidr, outer: Cidr): boolean {
   if (inner.family !== outer.family || outer.bits >= inner.bits) return false;
   const block = new BlockList();

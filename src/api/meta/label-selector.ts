@@ -22,7 +22,7 @@ export type LabelRequirements = readonly LabelRequirement[];
 
 type Labels = Readonly<Record<string, string>> | undefined;
 
-/** Bounds what one query can ask for. */
+/** The maximum number of requirements in one selector. */
 const maxRequirements = 1000;
 
 export function matchesLabels(requirements: LabelRequirements, labels: Labels): boolean {
@@ -50,8 +50,8 @@ function holds({ key, operator, values }: LabelRequirement, labels: Labels): boo
 }
 
 /**
- * A selector object. Absent selects nothing (undefined is returned), empty selects everything.
- * It must be valid (`validateLabelSelector`); an unknown operator matches nothing.
+ * Converts a selector that passed `validateLabelSelector`. An empty one matches everything. Returns undefined, meaning
+ * no match, for an absent selector or an unknown operator.
  */
 export function fromLabelSelector(selector: LabelSelector | undefined | null): LabelRequirements | undefined {
   if (selector === undefined || selector === null) return undefined;
@@ -113,7 +113,7 @@ export function validateLabelSelector(selector: LabelSelector | undefined, field
   return errors;
 }
 
-/** The string form. @throws ApiError BadRequest */
+/** Parses the string form of a selector. @throws ApiError BadRequest */
 export function parseLabelSelector(text: string): LabelRequirements {
   const requirements: LabelRequirement[] = [];
   let rest = text.trimStart();
@@ -168,7 +168,7 @@ function unparsable(text: string, why: string): ApiError {
   return new ApiError('BadRequest', `unable to parse requirement in label selector ${JSON.stringify(text)}: ${why}`);
 }
 
-/** The string form of requirements; reads back as the same. */
+/** Formats requirements as a string that parses back to the same requirements. */
 export function formatLabelSelector(requirements: LabelRequirements): string {
   return requirements
     .map(({ key, operator, values }) => {

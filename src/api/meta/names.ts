@@ -1,6 +1,6 @@
 /**
- * Name rules. Each function returns undefined when the text is right, else what is wrong, in upstream's words since clients
- * and their tests compare them.
+ * Name rules. Each function returns undefined for a valid name, or else an error message. The messages match
+ * Kubernetes, because clients and their tests compare them.
  */
 
 const label = '[a-z0-9]([-a-z0-9]*[a-z0-9])?';
@@ -16,7 +16,7 @@ const maxSubdomainLength = 253;
 
 function rule(pattern: string, maxLength: number, words: string): (text?: string) => string | undefined {
   const expression = new RegExp(`^(?:${pattern})$`);
-  // A name that a client left out is the empty one.
+  // An omitted name is treated as empty.
   return (text = '') => {
     if (text.length > maxLength) return tooLong(maxLength);
     return expression.test(text) ? undefined : words;

@@ -4,12 +4,12 @@ import type { KubernetesObject, ObjectMeta } from '../types.ts';
 import { fieldForbidden, fieldInvalid, fieldRequired, fieldTooLong } from './field-error.ts';
 import { dns1123Label, dns1123Subdomain, validLabelValue, validQualifiedName } from './names.ts';
 
-/** Keys and values of all annotations together. */
+/** The limit on the total size of annotation keys and values. */
 export const maxAnnotationsBytes = 256 * 1024;
 
 const immutableMessage = 'field is immutable';
 
-/** For create, after a name was generated where one was asked for. */
+/** Validates metadata on create, after any name has been generated. */
 export function validateObjectMeta(definition: ResourceDefinition, object: KubernetesObject): FieldError[] {
   const metadata: ObjectMeta = object.metadata ?? {};
   const errors: FieldError[] = [];
@@ -109,12 +109,15 @@ function validateMutableMeta(definition: ResourceDefinition, metadata: ObjectMet
 
 const standardFinalizers: ReadonlySet<string> = new Set(['kubernetes', 'orphan', 'foregroundDeletion']);
 
-/** Operators have always named theirs as they liked; the kinds that make other kinds have one without a slash, too. */
+/**
+ * Custom resources, CRDs and APIServices accept unqualified finalizers. Operators commonly use them, and so does
+ * Kubernetes itself.
+ */
 function takesAnyFinalizer({ custom, group }: ResourceDefinition): boolean {
   return custom !== undefined || group === 'apiextensions.k8s.io' || group === 'apiregistration.k8s.io';
 }
 
-/** For a finalizer of a custom resource, which may well be meant. */
+/** Warns about unqualified finalizers newly added to a custom resource. */
 export function finalizerWarnings(object: KubernetesObject, old: KubernetesObject | undefined): string[] {
   const before = old?.metadata?.finalizers ?? [];
   const added = new Set(object.metadata?.finalizers).difference(new Set(before));
@@ -148,7 +151,7 @@ function validateOwners(metadata: ObjectMeta): FieldError[] {
   return errors;
 }
 
-/** A generated name replaces the trailing dash by random characters: the rule is asked about what it may become. */
+/** Replaces the trailing dash of a generateName prefix, which is valid because random characters will follow it. */
 function maskTrailingDash(name: string): string {
   return name.length > 1 && name.endsWith('-') ? `${name.slice(0, -1)}a` : name;
 }

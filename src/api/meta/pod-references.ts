@@ -16,7 +16,7 @@ type Name = string | undefined;
 interface SourceRule<Source> {
   readonly secret?: (source: Source) => Name;
   readonly configMap?: (source: Source) => Name;
-  /** What the source always needs from the API, in the words of Kubernetes' refusal. */
+  /** The API resource that the source always references, worded as in the Kubernetes error. */
   readonly needs?: string;
 }
 

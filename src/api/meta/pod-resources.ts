@@ -1,7 +1,7 @@
 /**
- * Amounts of resources as plain numbers, so that scheduler and agents compare without parsing: cpu in millicores, everything else in
- * its base unit (bytes, pieces). What a pod asks for follows Kubernetes' rule for init containers and sidecars (KEP-753):
- * the larger of (a) all containers and sidecars together and (b) each init container together with the sidecars started before it.
+ * Resource amounts as plain numbers, so that the scheduler and agents compare them without parsing: cpu in millicores,
+ * everything else in its base unit (bytes or count). A pod's request follows KEP-753: the larger of (a) all containers
+ * and sidecars together and (b) each init container together with the sidecars started before it.
  */
 import type { PodSpec } from '../generated/types/core-v1.ts';
 import { milliValue, parseQuantity, unitValue } from './quantity.ts';
@@ -19,12 +19,12 @@ function toAmount(name: string, text: string): number {
   return name === 'cpu' ? milliValue(quantity) : unitValue(quantity);
 }
 
-/** What the pod is counted with: requests of its containers or of the pod as a whole, and what the pod itself costs. */
+/** Returns the pod's effective requests: those of its containers or the pod-level ones, plus the overhead. */
 export function podRequests(spec: PodSpec): Resources {
   return podTotal(spec, 'requests');
 }
 
-/** What the pod may use at most, of those resources that any container limits. */
+/** Returns the pod's effective limits, for the resources that have any limit. */
 export function podLimits(spec: PodSpec): Resources {
   return podTotal(spec, 'limits');
 }
@@ -51,7 +51,7 @@ function podTotal(spec: PodSpec, list: 'requests' | 'limits'): Resources {
   const result = new Map(sidecars);
   for (const container of spec.containers) add(result, toResources(container.resources?.[list]));
   raise(result, largestInit);
-  // A pod-level amount counts instead, except that it cannot hide the devices or disk space of the containers.
+  // A pod-level amount replaces the containers' total. For devices and disk space, the larger of the two counts.
   for (const [name, amount] of toResources(spec.resources?.[list]))
     result.set(name, isPodLevelResource(name) ? amount : Math.max(amount, result.get(name) ?? 0));
   const overhead = toResources(spec.overhead);

@@ -1,9 +1,10 @@
 /**
- * Resource quantities (`500m`, `1.5Gi`, `1e3`), exact: a whole number of nano-units.
+ * Resource quantities (`500m`, `1.5Gi`, `1e3`), held exactly as an integer number of nano-units.
  *
- * Canonical form, as Kubernetes prints it: no fraction, the largest suffix that leaves none, in the notation it was written
- * in. Precision past nano rounds away from zero. Binary notation falls back to decimal below 1024 and for fractions. What is nearly canonical as it was
- * written (`+1`, `07Mi`) is shown as it was written; so does Kubernetes, and clients compare texts.
+ * The canonical form matches Kubernetes: it keeps the input's notation and uses the largest suffix that needs no
+ * fraction. Precision beyond nano rounds away from zero. Binary notation falls back to decimal below 1024 and for
+ * fractions. Like Kubernetes, it prints nearly canonical input (`+1`, `07Mi`) unchanged, because clients compare the
+ * strings.
  */
 
 export type QuantityFormat = 'decimalSI' | 'binarySI' | 'decimalExponent';
@@ -11,7 +12,7 @@ export type QuantityFormat = 'decimalSI' | 'binarySI' | 'decimalExponent';
 export interface Quantity {
   readonly nanos: bigint;
   readonly format: QuantityFormat;
-  /** As it was written, where that is how it is shown. */
+  /** The original text, if it is printed unchanged. */
   readonly text?: string | undefined;
 }
 
@@ -25,13 +26,13 @@ const formatWrong = "quantities must match the regular expression '^([+-]?[0-9.]
 const binarySuffixes = ['', 'Ki', 'Mi', 'Gi', 'Ti', 'Pi', 'Ei'];
 const decimalSuffixes = ['n', 'u', 'm', '', 'k', 'M', 'G', 'T', 'P', 'E'];
 const nano = 1_000_000_000n;
-/** Larger magnitudes in binary notation are cut to this, as upstream does. */
+/** As in Kubernetes, larger values in binary notation are clamped to this. */
 const maxBinaryUnits = 2n ** 63n - 1n;
-/** Bounds the work on an exponent that someone sends. */
+/** Bounds the work that a client's exponent can cause. */
 const maxExponent = 100;
 const maxTextLength = 256;
 
-/** Most objects ask for the same few. */
+/** Caches parsed quantities, because most objects use the same few values. */
 const known = new Map<string, Quantity>();
 const maxKnown = 1_024;
 const maxKnownLength = 16;
@@ -50,7 +51,7 @@ function parse(text: string): Quantity {
   if (!match) throw new QuantityError(formatWrong);
   const [, sign, zeros, whole = '', fraction = '', suffix = ''] = match;
   const { format, factor, exponent } = parseSuffix(suffix);
-  // No digits at all are a zero, but not of the largest units.
+  // A quantity without digits is zero, except with the suffixes Pi and Ei, where it is an error.
   if (`${zeros}${whole}${fraction}` === '' && binarySuffixes.indexOf(suffix) >= 5) {
     throw new QuantityError('unable to parse numeric part of quantity');
   }
@@ -68,11 +69,11 @@ function parse(text: string): Quantity {
   return { nanos: sign === '-' ? -nanos : nanos, format, ...(shown && { text }) };
 }
 
-/** Digits that upstream counts on to fit its fast arithmetic. */
+/** The digit limits of the int64 fast path in Kubernetes. */
 const maxFastDigits = 18;
 const maxFastBinaryDigits = 14;
 
-/** Upstream keeps the text of what its fast arithmetic can take and what looks canonical by its last digits. */
+/** Kubernetes keeps the original text if it fits the int64 fast path and its digits look canonical. */
 function isShownAsWritten(whole: string, fraction: string, format: QuantityFormat, scale: number | string): boolean {
   const digits = whole + fraction;
   if (typeof scale === 'string') {
@@ -100,7 +101,7 @@ function parseSuffix(suffix: string): { format: QuantityFormat; factor: bigint; 
   return { format: 'decimalExponent', factor: 1n, exponent };
 }
 
-/** Canonical text, or what passes for it. */
+/** Returns the canonical text, or the original text if Kubernetes would keep it. */
 export function formatQuantity(quantity: Quantity): string {
   const { nanos, text } = quantity;
   if (text !== undefined) return text;
@@ -139,7 +140,7 @@ export function compareQuantities(a: Quantity, b: Quantity): number {
   return a.nanos < b.nanos ? -1 : a.nanos > b.nanos ? 1 : 0;
 }
 
-/** In the notation of the first that is not zero. */
+/** The sum uses the notation of the first non-zero operand. */
 export function addQuantities(a: Quantity, b: Quantity): Quantity {
   return { nanos: a.nanos + b.nanos, format: a.nanos === 0n ? b.format : a.format };
 }

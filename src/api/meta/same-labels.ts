@@ -1,6 +1,6 @@
 type Labels = Readonly<Record<string, string>>;
 
-/** In whichever order; absent ones are none. */
+/** Whether two label maps are equal, ignoring order. An absent map counts as empty. */
 export function sameLabels(one: Labels = {}, other: Labels = {}): boolean {
   if (one === other) return true;
   const names = Object.keys(one);

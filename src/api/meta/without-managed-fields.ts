@@ -1,6 +1,6 @@
 import type { TypedObject } from '../types.ts';
 
-/** For who keeps it: who owns which fields is often the larger part of a small object. */
+/** Strips managedFields before an object is cached. They are often the larger part of a small object. */
 export function withoutManagedFields<T extends TypedObject>(object: T): T {
   if (object.metadata?.managedFields === undefined) return object;
   const { managedFields: _, ...metadata } = object.metadata;

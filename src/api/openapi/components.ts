@@ -1,4 +1,7 @@
-/** Schemas as OpenAPI documents carry them: references restored, and everything that a set of kinds refers to. */
+/**
+ * Builds the schema components of an OpenAPI document: all definitions that a set of kinds references, with full `$ref`
+ * paths.
+ */
 import type { Schema, SchemaSet } from '../schema/schema.ts';
 import { descriptionOf } from './descriptions.ts';
 
@@ -8,7 +11,7 @@ export function schemaRef(definition: string): { readonly $ref: string } {
   return { $ref: `${refPrefix}${definition}` };
 }
 
-/** The definitions named and all that they refer to, sorted by name, with what is known of their meaning. */
+/** Returns the named definitions and all that they reference, sorted by name and with descriptions. */
 export function components(schemas: SchemaSet, roots: Iterable<string>): Record<string, object> {
   const found = new Map<string, object>();
   const open = [...roots];
@@ -27,7 +30,7 @@ function described(name: string, { properties = {} }: Schema, restored: object):
     (restored as { properties?: Record<string, object> }).properties ?? {},
   )) {
     const { $ref } = properties[field] ?? {};
-    // Where the field itself has no words, those of its type say most.
+    // A field without its own description uses that of its type.
     const words = description.field(field) ?? ($ref && descriptionOf($ref)?.about);
     shown[field] = words ? { description: words, ...asAllOf(property) } : property;
   }
@@ -39,12 +42,15 @@ function described(name: string, { properties = {} }: Schema, restored: object):
   };
 }
 
-/** Beside a `$ref` nothing counts. */
+/** Wraps a `$ref` in `allOf`, because OpenAPI ignores the siblings of a `$ref`. */
 function asAllOf(schema: object): object {
   return '$ref' in schema ? { allOf: [schema] } : schema;
 }
 
-/** The schema with full references; names referred to are added to `referred`. A `$ref` with neighbours goes into an `allOf`. */
+/**
+ * Returns the schema with full `$ref` paths, and adds the referenced names to `referred`. A `$ref` with siblings is
+ * wrapped in `allOf`.
+ */
 function restore(schema: Schema, referred: string[]): object {
   const { $ref, items, properties, additionalProperties, ...rest } = schema;
   const result: Record<string, unknown> = { ...rest };

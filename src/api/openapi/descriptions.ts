@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 
 export interface Description {
   readonly about: string | undefined;
-  /** By the name of the field. */
+  /** Returns the description of the named field. */
   field(name: string): string | undefined;
 }
 
@@ -22,7 +22,7 @@ export function packDescriptions(): string {
   return readFileSync(new URL('../generated/descriptions.json', import.meta.url)).toString();
 }
 
-/** All documents are made in one turn, so the descriptions are held only that long. */
+/** Held only for the current event loop turn, in which all documents are built. */
 let packed: Readonly<Record<string, PackedDescription>> | undefined;
 
 function readPacked(): Readonly<Record<string, PackedDescription>> {
@@ -35,7 +35,7 @@ function readPacked(): Readonly<Record<string, PackedDescription>> {
   }
 }
 
-/** `name`: of a definition, such as `io.k8s.api.core.v1.PodSpec`. */
+/** `name` is a definition name, such as `io.k8s.api.core.v1.PodSpec`. */
 export function descriptionOf(name: string): Description | undefined {
   if (!packed) {
     packed = readPacked();

@@ -1,4 +1,4 @@
-/** OpenAPI v2 (Swagger 2.0) as JSON: one document of everything, made from the same paths and schemas as the v3 documents. */
+/** Builds the single OpenAPI v2 (Swagger 2.0) JSON document from the same paths and schemas as the v3 documents. */
 import type { ServedResource } from '../discovery/groups.ts';
 import type { Schema, SchemaSet } from '../schema/schema.ts';
 import type { GroupVersionKind } from '../types.ts';
@@ -29,7 +29,7 @@ function pathItem(item: Json): Json {
   return result;
 }
 
-/** A parameter's type stands beside its name, not in a schema. */
+/** In v2, a parameter's type is inline rather than in a `schema`. */
 function parameter({ schema, ...rest }: Json): Json {
   return { ...rest, ...(schema as Json) };
 }
@@ -67,7 +67,7 @@ function swap(schema: Json | undefined): Json | undefined {
   return typeof ref === 'string' ? { $ref: ref.replace(refPrefix3, refPrefix2) } : schema;
 }
 
-/** Version 2 has no `oneOf` and takes nothing but a few words beside a reference. */
+/** Converts a schema to v2, which has no `oneOf` and allows no default next to a `$ref`. */
 function definition(schema: Schema): Json {
   const { $ref, items, properties, additionalProperties, oneOf, default: fallback, ...rest } = schema;
   const result: Json = { ...rest };

@@ -1,4 +1,4 @@
-/** OpenAPI v3 documents, one per group-version, and their index; built on first use and kept. */
+/** OpenAPI v3 documents, one per group-version, and their index. They are built on first use and cached. */
 import { createHash } from 'node:crypto';
 import { type GroupVersion, groupVersionPath, groupVersions, type ServedResource } from '../discovery/groups.ts';
 import type { SchemaSet } from '../schema/schema.ts';
@@ -13,7 +13,7 @@ export interface OpenApiDocument {
 }
 
 export interface OpenApi {
-  /** The answer at `/openapi/v3`. */
+  /** Returns the response for `/openapi/v3`. */
   index(): { readonly paths: Readonly<Record<string, object>> };
   /** `path` as in the index: `api/v1`, `apis/apps/v1`; undefined when not served. */
   document(path: string): OpenApiDocument | undefined;

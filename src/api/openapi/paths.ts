@@ -1,4 +1,4 @@
-/** The paths of one resource, with what clients read from them: kinds, media types, parameters. */
+/** Builds the OpenAPI paths of one resource, with their kinds, media types and parameters. */
 import { groupVersionPath, type ServedResource } from '../discovery/groups.ts';
 import type { GroupVersionKind } from '../types.ts';
 import { schemaRef } from './components.ts';

@@ -1,11 +1,11 @@
-/** OpenAPI v2 shows every definition there is, so those of a version that is off must not be among them. */
+/** OpenAPI v2 lists every definition, so the definitions of disabled versions must be filtered out. */
 import type { ResourceDefinition } from '../definition.ts';
 import { SchemaSet } from '../schema/schema.ts';
 
-/** `io.k8s.api.GROUP.v1beta1`, of a definition in an alpha or beta version. */
+/** Matches the package prefix of an alpha or beta definition, such as `io.k8s.api.GROUP.v1beta1`. */
 const offByDefault = /^.+\.v\d+(?:alpha|beta)\d+(?=\.\w+$)/;
 
-/** Without the alpha and beta versions of which nothing is served. */
+/** Returns the schemas without the alpha and beta versions that have no served resource. */
 export function servedSchemas(schemas: SchemaSet, resources: readonly Pick<ResourceDefinition, 'schema'>[]): SchemaSet {
   const versionOf = (definition: string) => offByDefault.exec(definition)?.[0];
   const served = new Set(resources.map(({ schema }) => versionOf(schema)));

@@ -1,4 +1,4 @@
-/** PATCH bodies of every kind, applied to an object and decoded again. */
+/** Applies a PATCH body of any supported type to an object and decodes the result. */
 import { type DecodedKind, type DecodeOptions, decodeValue, type ParsedBody } from '../codec/body.ts';
 import { fieldInvalid, invalid } from '../meta/field-error.ts';
 import type { SchemaSet } from '../schema/schema.ts';
@@ -11,7 +11,7 @@ import { applyStrategicMergePatch } from './strategic-merge-patch.ts';
 /** `json` RFC 6902, `merge` RFC 7386, `strategic` Kubernetes' own. */
 export type PatchKind = 'json' | 'merge' | 'strategic';
 
-/** Beside these, `apply`, which is no function of the object alone. */
+/** Also includes `apply`, which is handled elsewhere because it depends on field ownership. */
 const mediaTypes: Readonly<Record<string, PatchKind | 'apply'>> = {
   'application/json-patch+json': 'json',
   'application/merge-patch+json': 'merge',
@@ -31,14 +31,14 @@ export function patchKind(contentType: string | undefined): PatchKind | 'apply' 
   );
 }
 
-/** How much of a wrong patch an error message repeats. */
+/** The maximum length of the patch text quoted in an error. */
 const maxShownLength = 4096;
 
 /**
- * A new object: `object` with the patch applied, decoded by the kind's schema (unknown fields dropped, told or refused as
- * `options` say). `object` is not changed.
+ * Returns a patched copy of `object`, decoded by the kind's schema. `options` determine whether unknown fields are
+ * dropped, reported or rejected.
  *
- * @throws ApiError BadRequest or Invalid, with the field `patch` where the outcome is no object of this kind.
+ * @throws ApiError BadRequest, or Invalid with the field `patch` if the result does not decode as this kind.
  */
 export function patchObject(
   schemas: SchemaSet,
@@ -55,14 +55,14 @@ export function patchObject(
     if (!(error instanceof ApiError)) throw error;
     const shown = JSON.stringify(patch.value).slice(0, maxShownLength);
     const prefix = `${definition.kind} in version "${definition.version}" cannot be handled as a ${definition.kind}: `;
-    // Another kind or version: told as for any body.
+    // A wrong kind or version is reported as for any request body.
     if (!error.message.startsWith(prefix)) throw error;
     const detail = error.message.slice(prefix.length);
     throw invalid({ group: '', kind: '' }, '', [fieldInvalid('patch', shown, detail)]);
   }
 }
 
-/** A strategic merge patch is about fields: whatever kind it names, the object stays what it is. */
+/** Restores apiVersion and kind, which a strategic merge patch cannot change. */
 function withKindOf(object: unknown, patched: unknown): unknown {
   const { apiVersion, kind } = object as KubernetesObject;
   return { ...(patched as KubernetesObject), apiVersion, kind };

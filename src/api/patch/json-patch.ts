@@ -1,10 +1,13 @@
-/** JSON patch, RFC 6902, with the bounds that an open server needs. */
+/** JSON patch (RFC 6902), with size limits for untrusted input. */
 import { isDeepStrictEqual } from 'node:util';
 import { ApiError } from '../status.ts';
 import { isRecord } from './merge-patch.ts';
 
 export const maxJsonPatchOperations = 10_000;
-/** What all `copy` operations together may add: a few dozen of them could otherwise double an object past all memory. */
+/**
+ * The total size that `copy` operations may add. Otherwise a few dozen copies that each double the object would exhaust
+ * memory.
+ */
 export const maxCopiedBytes = 3 * 1024 * 1024;
 
 const doesNotApply = 'the server rejected our request due to an error in our request';
@@ -19,10 +22,11 @@ export interface JsonPatchOperation {
 }
 
 /**
- * A copy of `target` with all operations applied, or nothing at all. Beyond the standard, as Kubernetes has it: an index may be negative and counts from the end then, and
- * what is not there tests equal to null.
+ * Returns a copy of `target` with all operations applied, or throws. As in Kubernetes, a negative index counts from the
+ * end, and a missing value tests equal to null.
  *
- * @throws ApiError BadRequest when the patch is none, Invalid when it does not fit, RequestEntityTooLarge past the bounds.
+ * @throws ApiError BadRequest for a malformed patch, Invalid if it does not apply, RequestEntityTooLarge beyond the
+ * limits.
  */
 export function applyJsonPatch(target: unknown, patch: unknown): unknown {
   const checked = checkOperations(patch);
@@ -49,16 +53,16 @@ export function applyJsonPatch(target: unknown, patch: unknown): unknown {
   return result;
 }
 
-/** An operation that the document has no place for. */
+/** An operation does not apply to the document. */
 class Misfit extends Error {}
 class OtherValue extends Misfit {}
 
-/** A `test` found another value: who wrote it may have meant that. */
+/** A `test` operation failed. Callers may expect this, because `test` serves as a precondition. */
 export class FailedTest extends ApiError {}
 
 type Container = unknown[] | Record<string, unknown>;
 
-/** A member of an object or an array, there or not. */
+/** A position in an object or array, which may be unoccupied. */
 interface Place {
   readonly container: Container;
   readonly key: string;
@@ -111,7 +115,7 @@ function isContainer(value: unknown): value is Container {
   return typeof value === 'object' && value !== null;
 }
 
-/** Undefined where nothing is. */
+/** Returns the value at the position, or undefined. */
 function peek({ container, key }: Place): unknown {
   if (Array.isArray(container)) return container[indexOf(container, key, container.length - 1)];
   return Object.hasOwn(container, key) ? container[key] : undefined;
@@ -123,7 +127,7 @@ function read(place: Place): unknown {
   return value;
 }
 
-/** What an object has not is copied as null, as upstream does. */
+/** As in Kubernetes, a missing object member is copied as null. */
 function sourceOf(place: Place): unknown {
   return Array.isArray(place.container) ? read(place) : (peek(place) ?? null);
 }
@@ -137,7 +141,7 @@ function insert(place: Place, value: unknown): void {
 
 function put({ container, key }: Place, value: unknown): void {
   if (Array.isArray(container)) container[indexOf(container, key, container.length - 1)] = value;
-  // Not an assignment: a key named __proto__ is a key like any other.
+  // defineProperty makes `__proto__` an ordinary key, which an assignment would not.
   else Object.defineProperty(container, key, { value, enumerable: true, configurable: true, writable: true });
 }
 
@@ -149,7 +153,7 @@ function take(place: Place): unknown {
   return value;
 }
 
-/** `last`: the greatest index that may be meant; as far below zero counts from there. */
+/** `last` is the highest valid index. Negative indexes count back from it, with -1 meaning `last`. */
 function indexOf(container: readonly unknown[], key: string, last: number): number {
   if (!/^[+-]?[0-9]+$/.test(key)) throw new Misfit(`${JSON.stringify(key)} is no index`);
   const index = Number(key);
@@ -167,7 +171,7 @@ function checkOperations(patch: unknown): JsonPatchOperation[] {
   }
   patch.forEach((operation: unknown, index) => {
     if (!isRecord(operation) || !operations.has(operation.op)) {
-      // Upstream finds it only when it applies the patch, so it is a patch that does not fit.
+      // Kubernetes detects an unknown op only when applying the patch, so the error is Invalid rather than BadRequest.
       throw new ApiError(
         'Invalid',
         `${doesNotApply}: JSON patch operation ${index}: "op" must be one of ${[...operations].join(', ')}`,
@@ -186,7 +190,7 @@ function checkOperations(patch: unknown): JsonPatchOperation[] {
   return patch as JsonPatchOperation[];
 }
 
-/** The root cannot be patched: it is not ours to replace an object as a whole. */
+/** Rejects the empty pointer, because a patch may not replace the whole object. */
 function isPointer(value: unknown): value is string {
   return typeof value === 'string' && value.startsWith('/');
 }

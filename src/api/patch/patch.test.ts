@@ -76,7 +76,7 @@ describe('JSON patch', () => {
       return 200;
     };
     expect(code({})).toBe(400);
-    // As upstream: an operation is looked at when its turn comes.
+    // As in Kubernetes, an unknown op is Invalid rather than BadRequest.
     expect(code([{ op: 'frob', path: '/a' }])).toBe(422);
     expect(code([{ op: 'add', path: '/b' }])).toBe(400);
     expect(code([{ op: 'remove', path: '/b' }])).toBe(422);

@@ -1,11 +1,11 @@
-/** The names under which a strategic merge patch gives orders besides values. */
+/** The directive keys of a strategic merge patch. */
 
 export const patchDirective = '$patch';
 export const retainKeysDirective = '$retainKeys';
 const deleteFromPrimitiveListPrefix = '$deleteFromPrimitiveList/';
 const setElementOrderPrefix = '$setElementOrder/';
 
-/** A patch object taken apart. `values` holds what is no directive. */
+/** A patch object split into its directives and its ordinary `values`. */
 export interface PatchParts {
   readonly directive: unknown;
   readonly retainKeys: unknown;

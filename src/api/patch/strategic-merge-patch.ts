@@ -1,9 +1,9 @@
 /**
- * Kubernetes' strategic merge patch: as a merge patch, but lists that the schema marks `merge` are merged by their key
- * (objects) or as sets (scalars), and directives say what values cannot:
+ * Kubernetes strategic merge patch. It works like a merge patch, but lists that the schema marks `merge` are merged by
+ * key (objects) or as sets (scalars). It supports these directives:
  *
  *   $patch: replace | delete | merge          on an object, or on an element of a merged list
- *   $retainKeys: [a, b]                       of the object's members only these stay
+ *   $retainKeys: [a, b]                       keeps only these members of the object
  *   $deleteFromPrimitiveList/NAME: [x]        removes scalars from list NAME
  *   $setElementOrder/NAME: [{name: a}, …]     order of list NAME after the merge
  */
@@ -86,7 +86,7 @@ function mergeObject(schemas: SchemaSet, schema: Schema | undefined, target: Jso
   return result;
 }
 
-/** Undefined where nothing is to be: directives that have nothing to be applied to are no values. */
+/** Returns undefined if the field should be absent, because the patch has a directive but no target to apply it to. */
 function mergeValue(
   schemas: SchemaSet,
   schema: Schema | undefined,
@@ -119,7 +119,7 @@ function mergeList(schemas: SchemaSet, schema: Schema, target: unknown[], patch:
     if (!isRecord(element)) throw new ApiError('BadRequest', `list ${name}: an element of the patch is no object`);
     const directive = element[patchDirective];
     if (directive === undefined) elements.push(element);
-    // One element says so for the whole list.
+    // A single `replace` element applies to the whole list.
     else if (directive === 'replace') replaces = true;
     else if (directive === 'delete') {
       const id = keyOf(element, key, name);
@@ -138,7 +138,7 @@ function mergeList(schemas: SchemaSet, schema: Schema, target: unknown[], patch:
     if (index < 0) result.push(plainObject(element, true));
     else result[index] = mergeObject(schemas, items, result[index] as Json, element);
   }
-  // The patch's own order holds, so that what it adds comes before what only the server has: upstream's rule.
+  // As in Kubernetes, the patch's order wins, so added elements come before those that only the target has.
   return orderElements(result, elements, before, key);
 }
 
@@ -166,7 +166,10 @@ function retainKeys(target: Json, keys: unknown, values: ReadonlyMap<string, unk
   return Object.fromEntries(Object.entries(target).filter(([name]) => keys.includes(name)));
 }
 
-/** A patch object taken as it is, without directives and nulls. `wholly`: what is below it is kept, whatever directive it carries. */
+/**
+ * Copies a patch object without directives and nulls. With `wholly`, nested objects are kept even if they carry a
+ * directive.
+ */
 function plainObject(patch: Json, wholly: boolean): Json {
   const result: Json = {};
   for (const [name, value] of takeApart(patch).values) {
@@ -181,7 +184,9 @@ function undirected(value: unknown): unknown {
   return Array.isArray(value) ? value.map(undirected) : value;
 }
 
-/** Where there is nothing to merge with. Undefined for an object with a directive: it is nothing by itself. */
+/**
+ * Converts a patch value that has no target to merge with. Returns undefined for an object with a `$patch` directive.
+ */
 function plainValue(value: unknown): unknown {
   if (isRecord(value)) return value[patchDirective] === undefined ? plainObject(value, false) : undefined;
   return Array.isArray(value) ? value.map(plainValue).filter((item) => item !== undefined) : value;

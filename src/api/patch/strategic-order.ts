@@ -1,9 +1,9 @@
-/** Where `$setElementOrder` puts the elements of a merged list. */
+/** Orders the elements of a merged list for `$setElementOrder`. */
 import { isRecord } from './merge-patch.ts';
 
 /**
- * Elements that `order` names come in its order. The others (which only the server has) keep their order among themselves, and
- * each stays before the first named element that it preceded in `before`, the list as it was.
+ * Elements named in `order` follow that order. The others keep their relative order, and each stays before the first
+ * named element that it preceded in `before`, the original list.
  */
 export function orderElements(
   list: readonly unknown[],
@@ -30,7 +30,7 @@ export function orderElements(
   return [...result, ...others.slice(next)];
 }
 
-/** A patch may not contradict itself: what its list holds must stand in its order, one after the other. */
+/** Whether the elements of the patch's list appear in `order` in the same sequence. */
 export function agreesWithOrder(list: readonly unknown[], order: readonly unknown[], key: string | undefined): boolean {
   const identity = identityBy(key);
   let at = 0;
@@ -45,7 +45,7 @@ function identityBy(key: string | undefined): (element: unknown) => unknown {
   return (element) => (key !== undefined && isRecord(element) ? element[key] : element);
 }
 
-/** Ports may share their key: what is there twice has the place of the first. */
+/** Maps each identity to its first index. Duplicates occur because ports may share a merge key. */
 function ranks(identities: readonly unknown[]): Map<unknown, number> {
   const result = new Map<unknown, number>();
   for (const [index, identity] of identities.entries()) if (!result.has(identity)) result.set(identity, index);

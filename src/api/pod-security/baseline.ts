@@ -1,4 +1,4 @@
-/** The baseline level of the Pod Security Standards: nothing by which a pod gets a hold of its node. */
+/** The baseline level of the Pod Security Standards, which blocks known ways for a pod to gain control of its node. */
 import type { PodSpec, Probe, SELinuxOptions } from '../generated/types/core-v1.ts';
 import {
   type Check,
@@ -156,7 +156,7 @@ const seccompAnnotations: CheckFunction = ({ spec, annotations }) => {
   return { reason: 'seccompProfile', detail: `forbidden ${what} ${bad.join(', ')}` };
 };
 
-/** Of profiles that are named, and should not be. */
+/** Rejects seccomp profiles that are explicitly set to a forbidden type. */
 export const seccomp: CheckFunction = ({ spec }) => {
   const own = spec.securityContext?.seccompProfile?.type;
   const names = namesWhere(spec, ({ securityContext }) => isForbiddenSeccomp(securityContext?.seccompProfile?.type));
@@ -208,7 +208,7 @@ const unlessOwnUsers =
   (pod: CheckedPod) =>
     hasOwnUsers(pod.spec) ? undefined : check(pod);
 
-/** In the order in which violations are told. */
+/** The checks, in the order in which violations are reported. */
 export const baselineChecks: readonly Check[] = [
   { id: 'appArmorProfile', versions: [[0, appArmor]] },
   { id: 'capabilities_baseline', versions: [[0, capabilities]] },

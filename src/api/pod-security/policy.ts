@@ -1,4 +1,4 @@
-/** Which of the Pod Security Standards a namespace asks for, by its labels (Kubernetes, "Pod Security Admission"). */
+/** Reads a namespace's Pod Security Admission policy from its labels. */
 import type { FieldError } from '../definition.ts';
 import { fieldInvalid } from '../meta/field-error.ts';
 
@@ -7,7 +7,7 @@ export type Level = (typeof levels)[number];
 
 export interface LevelVersion {
   readonly level: Level;
-  /** Minor of Kubernetes 1; Infinity: the latest. */
+  /** The Kubernetes minor version; Infinity means `latest`. */
   readonly version: number;
 }
 
@@ -36,7 +36,10 @@ export function formatLevel({ level, version }: LevelVersion): string {
   return `${level}:${version === Infinity ? 'latest' : `v1.${version}`}`;
 }
 
-/** What cannot be read is an error; until it is mended the strictest counts for enforce, and nothing for audit and warn. */
+/**
+ * Parses the labels and reports invalid ones as errors. An invalid level counts as `restricted` for enforce, and as
+ * `privileged` for audit and warn.
+ */
 export function policyOf(labels: Readonly<Record<string, string>> | undefined): {
   readonly policy: PodSecurityPolicy;
   readonly errors: readonly FieldError[];
@@ -55,7 +58,7 @@ export function policyOf(labels: Readonly<Record<string, string>> | undefined): 
   if (labels[`${domain}warn`] !== undefined || !isSound || compareLevels(enforce.level, warn.level) <= 0) {
     return { policy: { enforce, audit, warn }, errors };
   }
-  // Who enforces something hears of it in advance, for workloads.
+  // Without a warn label, warn at the enforced level, so that workloads get warnings before their pods are rejected.
   const version = labels[`${domain}warn-version`] === undefined ? enforce.version : warn.version;
   return { policy: { enforce, audit, warn: { level: enforce.level, version } }, errors };
 }

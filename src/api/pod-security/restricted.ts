@@ -1,4 +1,4 @@
-/** The restricted level of the Pod Security Standards: what a pod that is hardened says of itself. */
+/** The restricted level of the Pod Security Standards, which requires hardened pod settings. */
 import type { Volume } from '../generated/types/core-v1.ts';
 import { isForbiddenSeccomp, procMount, seccomp } from './baseline.ts';
 import {
@@ -112,13 +112,13 @@ const seccompProfile: CheckFunction = (pod) => {
   return { reason: 'seccompProfile', detail };
 };
 
-/** `holds`: for pods that the check has nothing to say about. */
+/** Skips `check` for pods for which `holds` is true. */
 const unless =
   (holds: (spec: CheckedPod['spec']) => boolean, check: CheckFunction): CheckFunction =>
   (pod) =>
     holds(pod.spec) ? undefined : check(pod);
 
-/** In the order in which violations are told. */
+/** The checks, in the order in which violations are reported. */
 export const restrictedChecks: readonly Check[] = [
   {
     id: 'allowPrivilegeEscalation',

@@ -1,4 +1,7 @@
-/** What a write adds to the quotas of its namespace, or why it may not. Pure: the caller sees to it that the quotas are those that the write is decided by. */
+/**
+ * Computes the quota usage that a write adds, or refuses the write. Pure: the caller must ensure that the given quotas
+ * are current when the write commits.
+ */
 import type { ResourceQuota } from '../generated/types/core-v1.ts';
 import { compareQuantities } from '../meta/quantity.ts';
 import type { KubernetesObject } from '../types.ts';
@@ -14,13 +17,13 @@ export interface ChargedQuota {
   readonly used: Readonly<Record<string, string>>;
 }
 
-/** Whether objects like this one are measured by the quota. */
+/** Whether the quota counts this object, by resource and scope. */
 export function quotaMatches(quota: ResourceQuota, evaluator: Evaluator, object: KubernetesObject): boolean {
   const names = Object.keys(quota.status?.hard ?? quota.spec?.hard ?? {});
   return names.some(evaluator.counts) && scopesOf(quota).every((selector) => evaluator.inScope(selector, object));
 }
 
-/** The quotas that change. @throws QuotaRefusal */
+/** Returns the quotas whose usage changes. @throws QuotaRefusal */
 export function planCharge(
   quotas: readonly ResourceQuota[],
   evaluator: Evaluator,
@@ -39,7 +42,7 @@ export function planCharge(
   }
   const delta = old ? growth(usage, evaluator.usage(old, nowMs, context)) : usage;
   return matching.flatMap((quota) => {
-    // An object that comes into the scope of a quota counts with all that it uses.
+    // An object that enters a quota's scope is charged its full usage.
     const added = withoutZeros(old && quotaMatches(quota, evaluator, old) ? delta : usage);
     const charged = chargeOne(quota, added, subresource === 'status');
     return charged ? [{ quota, used: charged }] : [];
@@ -60,7 +63,7 @@ function checkMeasurable(quota: ResourceQuota, evaluator: Evaluator, object: Kub
   throw new QuotaRefusal(`status unknown for quota: ${name}, resources: ${counted.sort().join(',')}`);
 }
 
-/** Undefined: nothing that it limits is added. */
+/** Returns the new usage, or undefined if the write adds nothing that the quota limits. */
 function chargeOne(
   quota: ResourceQuota,
   added: Amounts,

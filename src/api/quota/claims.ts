@@ -1,4 +1,4 @@
-/** PersistentVolumeClaims: how many, how much, and both by storage class. */
+/** Quota usage of PersistentVolumeClaims: count and storage, in total and per storage class. */
 import type { PersistentVolumeClaim, ScopedResourceSelectorRequirement } from '../generated/types/core-v1.ts';
 import { compareQuantities, parseQuantity, type Quantity } from '../meta/quantity.ts';
 import { one } from './amounts.ts';
@@ -39,7 +39,10 @@ export function classOf({ metadata, spec }: PersistentVolumeClaim): string | und
   return metadata?.annotations?.[classAnnotation] ?? spec?.storageClassName;
 }
 
-/** In whole bytes. While a claim shrinks back after a failed expansion, what was given counts. */
+/**
+ * Returns the larger of the requested and allocated sizes, in whole bytes. The allocation is larger if the request was
+ * lowered after a failed expansion.
+ */
 function sizeOf({ spec, status }: PersistentVolumeClaim): Quantity | undefined {
   const asked = spec?.resources?.requests?.storage;
   if (asked === undefined) return undefined;

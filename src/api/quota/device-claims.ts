@@ -1,4 +1,4 @@
-/** ResourceClaims: how many, and their devices by class and by the class's extended resource names. */
+/** Quota usage of ResourceClaims: count, and devices per class and per extended resource name. */
 import type { ResourceClaim } from '../generated/types/resource-v1.ts';
 import { canBeDeviceResource, extendedClaimOwner } from '../meta/class-resources.ts';
 import { deviceClassResourcePrefix } from '../meta/extended-resources.ts';
@@ -10,7 +10,7 @@ import { podEvaluator } from './pods.ts';
 const countName = 'count/resourceclaims.resource.k8s.io';
 const suffix = '.deviceclass.resource.k8s.io/devices';
 const requests = 'requests.';
-/** Of one claim; a request for all counts with as many. */
+/** The maximum number of devices in a claim. A request for all devices is charged this many. */
 const maxDevices = 32;
 
 interface Asked {
@@ -32,7 +32,7 @@ export const resourceClaimEvaluator: Evaluator = {
     const add = (name: string, count: number) => devices.set(name, (devices.get(name) ?? 0) + count);
     for (const { exactly, firstAvailable } of claim.spec?.devices?.requests ?? []) {
       if (exactly) add(exactly.deviceClassName, countOf(exactly));
-      // One of them will be chosen: of each class the most that it could be.
+      // Only one alternative will be chosen, so charge each class its largest possible count.
       const alternatives = new Map<string, number>();
       for (const asked of firstAvailable ?? []) {
         const { deviceClassName } = asked;
@@ -59,8 +59,9 @@ function byResourceName(devices: ReadonlyMap<string, number>, context: QuotaCont
 }
 
 /**
- * The claim for a pod's extended resources must not count them again. Anybody can write its annotation, so a pod covers
- * only one claim: the one that its status names, or its only one while it is unbound.
+ * Returns the usage already charged to the pod, so that its extended resource claim is not charged twice. Any user can
+ * write the claim's annotation, so a pod covers only one claim: the one that its status names, or its only one while it
+ * is unbound.
  */
 function chargedToPod(claim: ResourceClaim, nowMs: number, context: QuotaContext): Amounts {
   const owner = extendedClaimOwner(claim);

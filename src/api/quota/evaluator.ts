@@ -1,4 +1,4 @@
-/** What objects of a resource count with in ResourceQuotas (Kubernetes, "Resource Quotas"). */
+/** Evaluators compute the ResourceQuota usage of the objects of a resource. */
 import type { Pod, ScopedResourceSelectorRequirement } from '../generated/types/core-v1.ts';
 import type { DeviceClass, ResourceClaim } from '../generated/types/resource-v1.ts';
 import type { KubernetesObject } from '../types.ts';
@@ -23,9 +23,9 @@ export interface QuotaContext {
 }
 
 export interface Evaluator {
-  /** Whether such a write can change what is used. */
+  /** Whether the write can change the usage. */
   handles(write: QuotaWrite): boolean;
-  /** Of the resources that a quota limits those that objects of this kind use. */
+  /** Whether objects of this kind consume the named quota resource. */
   counts(resource: string): boolean;
   usage(object: KubernetesObject, nowMs: number, context?: QuotaContext): Amounts;
   inScope(selector: ScopedResourceSelectorRequirement, object: KubernetesObject): boolean;
@@ -48,10 +48,10 @@ const special: Readonly<Record<string, Evaluator>> = {
 };
 
 const counters = new Map<string, Evaluator>();
-/** Custom resources have their counters, too. */
+/** Bounds the evaluator cache, which also grows with custom resources. */
 const maxCounters = 10_000;
 
-/** Of any namespaced resource: at least its objects are counted. */
+/** Returns the evaluator of a namespaced resource. The default one only counts objects. */
 export function evaluatorFor({ group, resource }: { readonly group: string; readonly resource: string }): Evaluator {
   const name = group === '' ? resource : `${resource}.${group}`;
   const found = special[name] ?? counters.get(name);

@@ -1,4 +1,4 @@
-/** What a pod asks for and is limited to, exact and in the notation of its author; the rules are those of `pod-resources.ts`. */
+/** Returns a pod's exact requests or limits in their original notation, by the rules of `pod-resources.ts`. */
 
 import type { Pod, PodSpec, ResourceRequirements } from '../generated/types/core-v1.ts';
 import { isPodLevelResource } from '../meta/pod-resources.ts';
@@ -7,7 +7,7 @@ import { type Amounts, add, larger, parseAmounts } from './amounts.ts';
 
 export function podAmounts({ spec, status }: Pod, list: 'requests' | 'limits'): Amounts {
   if (!spec) return {};
-  // A pod in the middle of a resize counts with the larger of what it has and what it wants.
+  // During a resize, the larger of the actual and the desired amount counts.
   const given = new Map((status?.containerStatuses ?? []).map(({ name, resources }) => [name, resources?.[list]]));
   let running: Amounts = {};
   let largestInit: Amounts = {};
@@ -37,7 +37,7 @@ function withWhole(spec: PodSpec, list: 'requests' | 'limits', amounts: Amounts)
   return add(whole, Object.fromEntries(limited));
 }
 
-/** A limit of 0 limits nothing. */
+/** A limit of 0 means unlimited. */
 function isSharedLimit({ resources, containers }: PodSpec, name: string): boolean {
   const limit = limitOf(resources, name);
   return isPodLevelResource(name) && limit > 0n && containers.every((one) => limitOf(one.resources, name) <= limit);

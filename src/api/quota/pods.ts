@@ -1,4 +1,4 @@
-/** Pods: how many, and what they request and are limited to while they may still run. */
+/** Quota usage of pods: count, and the requests and limits of pods that may still run. */
 
 import type { Pod, PodAffinityTerm, ScopedResourceSelectorRequirement } from '../generated/types/core-v1.ts';
 import { qosClass } from '../kinds/pod/qos.ts';
@@ -16,7 +16,7 @@ const names = new Set(
     ' ',
   ),
 );
-/** A quota for one of these wants every container to say something about it. */
+/** A quota on one of these resources requires every container to specify it. */
 const demanded = ['cpu', 'limits.cpu', 'limits.memory', 'memory', 'requests.cpu', 'requests.memory'];
 const hugePages = 'hugepages-';
 
@@ -67,7 +67,7 @@ export const podEvaluator: Evaluator = {
   },
 };
 
-/** Extended resources can be limited by what is requested of them only. */
+/** Quotas can limit only the requests of extended resources. */
 function isQuotaRequest(resource: string): boolean {
   if (!resource.startsWith('requests.')) return false;
   const name = resource.slice('requests.'.length);
@@ -95,7 +95,10 @@ function computeUsage(requests: Amounts, limits: Amounts): Amounts {
   return usage;
 }
 
-/** Has ended, or should have by now although its node does not say so. */
+/**
+ * False if the pod has finished, or if its deletion grace period has passed even though its node has not confirmed
+ * that.
+ */
 function mayRun({ status, metadata }: Pod, nowMs: number): boolean {
   if (status?.phase === 'Failed' || status?.phase === 'Succeeded') return false;
   const { deletionTimestamp, deletionGracePeriodSeconds } = metadata ?? {};

@@ -6,7 +6,7 @@ import { builtInSchemas, type Schema } from './schema.ts';
 const schemas = builtInSchemas();
 const pod = 'io.k8s.api.core.v1.Pod';
 
-/** Values that fit a schema, a few levels deep, and are not empty. */
+/** Generates non-empty values that match a schema, a few levels deep. */
 function fitting(schema: Schema, depth: number): fc.Arbitrary<unknown> {
   const name = schema.$ref ?? '';
   if (name.endsWith('.Quantity')) return fc.constantFrom('1', '500m', '2Gi');

@@ -22,11 +22,11 @@ export class DecodeError extends Error {
 
 export interface Decoded {
   readonly value: Record<string, unknown>;
-  /** Paths such as `spec.containers[0].foo`, in document order. */
+  /** The paths of unknown fields, such as `spec.containers[0].foo`, in document order. */
   readonly unknownFields: readonly string[];
 }
 
-/** No more unknown fields than this are told, as upstream. */
+/** The maximum number of unknown fields reported, as in Kubernetes. */
 const maxReportedFields = 100;
 
 /** @throws DecodeError */
@@ -36,9 +36,9 @@ export function decodeBySchema(schemas: SchemaSet, definition: string, value: un
   return { value: decoded as Record<string, unknown>, unknownFields: decoder.unknownFields };
 }
 
-/** Where the decoder is. The paths are only put together when there is something to tell. */
+/** The decoder's position. Path strings are built from it only when needed. */
 interface Place {
-  /** The innermost one. */
+  /** The name of the innermost struct. */
   readonly struct: string;
   readonly outer: Place | undefined;
   /** `.field`, `.key` of a map, or `[index]`. */
@@ -48,14 +48,14 @@ interface Place {
 
 const top: Place = { struct: '', outer: undefined, step: '', isField: false };
 
-/** Such as `spec.containers[0].foo`; without what is no field, as type errors have it, `spec.containers.foo`. */
+/** Returns a path such as `spec.containers[0].foo`. `fieldsOnly` omits indexes and map keys, as Go's type errors do. */
 function pathOf(place: Place, fieldsOnly = false): string {
   let path = '';
   for (let at: Place | undefined = place; at; at = at.outer) if (at.isField || !fieldsOnly) path = at.step + path;
   return path.replace(/^\./, '');
 }
 
-/** Of most values there is nothing else to say. */
+/** The fast path: whether the value is a string or boolean that needs no conversion. */
 function isPlain({ type, $ref, format }: Schema, value: unknown): boolean {
   if ($ref !== undefined) return false;
   if (type === 'string') return typeof value === 'string' && format !== 'byte';
@@ -100,13 +100,13 @@ class Decoder {
           this.unknownFields.push(pathOf({ struct, outer: place, step: `.${key}`, isField: true }));
         continue;
       }
-      // undefined: from a caller in this process, absent in JSON.
+      // In-process callers may pass undefined, which counts as absent.
       if (inner === null || inner === undefined) continue;
       const decoded = isPlain(schema, inner)
         ? inner
         : this.#value(schema, inner, { struct, outer: place, step: `.${key}`, isField: true });
       if (isEmpty(decoded) && this.#schemas.omittedWhenEmpty(name).has(key)) {
-        // An empty list of managed fields is a wish: see `src/api/managed-fields`.
+        // Keep an empty managedFields list, which requests a reset. See `src/api/managed-fields`.
         const isWish = key === 'managedFields' && pathOf(place) === 'metadata';
         if (!isWish) continue;
       }
@@ -172,7 +172,7 @@ function setKey(target: Record<string, unknown>, key: string, value: unknown): v
   else target[key] = value;
 }
 
-/** In a list or map. */
+/** Returns the position of a list item or map entry. */
 function below(outer: Place, step: string): Place {
   return { struct: outer.struct, outer, step, isField: false };
 }
@@ -218,7 +218,7 @@ function decodeIntOrString(value: unknown): string | number {
 
 const rfc3339 = /^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}:\d{2}(?:[.,](\d+))?(?:Z|[+-]\d{2}:\d{2})$/;
 
-/** The last ones, as they came: objects that are written together name the same times. */
+/** Caches recent timestamps by input text, because objects written together share them. */
 const knownTimes = new Map<string, string>();
 const maxKnownTimes = 256;
 

@@ -1,15 +1,15 @@
 /**
- * Which fields Kubernetes leaves out of an object when they are empty (0, "", false, [], {}): those that are `omitempty` in its Go types and no
- * pointers. A field that a client writes as empty must look the same as one that it leaves out, or typed clients, which cannot tell the two apart,
- * would seem to change a spec (and roll a Deployment) that they only sent back.
+ * Determines which fields Kubernetes omits when they are empty (0, "", false, [], {}): the non-pointer `omitempty`
+ * fields of its Go types. An empty field must equal an absent one. Typed clients cannot distinguish the two, so they
+ * would otherwise appear to change a spec that they only sent back, and trigger a rollout.
  *
- * The published schemas show `omitempty` indirectly: a field without it is required or has its zero value as default. Whether a field is a pointer
- * stands in the protobuf data.
+ * The published schemas show `omitempty` indirectly: a field without it is required or defaults to its zero value. The
+ * protobuf data shows which fields are pointers.
  */
 import { findMessage } from '../codec/protobuf/messages.ts';
 import type { Schema } from './schema.ts';
 
-/** Lists that are written even when they are empty, which neither source tells. */
+/** Lists that are serialized even when empty, although neither the schemas nor the protobuf data show it. */
 const writtenEmpty = new Set([
   'io.k8s.api.core.v1.ProjectedVolumeSource.sources',
   'io.k8s.api.core.v1.ContainerImage.names',

@@ -1,4 +1,4 @@
-/** How Go names the type behind a schema: kube-apiserver's decoding errors carry these names, and clients show them. */
+/** The Go names of schema types, which appear in kube-apiserver's decoding errors. */
 import type { Schema } from './schema.ts';
 
 /** `int32`, `[]v1.Container`, `map[string]string`, `v1.PodSpec`. */
@@ -29,7 +29,7 @@ export function goDefinition(definition: string): string {
   return definition.split('.').slice(-2).join('.');
 }
 
-/** What Go's decoder calls a JSON value. */
+/** Returns the name that Go's decoder uses for the type of a JSON value. */
 export function jsonKind(value: unknown): string {
   if (Array.isArray(value)) return 'array';
   if (typeof value === 'boolean') return 'bool';

@@ -9,7 +9,7 @@ export interface Schema {
   readonly format?: string;
   readonly $ref?: string;
   readonly default?: unknown;
-  /** Of a string; for clients: what is allowed is the kind's validation to say. */
+  /** The allowed strings, published for clients. The kind's own validation enforces them. */
   readonly enum?: readonly string[];
   readonly items?: Schema;
   readonly properties?: Readonly<Record<string, Schema>>;
@@ -44,7 +44,7 @@ export class SchemaSet {
     this.definitions = new Map(Object.entries(definitions));
   }
 
-  /** The definition of that name; it is a bug to ask for one that does not exist. */
+  /** Returns the named definition. Asserts that it exists. */
   get(name: string): Schema {
     const schema = this.definitions.get(name);
     assert(schema, 'no such schema', { name });

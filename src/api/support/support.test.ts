@@ -1,6 +1,7 @@
 /**
- * Holds two reviewed lists against the schemas and feature gates of the followed release, so that a new field or gate
- * fails here until somebody has decided on it. Whether a listed file handles its field correctly is that file's test.
+ * Checks two reviewed lists against the schemas and feature gates of the tracked Kubernetes release, so that a new
+ * field or gate fails here until it is classified. Each listed file's own tests check that it handles its field
+ * correctly.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -120,7 +121,7 @@ describe('fields of pods, Services and workloads', () => {
 
 test('the manual lists each feature gate that is on by default exactly once', () => {
   const page = read('docs/reference/feature-gates.md');
-  // Gates stand in the first cell of a table row, or in a paragraph of nothing else.
+  // Gates appear in the first cell of a table row, or in a paragraph that contains only gates.
   const places = page.split('\n').flatMap((line) => /^(?:\| )?((?:`\w+`(?:, )?)+)(?: \||$)/.exec(line)?.[1] ?? []);
   const listed = places.flatMap((place) => place.replaceAll('`', '').split(', '));
   expect(listed.sort()).toEqual(linesOf('default-gates.txt').sort());

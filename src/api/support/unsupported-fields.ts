@@ -34,7 +34,7 @@ type VolumeSources = Partial<Record<(typeof unsupportedSources)[number], unknown
   readonly iscsi?: Pick<NonNullable<Volume['iscsi']>, 'chapAuthDiscovery'> | undefined;
 };
 
-/** Of a pod's volume, or of a PersistentVolume's spec. */
+/** Accepts a pod's volume or a PersistentVolume's spec. */
 export function unsupportedVolumeFields(volume: VolumeSources, field: string): string[] {
   return [
     ...unsupportedSources

@@ -10,7 +10,7 @@ export interface ColumnOptions {
   readonly priority?: number;
 }
 
-/** A column of a kind whose TypeScript type is `T`. */
+/** Builds a column for a kind whose TypeScript type is `T`. */
 export function column<T>(
   name: string,
   description: string,
@@ -39,7 +39,7 @@ export const ageColumn: Column = column<KubernetesObject>('Age', 'Time since the
   ageOf(metadata?.creationTimestamp),
 );
 
-/** In place of the age, where upstream has no printer of its own. */
+/** Replaces the Age column for kinds that have no dedicated printer in Kubernetes. */
 export const createdAtColumn: Column = column<KubernetesObject>(
   'Created At',
   'When it was created.',

@@ -1,4 +1,4 @@
-/** Durations as people read them in kubectl's tables: two units at most, the coarser the longer. */
+/** Formats durations as in kubectl's tables: at most two units, coarser for longer durations. */
 
 const secondMs = 1000;
 const minuteSeconds = 60;
@@ -30,7 +30,10 @@ export function humanDuration(durationMs: number): string {
   return `${years}y`;
 }
 
-/** Age of an RFC 3339 timestamp at any time; `<unknown>` when absent or unreadable. */
+/**
+ * Returns a function that formats the timestamp's age at a given time, or `<unknown>` if the timestamp is absent or
+ * invalid.
+ */
 export function ageOf(timestamp: string | null | undefined): '<unknown>' | ((nowMs: number) => string) {
   const thenMs = timestamp ? Date.parse(timestamp) : Number.NaN;
   return Number.isNaN(thenMs) ? '<unknown>' : (nowMs) => humanDuration(nowMs - thenMs);

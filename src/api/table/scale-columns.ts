@@ -1,4 +1,4 @@
-/** A Scale as a table: it is no kind that is stored, so it has no definition that could carry them. */
+/** The table columns of Scale, which is not a stored kind and so has no resource definition. */
 import type { Column } from '../definition.ts';
 import type { Scale } from '../generated/types/autoscaling-v1.ts';
 import { ageColumn, column, nameColumn } from './column.ts';

@@ -2,9 +2,9 @@
 import type { Cell, ResourceDefinition } from '../definition.ts';
 import type { KubernetesObject, ListMeta } from '../types.ts';
 
-/** What goes with each row. */
+/** The part of the object that is included with each row. */
 export type IncludeObject = 'Metadata' | 'Object' | 'None';
-/** Both have one shape. */
+/** Both versions have the same shape. */
 export type MetaVersion = 'v1' | 'v1beta1';
 
 export interface TableOptions {
@@ -12,9 +12,9 @@ export interface TableOptions {
   readonly includeObject?: IncludeObject | undefined;
   /** Wall clock, for ages. */
   readonly nowMs: number;
-  /** Column definitions too; a watch sends them only with its first event. Default true. */
+  /** Whether to include the column definitions. A watch sends them only with its first event. Defaults to true. */
   readonly withHeaders?: boolean | undefined;
-  /** Of the list, or of the object when there is only one. */
+  /** The metadata of the list, or of the single object. */
   readonly metadata?: ListMeta | undefined;
   readonly version?: MetaVersion | undefined;
 }

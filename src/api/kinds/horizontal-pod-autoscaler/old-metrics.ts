@@ -1,9 +1,9 @@
-/** Metrics as autoscaling/v1 writes them into annotations, to and from autoscaling/v2's. */
+/** Converts metrics between the annotation form of autoscaling/v1 and the autoscaling/v2 types. */
 import type { MetricSpec, MetricStatus, MetricTarget } from '../../generated/types/autoscaling-v2.ts';
 
 type Fields = Record<string, unknown>;
 
-/** `type`, and one member named by it. */
+/** A union: `type` names the one member that is set. */
 export interface OldMetric {
   readonly type: string;
   readonly object?: Fields;

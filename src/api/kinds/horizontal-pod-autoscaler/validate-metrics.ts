@@ -1,4 +1,4 @@
-/** The metrics that an autoscaler goes by. */
+/** Validation of a HorizontalPodAutoscaler's metrics. */
 import type { FieldError } from '../../definition.ts';
 import type { MetricIdentifier, MetricSpec, MetricTarget } from '../../generated/types/autoscaling-v2.ts';
 import { fieldForbidden, fieldInvalid, fieldNotSupported, fieldRequired } from '../../meta/field-error.ts';
@@ -7,7 +7,7 @@ import { parseQuantity } from '../../meta/quantity.ts';
 import { present, requiredName } from '../checks.ts';
 import { validateReference } from './validate.ts';
 
-/** Type, and the field that goes with it. In the order in which upstream looks at them. */
+/** Maps each metric type to its field, in the order in which Kubernetes checks them. */
 const sources: Readonly<Record<string, keyof MetricSpec>> = {
   Object: 'object',
   External: 'external',

@@ -1,4 +1,4 @@
-/** HorizontalPodAutoscalers. */
+/** Validation of HorizontalPodAutoscalers. */
 import type { FieldError } from '../../definition.ts';
 import type {
   CrossVersionObjectReference,
@@ -10,7 +10,7 @@ import { validPathSegment } from '../../meta/names.ts';
 import { each, notNegativeQuantity, oneOf, requiredName } from '../checks.ts';
 import { validateMetric } from './validate-metrics.ts';
 
-/** Pods that are not there use nothing. */
+/** With zero replicas there are no per-pod metrics that could trigger a scale-up. */
 const noWayFromZero = 'must specify at least one Object or External metric to support scaling to zero replicas';
 const maxWindowSeconds = 3600;
 const maxPeriodSeconds = 1800;
@@ -77,7 +77,7 @@ function validateRules(rules: HPAScalingRules | undefined, field: string): Field
   ];
 }
 
-/** Of all that can be scaled, only ReplicationControllers have no group. */
+/** ReplicationController is the only scalable kind in the core group, so other targets must name a group. */
 export function validateTargetGroup(target: CrossVersionObjectReference | undefined): FieldError[] {
   const { kind, apiVersion = '' } = target ?? {};
   if (kind === 'ReplicationController' || apiVersion.includes('/')) return [];

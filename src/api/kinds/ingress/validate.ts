@@ -1,4 +1,4 @@
-/** Ingresses. */
+/** Validation of Ingresses. */
 import { isIP } from 'node:net';
 import type { FieldError } from '../../definition.ts';
 import type { TypedLocalObjectReference } from '../../generated/types/core-v1.ts';
@@ -105,7 +105,7 @@ function validateBackend({ resource, service }: IngressBackend, field: string): 
   return errors;
 }
 
-/** Also of the parameters of IngressClasses. */
+/** Also used for the parameters of IngressClasses. */
 export function validateTypedReference(
   { apiGroup, kind, name }: Partial<TypedLocalObjectReference>,
   field: string,

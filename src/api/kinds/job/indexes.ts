@@ -1,6 +1,6 @@
 /** Completion indexes in their short form: `1,3-5,7`, increasing. */
 
-/** How many they are, or what is wrong. Every one must be below `completions`. */
+/** Returns the number of indexes, or an error message. Every index must be below `completions`. */
 export function parseIndexes(text: string, completions: number): number | string {
   if (text === '') return 0;
   let total = 0;

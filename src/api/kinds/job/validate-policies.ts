@@ -1,4 +1,4 @@
-/** When pods of a Job count as failed, and when enough of them have succeeded. */
+/** Validation of a Job's podFailurePolicy and successPolicy. */
 import type { FieldError } from '../../definition.ts';
 import type {
   JobSpec,

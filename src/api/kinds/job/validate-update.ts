@@ -1,4 +1,4 @@
-/** What may become of a Job, and what its controller may tell. */
+/** Validation of updates to a Job's spec and status. */
 import type { FieldError } from '../../definition.ts';
 import type { Job, JobSpec } from '../../generated/types/batch-v1.ts';
 import type { PodTemplateSpec } from '../../generated/types/core-v1.ts';
@@ -18,7 +18,7 @@ export function validateJobUpdate(job: Job, old: Job): FieldError[] {
   ];
 }
 
-/** An indexed Job may grow and shrink, as long as all its pods run at once. */
+/** An indexed Job may change `completions` only while keeping it equal to `parallelism`. */
 function validateCompletions(spec: Partial<JobSpec>, before: Partial<JobSpec>): FieldError[] {
   const field = 'spec.completions';
   if (spec.completionMode !== 'Indexed') return immutable(field, spec.completions, before.completions);
@@ -115,7 +115,7 @@ export function validateJobStatusUpdate(job: Job, old: Job): FieldError[] {
   for (const type of ['Failed', 'Complete', 'FailureTarget', 'SuccessCriteriaMet']) {
     wrong(is(type, before) && !is(type), `cannot disable the terminal ${type}=True condition`);
   }
-  // An elastic Job forgets the indexes that it is scaled below.
+  // Scaling down an elastic indexed Job drops indexes, so its succeeded count may decrease.
   const isElastic = job.spec?.completionMode === 'Indexed' && job.spec.completions === job.spec.parallelism;
   for (const counter of isElastic ? (['failed'] as const) : (['failed', 'succeeded'] as const)) {
     const shrinks = (status[counter] ?? 0) < (before[counter] ?? 0);

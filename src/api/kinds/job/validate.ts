@@ -1,4 +1,4 @@
-/** Jobs, and the Job templates of CronJobs. */
+/** Validation of Jobs and of the Job templates in CronJobs. */
 import type { FieldError } from '../../definition.ts';
 import type { Job, JobSpec } from '../../generated/types/batch-v1.ts';
 import { fieldInvalid, fieldNotSupported, fieldRequired, fieldTooLong } from '../../meta/field-error.ts';
@@ -56,7 +56,7 @@ function validateGeneratedSelector({ spec, metadata }: Job): FieldError[] {
   return errors;
 }
 
-/** `field`: `spec`, or `spec.jobTemplate.spec`. The selector is not its business. */
+/** `field` is `spec` or `spec.jobTemplate.spec`. Does not validate the selector. */
 export function validateJobSpec(spec: JobSpec, field: string): FieldError[] {
   const numbers = [
     'parallelism',

@@ -1,4 +1,7 @@
-/** LimitRange: what it says for containers completes itself, as upstream does; admission of pods then only looks things up. */
+/**
+ * The LimitRange strategy. As in Kubernetes, defaulting completes the container limits, so pod admission only needs to
+ * look them up.
+ */
 import type { FieldError } from '../../definition.ts';
 import type { Quantity } from '../../generated/types/apimachinery.ts';
 import type { LimitRange, LimitRangeItem } from '../../generated/types/core-v1.ts';
@@ -8,7 +11,7 @@ import { each, required, unique } from '../checks.ts';
 import { sayNull } from '../said-null.ts';
 import { typedStrategy } from '../strategy.ts';
 
-/** The first may not be more than the second. */
+/** In each pair, the first value must not exceed the second. */
 const ordered = [
   ['min', 'max'],
   ['min', 'defaultRequest'],
@@ -71,10 +74,10 @@ function validateItem(item: LimitRangeItem, path: string): FieldError[] {
   for (const [low, high] of ordered) {
     for (const [resource, value] of Object.entries(item[low] ?? {})) {
       const bound = item[high]?.[resource];
-      // Decoding has made every quantity a text, in canonical form.
+      // Decoding has already converted every quantity to a canonical string.
       if (bound === undefined || compareQuantities(parseQuantity(String(value)), parseQuantity(String(bound))) <= 0)
         continue;
-      // Told of the default where there is one, else of the smaller.
+      // Report a violation of `min` by a default on that default, and any other on the field that should be smaller.
       const told = low === 'min' && high !== 'max' ? high : low;
       const detail = `${words[low]} value ${value} is greater than ${words[high]} value ${bound}`;
       const shown = told === 'defaultRequest' && low === 'min' ? bound : value;

@@ -1,4 +1,4 @@
-/** MutatingAdmissionPolicies and their bindings. */
+/** Validation of MutatingAdmissionPolicies and their bindings. */
 import type { CelEnvironment } from '../../../lib/cel/index.ts';
 import { admissionEnvironment } from '../../cel/admission.ts';
 import { mutationResults, patchTypes } from '../../cel/mutation.ts';
@@ -18,7 +18,7 @@ import { each, oneOf, requiredName, requiredOneOf } from '../checks.ts';
 import { validateExpression } from '../expressions.ts';
 import { validateMatchConditions } from '../webhook-configuration/validate.ts';
 
-/** What is deleted has no body that could be changed. */
+/** DELETE is excluded, because it has no object to mutate. */
 const operations = ['*', 'CONNECT', 'CREATE', 'UPDATE'];
 const reinvocationPolicies = ['IfNeeded', 'Never'];
 

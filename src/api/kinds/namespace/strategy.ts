@@ -1,4 +1,4 @@
-/** What is particular about namespaces: the `kubernetes` finalizer holds one until it is empty. */
+/** The Namespace strategy. The `kubernetes` finalizer blocks deletion until the namespace is empty. */
 import type { Namespace } from '../../generated/types/core-v1.ts';
 import { dns1123Label } from '../../meta/names.ts';
 import { keepAllButStatus, keepField, keepStatus, typedStrategy } from '../strategy.ts';

@@ -1,4 +1,4 @@
-/** NetworkPolicies. */
+/** Validation of NetworkPolicies. */
 import type { FieldError } from '../../definition.ts';
 import type {
   IPBlock,

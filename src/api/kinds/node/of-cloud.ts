@@ -1,12 +1,15 @@
-/** What a node shows whose machine is of a cloud, from its agent to the cloud's controllers. The names are Kubernetes'. */
+/** The standard Kubernetes taint and annotation that an agent sets on its Node for the cloud controllers. */
 import type { Taint } from '../../generated/types/core-v1.ts';
 
-/** On a new Node until its cloud has said what it is: no pod comes to it before. */
+/** Keeps pods off a new Node until the cloud controller has initialized it. */
 export const uninitializedTaint: Taint = {
   key: 'node.cloudprovider.kubernetes.io/uninitialized',
   value: 'true',
   effect: 'NoSchedule',
 };
 
-/** At which the agent listens, with commas between. The cloud must know these addresses; once it has named the node's, the agent no longer does. */
+/**
+ * The agent's addresses, comma-separated. The cloud provider must know them. Once it has set the node's addresses, the
+ * agent stops setting them.
+ */
 export const providedAddressAnnotation = 'alpha.kubernetes.io/provided-node-ip';

@@ -1,4 +1,4 @@
-/** What is particular about nodes: an agent registers itself with its status in one request. */
+/** The Node strategy. The status is kept on create, so that an agent can register in one request. */
 
 import type { FieldError } from '../../definition.ts';
 import type { Node, Taint } from '../../generated/types/core-v1.ts';
@@ -31,7 +31,7 @@ export const nodeStrategy = typedStrategy<Node>({
     const { status } = node;
     if (status?.capacity) status.allocatable ??= { ...status.capacity };
   },
-  // Of a node that nobody reports for yet, too.
+  // Fills in the required status fields even if no agent has reported yet.
   prepareForCreate(node) {
     node.status = {
       daemonEndpoints: { kubeletEndpoint: { Port: 0 } },
@@ -67,7 +67,7 @@ export const nodeStrategy = typedStrategy<Node>({
 
 function validateTaints(taints: readonly Taint[] | undefined): FieldError[] {
   const seen = new Set<string>();
-  // Upstream's path, however odd.
+  // Kubernetes uses this path in errors, although the field is `spec.taints`.
   return each('metadata.taints', taints, (taint, field) => {
     const id = `${taint.key}:${taint.effect}`;
     const repeated = seen.has(id);

@@ -1,4 +1,4 @@
-/** Defaults of claims, on their own and in the templates of StatefulSets. In place. */
+/** Applies defaults in place to PersistentVolumeClaims and to claim templates. */
 import type { PersistentVolumeClaim, PersistentVolumeClaimSpec } from '../../generated/types/core-v1.ts';
 import { sayNull } from '../said-null.ts';
 
@@ -9,7 +9,7 @@ export function setClaimDefaults({ spec }: Pick<PersistentVolumeClaim, 'spec'>):
   sayNull(spec.dataSourceRef, 'apiGroup');
 }
 
-/** The older name of a source and the newer one are kept equal where they can say the same; in place. */
+/** Syncs `dataSource` and `dataSourceRef` in place, unless the reference names a namespace. */
 export function normalizeDataSources(spec: PersistentVolumeClaimSpec | undefined): void {
   if (!spec) return;
   if (spec.dataSource && !spec.dataSourceRef) {
@@ -21,7 +21,9 @@ export function normalizeDataSources(spec: PersistentVolumeClaimSpec | undefined
   spec.dataSource = { ...(apiGroup !== undefined && { apiGroup }), kind, name };
 }
 
-/** The older field only ever knew claims and snapshots; anything else in it has always been dropped without a word. In place. */
+/**
+ * `dataSource` supports only claims and snapshots. As in Kubernetes, any other source is silently dropped, in place.
+ */
 export function dropForeignSource(spec: PersistentVolumeClaimSpec | undefined): void {
   const source = spec?.dataSource;
   if (!source) return;

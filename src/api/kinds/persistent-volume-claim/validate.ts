@@ -1,4 +1,4 @@
-/** PersistentVolumeClaims. */
+/** Validation of PersistentVolumeClaims. */
 import type { FieldError } from '../../definition.ts';
 import type {
   PersistentVolumeClaim,
@@ -15,7 +15,7 @@ import { validateAccessModes, volumeModes } from '../volume/access-modes.ts';
 
 const storage = 'storage';
 
-/** `field`: `spec`, or where a template holds it. */
+/** `field` is `spec`, or the path of the spec in a template. */
 export function validateClaimSpec(spec: PersistentVolumeClaimSpec | undefined, field: string): FieldError[] {
   const claim = spec ?? {};
   const requested = claim.resources?.requests?.[storage];
@@ -63,7 +63,10 @@ function validateBothSources(field: string, { dataSource, dataSourceRef }: Persi
   return sameJson(dataSource, reference) ? [] : [fieldInvalid(field, here, 'must match dataSourceRef')];
 }
 
-/** A claim is fixed, but for its volume (once), its class (once), and what a bound one may ask more of. */
+/**
+ * The spec is immutable, except that the volume name and storage class can be set once, and a bound claim can change
+ * its size and attributes class.
+ */
 export function validateClaimUpdate(claim: PersistentVolumeClaim, old: PersistentVolumeClaim): FieldError[] {
   const wanted = structuredClone(claim.spec ?? {});
   const before = structuredClone(old.spec ?? {});

@@ -1,4 +1,4 @@
-/** Which nodes can reach a volume. */
+/** Validation of a PersistentVolume's node affinity. */
 import type { FieldError } from '../../definition.ts';
 import type { NodeSelectorRequirement, VolumeNodeAffinity } from '../../generated/types/core-v1.ts';
 import { fieldForbidden, fieldRequired } from '../../meta/field-error.ts';

@@ -1,4 +1,4 @@
-/** What a disk of an iSCSI target must say, so that a node can log in. */
+/** Validation of the iSCSI fields that a node needs to log in to a target. */
 import type { FieldError } from '../../definition.ts';
 import type { ISCSIPersistentVolumeSource, ISCSIVolumeSource } from '../../generated/types/core-v1.ts';
 import { fieldRequired } from '../../meta/field-error.ts';
@@ -12,7 +12,7 @@ const names = [
 ];
 const maxLun = 255;
 
-/** Beyond the fields that are always required. */
+/** Checks formats and optional fields. `requiredParts` checks the required ones. */
 export function validateIscsi(iscsi: ISCSIVolumeSource | ISCSIPersistentVolumeSource, field: string): FieldError[] {
   const { iqn, initiatorName, lun, chapAuthDiscovery, chapAuthSession, secretRef } = iscsi;
   const needsSecret = chapAuthDiscovery || chapAuthSession;

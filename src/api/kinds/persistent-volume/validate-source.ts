@@ -1,11 +1,11 @@
-/** What a PersistentVolume is made of: exactly one of many sources. */
+/** Validation of a PersistentVolume's source. Exactly one source must be set. */
 import type { FieldError } from '../../definition.ts';
 import type { PersistentVolumeSpec } from '../../generated/types/core-v1.ts';
 import { fieldForbidden, fieldInvalid, fieldRequired, fieldTooLong } from '../../meta/field-error.ts';
 import { dns1123Subdomain } from '../../meta/names.ts';
 import { matches, oneOf, required } from '../checks.ts';
 
-/** Field, and what must be in it. In the order in which upstream looks at them. */
+/** Maps each source to its required fields, in the order in which Kubernetes checks them. */
 const sources: Readonly<Record<string, readonly string[]>> = {
   hostPath: ['path'],
   gcePersistentDisk: ['pdName'],
@@ -61,7 +61,7 @@ export function validateSources(spec: PersistentVolumeSpec, field: string): Fiel
   ];
 }
 
-/** Of a source that volumes of pods have, too. */
+/** Checks the required fields of a source. Also used for pod volumes. */
 export function requiredParts(name: string, source: Readonly<Record<string, unknown>>, field: string): FieldError[] {
   return (sources[name] ?? []).flatMap((part) => required(`${field}.${part}`, source[part]));
 }
@@ -106,7 +106,7 @@ function validateCsi(csi: NonNullable<PersistentVolumeSpec['csi']>, field: strin
   ];
 }
 
-/** Of CSI drivers, wherever one is named. Absence is not its business. */
+/** Validates a CSI driver name. An absent name passes. */
 export function validateDriverName(field: string, driver: string | undefined): FieldError[] {
   if (!driver) return [];
   if (driver.length > maxDriverLength) return [fieldTooLong(field, maxDriverLength)];

@@ -1,4 +1,4 @@
-/** PersistentVolumes. */
+/** Validation of PersistentVolumes. */
 import type { FieldError } from '../../definition.ts';
 import type { PersistentVolume, PersistentVolumeSpec } from '../../generated/types/core-v1.ts';
 import { fieldForbidden, fieldNotSupported, fieldRequired } from '../../meta/field-error.ts';
@@ -56,7 +56,7 @@ export function validatePersistentVolumeUpdate(volume: PersistentVolume, old: Pe
   const before = old.spec ?? {};
   const errors: FieldError[] = [];
   const source = { ...givenSources(spec) };
-  // The secret for expansion came later than the volumes.
+  // controllerExpandSecretRef may be added to an existing volume that has none.
   if (source.csi && before.csi && !before.csi.controllerExpandSecretRef) {
     const { controllerExpandSecretRef: _, ...csi } = source.csi as Record<string, unknown>;
     source.csi = csi;

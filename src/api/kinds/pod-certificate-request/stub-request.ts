@@ -1,4 +1,7 @@
-/** The stub PKCS #10 request (RFC 2986) of a PodCertificateRequest: a public key, and proof of the private one. */
+/**
+ * The stub PKCS #10 request (RFC 2986) of a PodCertificateRequest: a public key, and proof of possession of the private
+ * key.
+ */
 import { constants, createPublicKey, type KeyObject, verify } from 'node:crypto';
 import { derElements, type SignedParts, signedParts } from '../../meta/der.ts';
 
@@ -7,7 +10,7 @@ export interface StubRequest extends SignedParts {
 }
 
 const rsaPss = '2a864886f70d01010a';
-/** By the encoded identifier of a signature algorithm: its key type and possible digests. Ed25519 takes none. */
+/** Maps the encoded OID of a signature algorithm to its key type and possible digests. Ed25519 uses no digest. */
 const algorithms = new Map<string, readonly [keyType: string, ...digests: (string | null)[]]>([
   ['2b6570', ['ed25519', null]],
   ['2a8648ce3d040302', ['ec', 'sha256']],

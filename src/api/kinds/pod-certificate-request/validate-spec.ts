@@ -13,7 +13,7 @@ export const minLifetimeSeconds = 3600;
 const maxUidBytes = 128;
 const maxStubBytes = 10 * 1024;
 
-/** The highest `maxExpirationSeconds` that a signer may be asked for. */
+/** The highest `maxExpirationSeconds` allowed for a signer. */
 export function maxLifetimeSeconds(signerName: string): number {
   return (isKubernetesSigner(signerName) ? 1 : 91) * 24 * 3600;
 }

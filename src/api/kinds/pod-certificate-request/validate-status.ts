@@ -1,4 +1,4 @@
-/** A signer answers a PodCertificateRequest once: it issues, denies or fails it. The status is final from then on. */
+/** A signer resolves a PodCertificateRequest once, as Issued, Denied or Failed. The status is immutable afterwards. */
 import type { X509Certificate } from 'node:crypto';
 import type { FieldError, StrategyContext } from '../../definition.ts';
 import type { PodCertificateRequest as Request } from '../../generated/types/certificates-v1.ts';

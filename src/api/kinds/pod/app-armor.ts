@@ -1,4 +1,6 @@
-/** AppArmor profiles as annotations, from before they were fields: a pod's become fields, a template's are only warned of. */
+/**
+ * The deprecated AppArmor annotations. On a pod they are converted to fields; on a template they only cause warnings.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import type { AppArmorProfile, Container, Pod, PodSpec } from '../../generated/types/core-v1.ts';
 
@@ -7,10 +9,10 @@ const message = 'deprecated since v1.30; use the "appArmorProfile" field instead
 
 type Annotations = Readonly<Record<string, string>>;
 
-/** Whose annotations were taken: afterwards their fields look as if the author had written them. */
+/** The warnings for each converted pod, recorded because the resulting fields look like user-written ones. */
 const taken = new WeakMap<object, string[]>();
 
-/** In place. */
+/** Copies the AppArmor annotations into the containers' fields, in place. */
 export function takeAppArmorAnnotations(pod: Pod): void {
   const { metadata, spec } = pod;
   const annotations = metadata?.annotations;

@@ -1,4 +1,4 @@
-/** Defaults of pods and pod templates, as upstream fills them. In place. */
+/** Applies the Kubernetes defaults to pods and pod templates, in place. */
 import { isLatest } from '../../../lib/image-reference.ts';
 import type {
   Container,
@@ -36,7 +36,7 @@ export function setPodSpecDefaults(spec: PodSpec): void {
   spec.schedulerName ||= 'default-scheduler';
   spec.terminationGracePeriodSeconds ??= 30;
   spec.securityContext ??= {};
-  // The older name of the field is kept equal.
+  // Keep the deprecated `serviceAccount` field equal to `serviceAccountName`.
   const serviceAccount = spec.serviceAccountName || spec.serviceAccount;
   if (serviceAccount) {
     spec.serviceAccountName = serviceAccount;
@@ -85,7 +85,7 @@ function setHttpDefaults(action: HTTPGetAction | undefined): void {
   action.scheme ||= 'HTTP';
 }
 
-/** A limit without a request is also the request. */
+/** A missing request defaults to the limit. */
 function requestLimits(container: Container): void {
   const { limits, requests } = container.resources ?? {};
   if (!limits || !container.resources) return;

@@ -1,10 +1,13 @@
-/** Two keys of one volume under the same path, or one below the other: the later one hides the earlier, or the volume cannot be made. */
+/**
+ * Warns about files of one volume whose paths are equal or nested. The later file hides the earlier one, or the volume
+ * cannot be created.
+ */
 import type { Volume, VolumeProjection } from '../../generated/types/core-v1.ts';
 import { certificatePaths } from './validate-certificate-sources.ts';
 
 interface PlacedPath {
   readonly path: string;
-  /** Empty: the volume has only one. */
+  /** Empty if the volume has only one source. */
   readonly source: string;
 }
 

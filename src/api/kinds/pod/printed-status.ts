@@ -1,4 +1,4 @@
-/** The READY, STATUS and RESTARTS of a pod, as kubectl shows them: one word for what most deserves attention. */
+/** Computes the READY, STATUS and RESTARTS columns of a pod as kubectl shows them. */
 import type { TimedCell } from '../../definition.ts';
 import type { Container, ContainerState, ContainerStatus, Pod } from '../../generated/types/core-v1.ts';
 import { humanDuration } from '../../table/duration.ts';
@@ -11,7 +11,7 @@ export interface PrintedStatus {
 
 interface Restarts {
   count: number;
-  /** Milliseconds; 0 when unknown. */
+  /** The time of the last restart in epoch milliseconds; 0 if unknown. */
   lastMs: number;
 }
 
@@ -44,7 +44,7 @@ export function printedStatus(pod: Pod): PrintedStatus {
   return { ready: `${ready}/${total}`, status: word, restarts: formatRestarts(restarts) };
 }
 
-/** Up to the first init container that is not done; `word` is undefined when all are. */
+/** Scans up to the first unfinished init container. `word` is undefined if all have finished. */
 function initState(statuses: readonly ContainerStatus[], inits: readonly Container[], sidecars: ReadonlySet<string>) {
   let ready = 0;
   let restarts: Restarts = { count: 0, lastMs: 0 };
@@ -69,7 +69,7 @@ function initState(statuses: readonly ContainerStatus[], inits: readonly Contain
   return { ready, restarts, sidecarRestarts, word };
 }
 
-/** The first container that is not well gives the word. */
+/** The first waiting or terminated container determines the status word. */
 function mainState(statuses: readonly ContainerStatus[]) {
   let ready = 0;
   let running = false;

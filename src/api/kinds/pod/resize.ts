@@ -1,4 +1,4 @@
-/** PUT or PATCH of `pods/NAME/resize`: other amounts of CPU and memory for the pod and its containers; everything else stays. */
+/** The `pods/NAME/resize` subresource, which changes only the CPU and memory of a pod and its containers. */
 import type { FieldError } from '../../definition.ts';
 import type { Container, Pod, PodSpec, ResourceRequirements } from '../../generated/types/core-v1.ts';
 import { fieldForbidden, fieldInvalid } from '../../meta/field-error.ts';
@@ -11,7 +11,10 @@ const mirrorAnnotation = 'kubernetes.io/config.mirror';
 
 type Lists = 'containers' | 'initContainers';
 
-/** In place. Containers that are not those of the pod stay as they were sent, for {@link validateResize} to refuse. */
+/**
+ * Prepares a resize in place. A container list whose names differ from the pod's is left as sent, so that
+ * {@link validateResize} rejects it.
+ */
 export function prepareResize(pod: Pod, old: Pod): void {
   const { spec } = pod;
   const wanted = { containers: spec?.containers, initContainers: spec?.initContainers };
@@ -46,7 +49,7 @@ export function validateResize(pod: Pod, old: Pod): FieldError[] {
     return [fieldForbidden('', 'static pods cannot be resized')];
   }
   if (old.spec.os?.name === 'windows') return [fieldForbidden('', 'windows pods cannot be resized')];
-  // A pod that an earlier release stored keeps its errors.
+  // Ignore errors that the stored pod already has, because an earlier release may have accepted it.
   const known = new Set(validatePod(old).map((error) => JSON.stringify(error)));
   const errors = validatePod(pod).filter((error) => !known.has(JSON.stringify(error)));
   if (errors.length === 0 && qosClass(pod) !== (old.status?.qosClass ?? qosClass(old))) {

@@ -49,7 +49,7 @@ export function toleratedErrorWarnings(spec: PodSpec, field: string): string[] {
   return errors.map(asWarning);
 }
 
-/** Of the ephemeral containers that an update adds. */
+/** Returns warnings for the ephemeral containers that an update adds. */
 export function ephemeralContainerWarnings(spec: PodSpec | undefined, old: PodSpec | undefined): string[] {
   return each('spec.ephemeralContainers', spec?.ephemeralContainers, (container, field) => {
     if (old?.ephemeralContainers?.some(({ name }) => name === container.name)) return [];
@@ -62,7 +62,10 @@ function asWarning({ field, message }: FieldError): string {
   return `${field}: ${message} (Kubernetes rejects this)`;
 }
 
-/** The agent applies it only to a container that may mount, which Pod Security forbids from `baseline` up. */
+/**
+ * The agent applies Bidirectional propagation only to a container that may mount, which Pod Security forbids from
+ * `baseline` up.
+ */
 function validatePropagation({ container, field }: PlacedContainer): FieldError[] {
   if (container.securityContext?.privileged) return [];
   const detail = 'Bidirectional mount propagation is available only to privileged containers';

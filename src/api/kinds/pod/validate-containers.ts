@@ -1,4 +1,4 @@
-/** Containers, init containers and ephemeral containers of a pod or template. */
+/** Validation of the containers, init containers and ephemeral containers of a pod or template. */
 
 import type { FieldError } from '../../definition.ts';
 import type { Container, ContainerPort, PodSpec, VolumeMount } from '../../generated/types/core-v1.ts';
@@ -99,7 +99,7 @@ function validatePorts(ports: readonly ContainerPort[] | undefined, hostNetwork:
   ];
 }
 
-/** Two containers of a pod cannot have one port of the host. Init containers that end may, since they run before. */
+/** Two containers of a pod cannot use the same host port. Init containers are not checked. */
 function hostPortConflicts(spec: PodSpec, field: string): FieldError[] {
   const seen = new Set<string>();
   return each(`${field}.containers`, spec.containers, (container, at) =>
@@ -147,7 +147,7 @@ function validateRecursiveReadOnly(mount: VolumeMount, field: string): FieldErro
   ];
 }
 
-/** Relative, and without a step upwards. */
+/** Requires a relative path without `..` segments. */
 export function localPath(field: string, path: string | undefined): FieldError[] {
   if (!path) return [];
   const errors: FieldError[] = [];

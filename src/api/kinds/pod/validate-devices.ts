@@ -35,7 +35,10 @@ export function validateDevices(
   });
 }
 
-/** A hostPath volume works as a device, and so does one volume at two paths. A path that is taken gets no device node. */
+/**
+ * Errors that only cause warnings: a hostPath volume works as a device, and so does one volume at two paths. A path
+ * already in use gets no device node.
+ */
 export function toleratedDeviceErrors(
   { volumeDevices, volumeMounts = [] }: Container,
   volumes: readonly Volume[] | undefined,

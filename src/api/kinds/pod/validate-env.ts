@@ -1,4 +1,4 @@
-/** Environment variables of a container. */
+/** Validation of a container's environment variables. */
 import type { FieldError } from '../../definition.ts';
 import type { Container, EnvFromSource, EnvVar, EnvVarSource, Volume } from '../../generated/types/core-v1.ts';
 import { fieldInvalid, fieldNotFound, fieldNotSupported, fieldRequired } from '../../meta/field-error.ts';

@@ -11,7 +11,7 @@ interface FileSource {
   readonly items?: readonly { readonly path?: string | undefined; readonly mode?: number | undefined }[] | undefined;
 }
 
-/** Beyond what `validateVolumes` checks in Secret and ConfigMap volumes. */
+/** Adds to the checks that `validateVolumes` makes on Secret and ConfigMap volumes. */
 export function validateVolumeFiles(volume: Volume, field: string): FieldError[] {
   const { secret, configMap } = volume;
   const paths = [...placed({ secret, configMap }, field), ...otherSources(volume, field)].flatMap(([at, { items }]) =>
@@ -20,12 +20,15 @@ export function validateVolumeFiles(volume: Volume, field: string): FieldError[]
   return [...paths, ...modeErrors(volume, field, Number.POSITIVE_INFINITY)];
 }
 
-/** The agent applies only the permission bits. A mode written in decimal by mistake, such as 644, has others. */
+/**
+ * Only warnings, because the agent applies only the permission bits. A mode mistakenly written in decimal, such as 644,
+ * sets other bits.
+ */
 export function toleratedModeErrors(volume: Volume, field: string): FieldError[] {
   return modeErrors(volume, field, permissionBits);
 }
 
-/** People write modes in octal, and so does the message. */
+/** Checks the range of a file mode. The message uses octal, as users do. */
 export function fileMode(field: string, mode: number | undefined, max = permissionBits): FieldError[] {
   if (mode === undefined || (mode >= 0 && mode <= max)) return [];
   return [fieldInvalid(field, mode, 'must be a number between 0 and 0777 (octal), both inclusive')];
@@ -51,7 +54,7 @@ function placed(sources: Record<string, FileSource | undefined>, field: string):
   return Object.entries(sources).flatMap(([name, source]) => (source ? [[`${field}.${name}`, source]] : []));
 }
 
-/** The agent's own entries in a volume begin with two dots. `../` is reported as a step upwards. */
+/** The agent's own entries in a volume begin with two dots. A separate check reports `../`. */
 function reservedPath(field: string, path = ''): FieldError[] {
   return /^\.\.[^/]/.test(path) ? [fieldInvalid(field, path, "must not start with '..'")] : [];
 }

@@ -24,7 +24,7 @@ export function validateNamesInFiles(spec: PodSpec, field: string): FieldError[]
   return [...eachAlias(spec, field, check), ...each(`${field}.dnsConfig.searches`, spec.dnsConfig?.searches, check)];
 }
 
-/** Resolvers accept more than DNS names, such as capital letters. */
+/** Names that are not DNS names only cause warnings, because resolvers accept more, such as capital letters. */
 export function toleratedNameErrors(spec: PodSpec, field: string): FieldError[] {
   return [
     ...eachAlias(spec, field, (name, here) => matches(here, name, dns1123Subdomain)),

@@ -1,4 +1,4 @@
-/** Probes and lifecycle hooks. */
+/** Validation of probes and lifecycle hooks. */
 import type { FieldError } from '../../definition.ts';
 import type { LifecycleHandler, Probe } from '../../generated/types/core-v1.ts';
 import { fieldForbidden, fieldInvalid, fieldRequired } from '../../meta/field-error.ts';
@@ -7,7 +7,7 @@ import { notNegative, oneOf, portNumber, portNumberOrName, present, required } f
 const probeHandlers = ['exec', 'httpGet', 'tcpSocket', 'grpc'];
 const hookHandlers = ['exec', 'httpGet', 'tcpSocket', 'sleep'];
 
-/** `successMustBeOne`: liveness and startup probes. */
+/** `successMustBeOne` is set for liveness and startup probes. */
 export function validateProbe(probe: Probe | undefined, field: string, successMustBeOne: boolean): FieldError[] {
   if (!probe) return [];
   const errors = [

@@ -7,7 +7,7 @@ import { isOneLine } from './validate-names-in-files.ts';
 
 type Profiles = Pick<SecurityContext, 'seccompProfile' | 'appArmorProfile'>;
 
-/** `field`: a `securityContext`. */
+/** `field` is the path of a `securityContext`. */
 export function validateProfileNames({ seccompProfile, appArmorProfile }: Profiles, field: string): FieldError[] {
   const errors: FieldError[] = [];
   const path = seccompProfile?.localhostProfile;

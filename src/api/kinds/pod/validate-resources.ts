@@ -1,4 +1,4 @@
-/** Requests and limits of a container. */
+/** Validation of a container's requests and limits. */
 import type { FieldError } from '../../definition.ts';
 import type { ResourceRequirements } from '../../generated/types/core-v1.ts';
 import { fieldInvalid, fieldRequired } from '../../meta/field-error.ts';
@@ -28,7 +28,7 @@ export function validateResources(resources: ResourceRequirements | undefined, f
   return errors;
 }
 
-/** Extended resources and huge pages cannot be promised twice: request and limit are the same. */
+/** Extended resources and huge pages cannot be overcommitted, so the request must equal the limit. */
 function mayNotExceed(name: string): boolean {
   return !standardResources.has(name);
 }

@@ -1,4 +1,4 @@
-/** Where a pod may run: tolerations, affinity, spread, gates. */
+/** Validation of a pod's scheduling fields: tolerations, affinity, topology spread and scheduling gates. */
 import type { FieldError } from '../../definition.ts';
 import type {
   Affinity,
@@ -50,7 +50,7 @@ export function validateScheduling(spec: PodSpec, field: string): FieldError[] {
   ];
 }
 
-/** Two of them for the same would contradict each other. */
+/** Rejects constraints with the same topologyKey and whenUnsatisfiable. */
 function repeatedConstraints(constraints: readonly TopologySpreadConstraint[] = [], field: string): FieldError[] {
   const same = (a: TopologySpreadConstraint, b: TopologySpreadConstraint) =>
     a.topologyKey === b.topologyKey && a.whenUnsatisfiable === b.whenUnsatisfiable;

@@ -1,4 +1,4 @@
-/** Security contexts. */
+/** Validation of pod and container security contexts. */
 
 import type { FieldError } from '../../definition.ts';
 import type { PodSecurityContext, PodSpec, SeccompProfile, SecurityContext } from '../../generated/types/core-v1.ts';
@@ -78,7 +78,10 @@ export function validatePodSecurity(
   ];
 }
 
-/** Users of its own are of no use to a pod in a namespace where the machine's are known. The names of the fields are Kubernetes' own. */
+/**
+ * A pod with its own user namespace cannot use host namespaces or block devices. The field names in the errors are
+ * spelled as in Kubernetes.
+ */
 function validateHostUsers(spec: PodSpec, field: string): FieldError[] {
   if (spec.hostUsers !== false) return [];
   const forbidden = (what: string) => fieldForbidden(`${field}.${what}`, 'when `hostUsers` is false');

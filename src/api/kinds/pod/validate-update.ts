@@ -1,4 +1,4 @@
-/** What may change in a pod that exists: very little. */
+/** Validation of pod updates. Almost all of the spec is immutable. */
 
 import type { FieldError } from '../../definition.ts';
 import type { Container, Pod, PodSpec, Toleration } from '../../generated/types/core-v1.ts';
@@ -39,7 +39,7 @@ export function validatePodUpdate(pod: Pod, old: Pod): FieldError[] {
     errors.push(fieldForbidden('spec.schedulingGates', 'only deletion is allowed, but found new scheduling gate'));
   }
   const gated = gates.size > 0;
-  // Admission has added the selector of the pod's RuntimeClass.
+  // Existing entries must stay, because admission has added those of the pod's RuntimeClass.
   const { nodeSelector } = pod.spec;
   if (gated && Object.entries(old.spec.nodeSelector ?? {}).some(([key, value]) => nodeSelector?.[key] !== value)) {
     const detail = 'only additions to spec.nodeSelector are allowed (no mutations or deletions)';
@@ -57,7 +57,7 @@ export function validateMirrorUpdate(pod: Pod, old: Pod): FieldError[] {
   return [fieldForbidden(`metadata.annotations[${mirrorAnnotation}]`, 'may not add or remove mirror pod annotation')];
 }
 
-/** The spec without what may change. */
+/** Returns the immutable part of the spec. */
 function fixedPart(spec: PodSpec, old: PodSpec, gated: boolean): object {
   const { activeDeadlineSeconds: _a, tolerations: _b, schedulingGates: _c, ephemeralContainers: _d, ...rest } = spec;
   const fixed: Partial<PodSpec> = {
@@ -69,9 +69,9 @@ function fixedPart(spec: PodSpec, old: PodSpec, gated: boolean): object {
     fixed.terminationGracePeriodSeconds = old.terminationGracePeriodSeconds;
   }
   if (gated) {
-    // The scheduler has not looked yet: constraints may still be added.
+    // The pod is still gated, so its node constraints may change.
     delete fixed.nodeSelector;
-    // Quotas judge affinity to other pods only at creation.
+    // Pod affinity stays immutable, because quotas check it only at creation.
     fixed.affinity = { podAffinity: spec.affinity?.podAffinity, podAntiAffinity: spec.affinity?.podAntiAffinity };
   }
   return fixed;

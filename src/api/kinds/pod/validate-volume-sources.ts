@@ -1,6 +1,6 @@
 /**
- * What a volume's source must name, or no pod could ever start with it. A pod is asked once, when it is made: one that is there already must stay
- * changeable, so that it can be deleted. Templates are always asked.
+ * Checks the required fields of volume sources. Pods are checked only on create, so that a stored pod can always be
+ * updated and deleted. Templates are checked on every write.
  */
 import type { FieldError } from '../../definition.ts';
 import type { ProjectedVolumeSource, Volume, VolumeProjection } from '../../generated/types/core-v1.ts';
@@ -12,7 +12,7 @@ import { validateClaimSpec } from '../persistent-volume-claim/validate.ts';
 import { validateCertificateSources } from './validate-certificate-sources.ts';
 import { localPath } from './validate-containers.ts';
 
-/** Those whose fields `validateVolumes` looks at. */
+/** The sources whose required fields `validateVolumes` already checks. */
 const known = new Set(['hostPath', 'nfs']);
 
 export function validateVolumeSources(volumes: readonly Volume[] | undefined, field: string): FieldError[] {
@@ -50,7 +50,7 @@ function validateProjected({ sources }: ProjectedVolumeSource, field: string): F
   return [...errors, ...validateCertificateSources(sources ?? [], field)];
 }
 
-/** `volume`: where Kubernetes says that a token has no path. */
+/** `volume` is the field path under which Kubernetes reports an invalid token path. */
 function validateProjection(source: VolumeProjection, field: string, volume: string): FieldError[] {
   const { secret, configMap, downwardAPI, serviceAccountToken } = source;
   const errors: FieldError[] = [];

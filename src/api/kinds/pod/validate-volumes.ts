@@ -1,4 +1,4 @@
-/** Volumes of a pod or template. */
+/** Validation of the volumes of a pod or template. */
 
 import type { FieldError } from '../../definition.ts';
 import type { KeyToPath, Volume } from '../../generated/types/core-v1.ts';

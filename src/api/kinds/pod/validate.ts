@@ -1,4 +1,4 @@
-/** Pod specs, of pods and of templates. */
+/** Validation of pod specs, in pods and in templates. */
 
 import { isIP } from 'node:net';
 import type { FieldError } from '../../definition.ts';
@@ -58,7 +58,7 @@ export function validatePodSpec(spec: PodSpec, field: string): FieldError[] {
   ];
 }
 
-/** A negative amount would make room on a node. The other errors of pod-level resources are warnings. */
+/** A negative amount would free capacity on a node. The other errors of pod-level resources are warnings. */
 function validateNoneNegative(resources: ResourceRequirements | undefined, field: string): FieldError[] {
   return (['requests', 'limits'] as const).flatMap((list) =>
     Object.entries(resources?.[list] ?? {}).flatMap(([name, amount]) =>
@@ -102,13 +102,13 @@ function validateHostnameOverride(spec: PodSpec | undefined): FieldError[] {
   ];
 }
 
-/** What only a pod being created may not have. */
+/** Validation that applies only when a pod is created. */
 export function validateNewPod(pod: Pod): FieldError[] {
   const field = 'spec.volumes';
   const errors = [
     ...validateHostnameOverride(pod.spec),
     ...validateVolumeSources(pod.spec?.volumes, field),
-    // A template may leave it to whoever completes its pods.
+    // Required only in pods. A template may leave the image reference to be filled in later.
     ...each(field, pod.spec?.volumes, ({ image }, here) =>
       image ? required(`${here}.image.reference`, image.reference) : [],
     ),

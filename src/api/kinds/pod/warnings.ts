@@ -1,6 +1,6 @@
 /**
- * What a pod's author should hear of, although the pod is valid: settings without effect, and such as do something else than they seem to. In the words of
- * Kubernetes, since people search for them.
+ * Warnings about valid pods with ineffective or misleading settings. The wording matches Kubernetes, because users
+ * search for it.
  */
 
 import type {
@@ -26,7 +26,7 @@ type Warnings = string[];
 
 const inBytes = ['memory', 'ephemeral-storage'];
 
-/** `spec` of a pod, `spec.template.spec` of a Deployment. */
+/** The field paths used in warnings: `spec` for a pod, `spec.template.spec` for a Deployment. */
 interface Place {
   readonly spec: string;
   readonly annotations: string;
@@ -42,7 +42,7 @@ interface WithTemplate {
   readonly metadata?: ObjectMeta | undefined;
 }
 
-/** Of a new object, and of a change that is about more than metadata. */
+/** Returns warnings for a new object, or for an update that changes the generation. */
 export function templateWarnings(
   object: WithTemplate,
   old: WithTemplate | undefined,
@@ -54,7 +54,7 @@ export function templateWarnings(
   return warningsOf(template?.metadata, template?.spec, place);
 }
 
-/** In upstream's order. */
+/** Returns the warnings in the same order as Kubernetes. */
 function warningsOf(meta: ObjectMeta | undefined, spec: PodSpec | undefined, place: Place): Warnings {
   if (!spec) return [];
   const containers = containersOf(spec, place.spec);
@@ -235,7 +235,7 @@ function overlap(a: ContainerPort, b: ContainerPort): string | undefined {
   return hostA === hostB && (ipA === '') !== (ipB === '') ? 'dangerously ambiguous' : undefined;
 }
 
-/** As upstream shows it. */
+/** Formats a port as Go prints the struct. */
 function asGo({ name = '', hostPort = 0, containerPort, protocol = '', hostIP = '' }: ContainerPort): string {
   return `{Name:${name} HostPort:${hostPort} ContainerPort:${containerPort} Protocol:${protocol} HostIP:${hostIP}}`;
 }

@@ -1,4 +1,4 @@
-/** What is particular about roles and their bindings. */
+/** The strategies of roles and role bindings. */
 import type { FieldError, Strategy } from '../../definition.ts';
 import type {
   ClusterRole,
@@ -15,7 +15,7 @@ import { typedStrategy } from '../strategy.ts';
 
 const rbacGroup = 'rbac.authorization.k8s.io';
 
-/** `namespaced`: of a Role. */
+/** `namespaced` is true for Role and false for ClusterRole. */
 export function roleStrategy(namespaced: boolean): Strategy {
   return typedStrategy<ClusterRole>({
     validateName: validPathSegment,
@@ -34,7 +34,7 @@ export function roleStrategy(namespaced: boolean): Strategy {
   });
 }
 
-/** Kubernetes writes this list even where there is none. */
+/** Kubernetes serializes missing rules as null. */
 function sayNoRules(role: Omit<ClusterRole, 'rules'> & { rules?: PolicyRule[] | null | undefined }): void {
   if (!role.rules?.length) role.rules = null;
 }
@@ -63,7 +63,7 @@ function validateRule(rule: PolicyRule, namespaced: boolean, field: string): Fie
   return errors;
 }
 
-/** Who is bound may change, to what may not. `namespaced`: of a RoleBinding. */
+/** The subjects may change, but roleRef is immutable. `namespaced` is true for RoleBinding. */
 export function bindingStrategy(namespaced: boolean): Strategy {
   return typedStrategy<RoleBinding | ClusterRoleBinding>({
     validateName: validPathSegment,

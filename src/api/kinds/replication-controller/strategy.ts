@@ -1,4 +1,4 @@
-/** What is particular about ReplicationControllers: selector and labels come from the template when they are not given. */
+/** The ReplicationController strategy. The selector and labels default to the template's labels. */
 
 import type { ReplicationController } from '../../generated/types/core-v1.ts';
 import { fieldRequired } from '../../meta/field-error.ts';

@@ -1,6 +1,6 @@
 /**
- * A selector of devices that does not compile, or cannot say yes or no, is refused where it is written. One that is stored is not looked at
- * again: its object can always be changed, and so lose its finalizers.
+ * Rejects new device selectors that do not compile or are not boolean. Stored selectors are not checked again, so that
+ * their object can always be updated, for example to remove its finalizers.
  */
 import { CelCompileError, celTypes } from '../../../lib/cel/index.ts';
 import { compileDeviceSelector } from '../../cel/device.ts';
@@ -24,7 +24,7 @@ export function validateNewSelectors(
   field: string,
   stored: readonly DeviceSelector[] = [],
 ): FieldError[] {
-  // Too many, too long or empty: that is told already, and not worth compiling.
+  // Skip compilation if `validateSelectors` already reports errors, such as too many, too long or empty selectors.
   if (validateSelectors(selectors, field).length > 0) return [];
   return each(field, selectors, ({ cel }, here) => {
     const { expression } = cel!;

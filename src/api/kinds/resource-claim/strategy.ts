@@ -1,4 +1,4 @@
-/** What is particular about ResourceClaims and their templates: what they ask for is fixed. */
+/** The strategies of ResourceClaims and their templates. The spec is immutable. */
 import type { ResourceClaim, ResourceClaimSpec, ResourceClaimTemplate } from '../../generated/types/resource-v1.ts';
 import { immutable } from '../checks.ts';
 import { sayNull } from '../said-null.ts';

@@ -1,4 +1,7 @@
-/** What a claim asks for: devices, constraints between them, and configuration. Whether an expression compiles is looked at in `new-selectors.ts`. */
+/**
+ * Validation of a claim's device requests, constraints and configuration. `new-selectors.ts` checks that expressions
+ * compile.
+ */
 import type { FieldError } from '../../definition.ts';
 import type {
   DeviceClaim,

@@ -20,7 +20,7 @@ const maxInterfaceNameBytes = 256;
 const maxHardwareAddressBytes = 128;
 const maxAddresses = 16;
 
-/** In place: drivers cannot clean up after a deallocation, so the status of a device goes with its allocation. */
+/** Removes the status of deallocated devices in place, because drivers cannot clean it up after a deallocation. */
 export function dropDeallocatedDevices(claim: ResourceClaim, old: ResourceClaim): void {
   if (!claim.status?.devices) return;
   const deallocated = keysOf(old).difference(keysOf(claim));

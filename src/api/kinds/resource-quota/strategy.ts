@@ -1,4 +1,4 @@
-/** What is particular about ResourceQuotas: what they count, and for which pods. */
+/** The ResourceQuota strategy, which validates resource names and scopes. */
 import type { FieldError } from '../../definition.ts';
 import type { ResourceQuota, ResourceQuotaSpec, ScopeSelector } from '../../generated/types/core-v1.ts';
 import { fieldInvalid, fieldNotSupported, fieldRequired } from '../../meta/field-error.ts';
@@ -98,7 +98,7 @@ function validateScopes({ scopes: given = [], hard = {} }: ResourceQuotaSpec): F
 function validateScopeSelector(selector: ScopeSelector | undefined, { hard = {} }: ResourceQuotaSpec): FieldError[] {
   if (!selector) return [];
   const field = 'spec.scopeSelector';
-  // Upstream's paths do not tell which expression.
+  // As in Kubernetes, the error paths omit the index of the expression.
   const here = `${field}.matchExpressions`;
   return each(here, selector.matchExpressions, ({ scopeName, operator, values = [] }) => {
     const errors: FieldError[] = [];

@@ -27,7 +27,7 @@ export function requiredDriverName(field: string, name: string | undefined): Fie
   return name ? validateDriverName(field, name) : [fieldRequired(field)];
 }
 
-/** Of an attribute or capacity: `name` or `domain/name`. */
+/** Validates the name of an attribute or capacity: `name` or `domain/name`. */
 export function validateAttributeName(field: string, name: string): FieldError[] {
   const slash = name.indexOf('/');
   const identifier = name.slice(slash + 1);
@@ -57,7 +57,7 @@ interface Binding {
   readonly bindingFailureConditions?: readonly string[] | undefined;
 }
 
-/** Of a device, or of its copy in an allocation. */
+/** Validates the binding conditions of a device or of an allocation result. */
 export function validateBinding(binding: Binding, field: string): FieldError[] {
   const lists = ['bindingConditions', 'bindingFailureConditions'] as const;
   return lists.flatMap((name, position) => {

@@ -19,7 +19,7 @@ import {
 import { validateCapacity } from './validate-capacity.ts';
 
 const maxDevices = 128;
-/** Of a slice with taints or counters. */
+/** The device limit of a slice whose devices have taints or consume counters. */
 const maxComplexDevices = 64;
 const maxAttributesAndCapacities = 32;
 const maxAttributeBytes = 64;
@@ -151,7 +151,7 @@ function onlyTrue(field: string, value: boolean | undefined): FieldError[] {
 }
 
 export function validateNodeSelector(required: NodeSelector | undefined, field: string): FieldError[] {
-  // A volume's affinity is a node selector one level down.
+  // Reuse the volume affinity check, which expects the node selector under `required`.
   const errors = required ? validateNodeAffinity({ required }, '') : [];
   return errors.map((error) => ({ ...error, field: error.field.replace('.required', field) }));
 }

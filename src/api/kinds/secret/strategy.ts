@@ -1,4 +1,4 @@
-/** What is particular about Secrets: a type that says which keys must be there, and `stringData`, which is only ever written. */
+/** The Secret strategy. The type determines the required keys, and `stringData` is write-only. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { FieldError } from '../../definition.ts';
 import type { Secret } from '../../generated/types/core-v1.ts';
@@ -15,7 +15,7 @@ const requiredKeys: Readonly<Record<string, readonly string[]>> = {
   'kubernetes.io/tls': ['tls.crt', 'tls.key'],
 };
 
-/** Files of JSON: kept away from nodes that could not read them. */
+/** Keys whose values must be valid JSON, because nodes parse them. */
 const jsonKeys: readonly string[] = ['.dockercfg', '.dockerconfigjson'];
 
 export const secretStrategy = typedStrategy<Secret>({
@@ -68,7 +68,7 @@ function validateJson(field: string, base64: string): FieldError[] {
   }
 }
 
-/** Of entries as they are stored. What a server that is given them would end with. */
+/** Takes the base64 values. Warns with the error that a TLS server would fail with when it loads them. */
 function keyPairWarnings(...entries: [certificate: string, key: string]): string[] {
   const [certificate, key] = entries.map((entry) => Buffer.from(entry, 'base64').toString('utf8')) as [string, string];
   const wrong = [

@@ -43,7 +43,7 @@ function validateCidrs(cidrs: readonly string[]): FieldError[] {
   return errors;
 }
 
-/** A second family may be added, and that one given up again. */
+/** An update may add or remove the second CIDR, but not change an existing one. */
 function validateCidrsUpdate(cidrs: readonly string[], old: readonly string[]): FieldError[] {
   return [...Array(Math.min(cidrs.length, old.length)).keys()].flatMap((index) =>
     immutable(`${field}[${index}]`, cidrs[index], old[index]),

@@ -1,4 +1,4 @@
-/** What an update of a Service means for what was given out to it. Pure but for the object, which is changed in place. */
+/** Handles a Service's allocated cluster IPs and node ports on update. The only side effect is mutating the object. */
 import type { Service, ServicePort, ServiceSpec } from '../../generated/types/core-v1.ts';
 import { headless } from './defaults.ts';
 
@@ -6,12 +6,12 @@ export function needsClusterIp({ type = 'ClusterIP' }: ServiceSpec): boolean {
   return type !== 'ExternalName';
 }
 
-/** Any node port may be used, given out by itself or asked for. */
+/** Whether the Service may have node ports, allocated automatically or on request. */
 export function needsNodePort({ type }: ServiceSpec): boolean {
   return type === 'NodePort' || type === 'LoadBalancer';
 }
 
-/** Node ports are given out where none is asked for. */
+/** Whether node ports are allocated for ports that request none. */
 export function getsNodePorts({ type, allocateLoadBalancerNodePorts }: ServiceSpec): boolean {
   return type === 'NodePort' || (type === 'LoadBalancer' && allocateLoadBalancerNodePorts !== false);
 }
@@ -28,7 +28,7 @@ export function isHeadless({ clusterIP, clusterIPs }: ServiceSpec): boolean {
   return clusterIP === headless || clusterIPs?.[0] === headless;
 }
 
-/** The older field follows from the newer list, and the other way round, by which of them the client changed. */
+/** Syncs `clusterIPs` with `clusterIP` if the client set or changed only `clusterIP`. */
 export function alignClusterIps(service: Service, old: Service | undefined): void {
   const { spec } = service;
   if (!spec) return;
@@ -43,7 +43,10 @@ export function alignClusterIps(service: Service, old: Service | undefined): voi
   else if (before?.clusterIP && clusterIP && clusterIP !== before.clusterIP && sameList) spec.clusterIPs = [clusterIP];
 }
 
-/** What the new type has no use for goes, unless the client has just set it (then validation says what is wrong with that). */
+/**
+ * Drops the fields that the new type does not use. A field that the client just changed is kept, so that validation
+ * reports it.
+ */
 export function dropUnused(service: Service, old: Service): void {
   const { spec } = service;
   const before = old.spec;
@@ -73,7 +76,7 @@ export function dropUnused(service: Service, old: Service): void {
   }
 }
 
-/** What was given out stays when a client that does not know of it leaves it out. */
+/** Keeps allocated IPs and node ports that the client omitted from the update. */
 export function keepGiven(service: Service, old: Service): void {
   const { spec } = service;
   const before = old.spec;
@@ -93,7 +96,7 @@ export function keepGiven(service: Service, old: Service): void {
   }
 }
 
-/** A second address that nobody touched goes when the Service shall have one family only. */
+/** Drops an unchanged second address and family when the Service becomes SingleStack. */
 function trimForSingleStack(spec: ServiceSpec, before: ServiceSpec): void {
   if (before.ipFamilyPolicy === 'SingleStack' || spec.ipFamilyPolicy !== 'SingleStack') return;
   if (sameStrings(spec.clusterIPs, before.clusterIPs) && spec.clusterIPs) spec.clusterIPs = spec.clusterIPs.slice(0, 1);

@@ -1,4 +1,4 @@
-/** Defaults of Services. In place. Addresses and node ports are not defaults: they are given out with the write. */
+/** Applies Service defaults in place. Cluster IPs and node ports are allocated during the write, not here. */
 import type { Service } from '../../generated/types/core-v1.ts';
 
 const clientIpTimeoutSeconds = 10_800;

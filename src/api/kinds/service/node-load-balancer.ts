@@ -15,7 +15,7 @@ export const grantCondition = 'NodeLoadBalancer';
 export const reportCondition = 'LoadBalancerPortConflict';
 
 export interface Grant {
-  /** As {@link portName} writes them. */
+  /** Formatted by {@link portName}. */
   readonly ports: readonly string[];
   readonly virtualAddress?: string | undefined;
 }
@@ -42,7 +42,7 @@ export function grantMessage({ ports, virtualAddress }: Grant): string {
   return `Ports: ${ports.join(', ')}.${virtualAddress ? ` Virtual address: ${virtualAddress}.` : ''}`;
 }
 
-/** Only ports that the Service still has count. Undefined: the nodes do not serve it. */
+/** Returns the granted ports that the Service still has, or undefined if the nodes do not serve it. */
 export function grantOf({ spec, status }: Service): Grant | undefined {
   const condition = status?.conditions?.find(({ type }) => type === grantCondition);
   if (spec?.type !== 'LoadBalancer' || condition?.status !== 'True') return undefined;

@@ -1,4 +1,4 @@
-/** Services. */
+/** Validation of Services. */
 import { isIP } from 'node:net';
 import type { FieldError } from '../../definition.ts';
 import type { Service, ServicePort, ServiceSpec } from '../../generated/types/core-v1.ts';
@@ -178,7 +178,7 @@ function ipAddress(field: string, address: string): FieldError[] {
     : [fieldInvalid(field, address, 'must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)')];
 }
 
-/** An address once given stays, unless the Service becomes an ExternalName. */
+/** An assigned cluster IP is immutable, unless the Service becomes an ExternalName. */
 export function validateServiceUpdate({ spec }: Service, old: Service): FieldError[] {
   if (old.spec?.type === 'ExternalName' || spec?.type === 'ExternalName') return [];
   const [addresses, before] = [spec?.clusterIPs ?? [], old.spec?.clusterIPs ?? []];

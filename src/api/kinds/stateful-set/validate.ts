@@ -1,4 +1,4 @@
-/** StatefulSets. */
+/** Validation of StatefulSets. */
 import type { FieldError } from '../../definition.ts';
 import type { StatefulSet, StatefulSetSpec } from '../../generated/types/apps-v1.ts';
 import type { PodTemplateSpec } from '../../generated/types/core-v1.ts';
@@ -32,7 +32,7 @@ export function validateStatefulSet({ spec }: StatefulSet): FieldError[] {
   ];
 }
 
-/** What existing ones are forgiven, since they could not be changed. */
+/** Checked only on create, because these fields are immutable and an existing object could not be fixed. */
 export function validateNewStatefulSet({ spec }: StatefulSet): FieldError[] {
   return [
     ...matches('spec.serviceName', spec?.serviceName, dns1123Label),
@@ -42,7 +42,10 @@ export function validateNewStatefulSet({ spec }: StatefulSet): FieldError[] {
   ];
 }
 
-/** The template as its pods will have it: a volume for each claim, and a name of their own. */
+/**
+ * Returns the template as pods will use it: with a volume for each claim, and without the hostname and subdomain, which
+ * the controller sets.
+ */
 function templateWithClaims({ template, volumeClaimTemplates }: StatefulSetSpec): PodTemplateSpec | undefined {
   if (!template?.spec) return template;
   const claims = (volumeClaimTemplates ?? []).map(({ metadata }) => metadata?.name ?? '');

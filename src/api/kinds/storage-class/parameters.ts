@@ -1,11 +1,11 @@
-/** Who makes volumes and how: what StorageClasses and VolumeAttributesClasses share. */
+/** Validation of provisioner names and parameters, shared by StorageClasses and VolumeAttributesClasses. */
 import type { FieldError } from '../../definition.ts';
 import { fieldInvalid, fieldRequired, fieldTooLong } from '../../meta/field-error.ts';
 import { validQualifiedName } from '../../meta/names.ts';
 import { matches } from '../checks.ts';
 
 const maxParameters = 512;
-/** Keys and values together. */
+/** The limit on the total size of keys and values. */
 const maxParameterBytes = 256 * 1024;
 
 export function validateProvisioner(name: string | undefined, field: string): FieldError[] {

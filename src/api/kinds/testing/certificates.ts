@@ -1,6 +1,6 @@
 /**
- * Stub requests and certificates for tests, of keys that were discarded. Every certificate is valid from the harness's
- * `nowMs`, and a leaf for one day unless its name says otherwise.
+ * Stub requests and certificates for tests. Their private keys were discarded. Every certificate is valid from the
+ * harness's `nowMs`. Leaves are valid for one day unless their name says otherwise.
  */
 import { readFileSync } from 'node:fs';
 

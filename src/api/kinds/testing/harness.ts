@@ -28,7 +28,7 @@ function decoded(definition: ResourceDefinition, object: KubernetesObject): Kube
   return definition.stored ? definition.stored.toStored(served) : served;
 }
 
-/** As it would be stored, whether valid or not. */
+/** Returns the object as it would be stored, without validating it. */
 export function create(name: string, object: KubernetesObject): KubernetesObject {
   const definition = kind(name);
   const copy = decoded(definition, object);
@@ -37,7 +37,7 @@ export function create(name: string, object: KubernetesObject): KubernetesObject
   return copy;
 }
 
-/** `field: message` of everything that is wrong with a new object, beyond its metadata. */
+/** Returns the strategy's validation errors for a new object, as `field: message`. */
 export function findings(name: string, object: KubernetesObject): string[] {
   const { strategy } = kind(name);
   const created = create(name, object);
@@ -45,7 +45,10 @@ export function findings(name: string, object: KubernetesObject): string[] {
   return errors.map((error) => `${error.field}: ${error.message}`);
 }
 
-/** `field reason` of everything that is wrong with a new object, metadata included; reasons without `FieldValue`. */
+/**
+ * Returns all validation errors for a new object, including metadata, as `field reason` without the `FieldValue`
+ * prefix.
+ */
 export function causes(name: string, object: KubernetesObject): string[] {
   const definition = kind(name);
   const created = create(name, object);
@@ -58,7 +61,7 @@ export function causes(name: string, object: KubernetesObject): string[] {
   return errors.map((error) => `${error.field} ${error.reason.replace('FieldValue', '')}`);
 }
 
-/** What a change makes of an object, and the fields that it is refused for. */
+/** Applies an update. Returns the resulting object and the fields that validation rejects. */
 export function update(name: string, before: KubernetesObject, alter: (object: KubernetesObject) => void) {
   const { strategy } = kind(name);
   const old = create(name, before);

@@ -1,15 +1,15 @@
-/** Samples of the kinds, for tests: what is valid, what defaults make of it, what is refused and why, what may not change. */
+/** Test samples for each kind: a valid object, its defaults, invalid variants and immutable fields. */
 
 export type Parts = Record<string, unknown>;
 
 export interface Row {
   readonly kind: string;
-  /** Spec, or what stands beside metadata. */
+  /** The top-level fields of a valid object, other than metadata. */
   readonly valid: Parts;
   readonly name?: string;
-  /** Part of what is stored. */
+  /** A subset of the expected stored object. */
   readonly stored?: Parts;
-  /** What replaces parts of the valid object at the top level, and the causes. */
+  /** Top-level overrides of the valid object, each with the expected causes. */
   readonly invalid: readonly (readonly [Parts, ...string[]])[];
   /** Changes at the top level, and the fields that they are refused for. */
   readonly fixed?: readonly (readonly [Parts, ...string[]])[];
@@ -20,7 +20,7 @@ const template = (restartPolicy?: string) => ({
   spec: { containers: [{ name: 'a', image: 'nginx:1' }], ...(restartPolicy && { restartPolicy }) },
 });
 const selector = { matchLabels: { app: 'web' } };
-/** Of a key that nobody has. */
+/** A request whose private key was discarded. */
 const csrPem = Buffer.from(`-----BEGIN CERTIFICATE REQUEST-----
 MIGLMD8CAQAwDDEKMAgGA1UEAwwBYTAqMAUGAytlcAMhAKkn2BR2ZQ+f/szFY1om
 nD6lcx+RqTciCG367gz3SMuToAAwBQYDK2VwA0EAeAfclmXln5VSpp7V7CPKtqs+
@@ -967,7 +967,7 @@ export const rows: readonly Row[] = [
     ],
     fixed: [[{ addressType: 'IPv6', endpoints: [] }, 'addressType']],
   },
-  // What Kubernetes writes where nothing is said.
+  // The values that Kubernetes serializes for omitted fields.
   {
     kind: 'PersistentVolumeClaim',
     valid: { spec: { ...claim, dataSource: { kind: 'PersistentVolumeClaim', name: 'a' } } },

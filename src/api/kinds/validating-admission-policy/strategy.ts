@@ -1,4 +1,4 @@
-/** What is particular about admission policies and their bindings. */
+/** The strategies of ValidatingAdmissionPolicies and their bindings. */
 
 import type {
   ValidatingAdmissionPolicy,

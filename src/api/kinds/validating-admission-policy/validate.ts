@@ -1,4 +1,4 @@
-/** ValidatingAdmissionPolicies and their bindings. */
+/** Validation of ValidatingAdmissionPolicies and their bindings. */
 import { admissionEnvironment, boolType, nullType, stringType } from '../../cel/admission.ts';
 import type { FieldError } from '../../definition.ts';
 import type {

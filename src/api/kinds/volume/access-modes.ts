@@ -1,4 +1,4 @@
-/** How volumes may be mounted: what PersistentVolumes and their claims share. */
+/** Access modes and volume modes, shared by PersistentVolumes and their claims. */
 import type { FieldError } from '../../definition.ts';
 import { fieldForbidden, fieldNotSupported } from '../../meta/field-error.ts';
 

@@ -1,4 +1,4 @@
-/** What is accepted of volumes and claims, and does not do what it says. In the words of Kubernetes. */
+/** Warnings, worded as in Kubernetes, about deprecated or ineffective settings of volumes and claims. */
 import type { PersistentVolume, PersistentVolumeClaim } from '../../generated/types/core-v1.ts';
 import { canonicalQuantity, milliValue, parseQuantity } from '../../meta/quantity.ts';
 import { unsupportedClaimFields, unsupportedVolumeFields } from '../../support/unsupported-fields.ts';
@@ -7,7 +7,7 @@ import { nodeTermWarnings } from '../node-label-warnings.ts';
 const classAnnotation = 'volume.beta.kubernetes.io/storage-class';
 const classMessage = 'deprecated since v1.8; use "storageClassName" attribute instead';
 
-/** Kinds of volumes that are no more, by their fields. */
+/** Removed or disabled volume types, by field name. */
 export const oldVolumes: Readonly<Record<string, string>> = {
   photonPersistentDisk: 'deprecated in v1.11, non-functional in v1.16+',
   gitRepo: 'deprecated in v1.11, and disabled by default in v1.33+',
@@ -20,16 +20,16 @@ export const oldVolumes: Readonly<Record<string, string>> = {
   rbd: 'deprecated in v1.28, non-functional in v1.31+',
 };
 
-/** `field`: of the volume. */
+/** `field` is the path of the volume. */
 export function oldVolumeWarnings(volume: object, field: string): string[] {
   return Object.keys(volume).flatMap((source) => {
     if (!Object.hasOwn(oldVolumes, source)) return [];
-    // Upstream names this one as Go does.
+    // Kubernetes spells this field as `storageOS` in the warning.
     return [`${field}.${source === 'storageos' ? 'storageOS' : source}: ${oldVolumes[source]}`];
   });
 }
 
-/** `512m` of memory is half a byte: somebody meant `512Mi`. */
+/** Warns about fractional byte values, such as `512m` of memory where `512Mi` was meant. */
 export function fractionWarnings(
   resources: Readonly<Record<string, string | number>> | undefined,
   field: string,

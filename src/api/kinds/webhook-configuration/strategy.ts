@@ -1,4 +1,4 @@
-/** What is particular about configurations of webhooks. */
+/** The strategy of webhook configurations. */
 
 import type { Strategy } from '../../definition.ts';
 import type { MutatingWebhook, MutatingWebhookConfiguration } from '../../generated/types/admissionregistration-v1.ts';

@@ -1,4 +1,4 @@
-/** Webhooks, and what admission policies have in common with them. */
+/** Validation of webhooks. Admission policies share the checks of rules and match conditions. */
 import { admissionEnvironment, boolType } from '../../cel/admission.ts';
 import type { FieldError } from '../../definition.ts';
 import type {
@@ -68,7 +68,7 @@ function validateReviewVersions(versions: readonly string[], field: string): Fie
   return [...errors, fieldInvalid(field, versions, `must include at least one of ${known}`)];
 }
 
-/** `*` stands for all, and so alone. */
+/** Requires a non-empty list in which `*` appears only alone. */
 function wildcard(field: string, items: readonly string[] | undefined, what: string): FieldError[] {
   const list = items ?? [];
   if (list.length === 0) return [fieldRequired(field)];
@@ -90,7 +90,7 @@ export function validateRule(rule: RuleWithOperations, field: string): FieldErro
   ];
 }
 
-// Such as pods, pods/status, pods/* or a star for either part; none that another one covers.
+// Validates entries such as `pods`, `pods/status` and wildcards. No entry may be covered by another one's wildcard.
 function validateResources(resources: readonly string[], field: string): FieldError[] {
   if (resources.length === 0) return [fieldRequired(field)];
   const errors: FieldError[] = [];
@@ -153,7 +153,7 @@ interface ServiceReference {
   port?: number | undefined;
 }
 
-/** How the API server reaches a webhook in the cluster. */
+/** Validates the reference to a webhook's in-cluster Service. */
 export function validateServiceReference(
   { name, namespace, path, port }: ServiceReference,
   field: string,
@@ -173,11 +173,11 @@ export function validateServiceReference(
   return errors;
 }
 
-/** Whether an expression compiles is not looked at here. */
+/** Validates the names of match conditions, and that their expressions compile to a boolean. */
 export function validateMatchConditions(
   conditions: readonly MatchCondition[] | undefined,
   field: string,
-  /** Of a policy with a paramKind. */
+  /** Whether `params` is available, as in a policy with a paramKind. */
   params = false,
 ): FieldError[] {
   const environment = admissionEnvironment({ params, authorizer: true });

@@ -1,6 +1,6 @@
 import { dns1123Label } from '../../meta/names.ts';
 
-/** Of what gives its name to others: by default to pods and their hosts. */
+/** Warns if a name is not a DNS label. `use` explains why that matters; by default, for pod names and hostnames. */
 export function nameWarnings(
   name: string | undefined,
   use = 'this is used in Pod names and hostnames, which can result in surprising behavior',

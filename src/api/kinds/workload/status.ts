@@ -1,11 +1,11 @@
-/** Statuses of controllers that count pods: no count below zero, no part larger than the whole. */
+/** Status validation for workload controllers: no count is negative, and no partial count exceeds the total. */
 import type { FieldError } from '../../definition.ts';
 import { fieldInvalid } from '../../meta/field-error.ts';
 import { notNegativeFields } from '../checks.ts';
 
 type Counts = Readonly<Record<string, unknown>>;
 
-/** `parts` may not exceed `status.replicas`; available pods are ready ones. */
+/** The `parts` may not exceed `status.replicas`, and available replicas may not exceed ready ones. */
 export function validateReplicaCounts(status: object | undefined, parts: readonly string[]): FieldError[] {
   const counts = (status ?? {}) as Counts;
   const of = (name: string) => Number(counts[name] ?? 0);
@@ -23,7 +23,7 @@ export function validateReplicaCounts(status: object | undefined, parts: readonl
   return errors;
 }
 
-/** A collision count only grows: names of revisions are made from it. */
+/** The collision count must not decrease, because revision names are derived from it. */
 export function validateCollisionCount(status: object | undefined, old: object | undefined): FieldError[] {
   const now = (status as { collisionCount?: number } | undefined)?.collisionCount;
   const before = (old as { collisionCount?: number } | undefined)?.collisionCount;

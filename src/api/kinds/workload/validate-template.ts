@@ -1,4 +1,4 @@
-/** Pod templates of controllers: selector and template must belong together. */
+/** Validation of the pod templates of workload controllers. The selector must match the template's labels. */
 import type { FieldError } from '../../definition.ts';
 import type { PodTemplateSpec } from '../../generated/types/core-v1.ts';
 import type { LabelSelector } from '../../generated/types/meta-v1.ts';
@@ -8,7 +8,7 @@ import { validateAnnotations, validateLabels } from '../../meta/object-meta.ts';
 import { validatePodSpec } from '../pod/validate.ts';
 import { validateVolumeSources } from '../pod/validate-volume-sources.ts';
 
-/** `kind` in lower case, as the message about an empty selector names it. */
+/** `kind` is the lowercase kind, for the error about an empty selector. */
 export function validateSelector(selector: LabelSelector | undefined, kind: string): FieldError[] {
   if (!selector) return [fieldRequired('spec.selector')];
   const terms = Object.keys(selector.matchLabels ?? {}).length + (selector.matchExpressions?.length ?? 0);
@@ -16,7 +16,7 @@ export function validateSelector(selector: LabelSelector | undefined, kind: stri
   return validateLabelSelector(selector, 'spec.selector');
 }
 
-/** A template whose pods run for ever. `kind` as the message about deadlines names it. */
+/** Validates a template of long-running pods. `kind` appears in the error about activeDeadlineSeconds. */
 export function validateTemplate(
   template: PodTemplateSpec | undefined,
   selector: LabelSelector | undefined,
@@ -25,7 +25,7 @@ export function validateTemplate(
   const field = 'spec.template';
   if (!template && kind === 'ReplicationController') return [fieldRequired(field)];
   const given = template ?? {};
-  // That it has no selector is told by itself.
+  // A ReplicationController's missing selector is reported separately.
   const isAlone = kind === 'ReplicationController' && selector === undefined;
   const labels = isAlone ? [] : validateTemplateLabels(given, selector, field);
   const errors = [...labels, ...validatePodTemplateSpec(given, field)];
@@ -47,14 +47,14 @@ export function validateTemplateLabels(
   field: string,
 ): FieldError[] {
   const labels = template.metadata?.labels ?? {};
-  // No selector selects nothing. (A ReplicationController without one takes its template's labels.)
+  // An absent selector matches nothing. (A ReplicationController's selector defaults to its template's labels.)
   if (selector && selectorMatches(selector, labels)) return [];
   return [
     fieldInvalid(`${field}.metadata.labels`, template.metadata?.labels, '`selector` does not match template `labels`'),
   ];
 }
 
-/** What holds for a template of any kind. */
+/** The checks that apply to the pod template of any kind. */
 export function validatePodTemplateSpec(template: PodTemplateSpec, field: string): FieldError[] {
   const errors = [
     ...validateLabels(template.metadata?.labels, `${field}.labels`),
