@@ -12,7 +12,7 @@ function randomJson(prng: Prng, depth: number): string {
   return `{${keys.map((key) => `"${key}":${randomJson(prng, depth - 1)}`)}}`;
 }
 
-test('sharing changes neither value, and tells whether they are equal', () => {
+test('shareParts preserves both values and returns whether they are equal', () => {
   const prng = new Prng(1);
   for (let round = 0; round < 5_000; round++) {
     const texts = [randomJson(prng, 2), randomJson(prng, 2)];
@@ -22,7 +22,7 @@ test('sharing changes neither value, and tells whether they are equal', () => {
   }
 });
 
-test("pods of one owner share their equal parts, also when other owners' pods come between; a copy shares none", () => {
+test('pods of one owner share equal parts even when interleaved with other pods, and large pods and copies do not', () => {
   const pod = (name: string, uid: string) => ({
     metadata: { name, ownerReferences: [{ apiVersion: 'v1', kind: 'Owner', name: uid, uid }] },
     spec: { nodeName: name, containers: [{ name: 'main', image: uid }] },

@@ -37,7 +37,7 @@ test('withResourceVersion() equals parsing, setting and encoding', () => {
   );
 });
 
-test('decodeHead() gives apiVersion, kind and metadata, whatever texts are in them and behind', () => {
+test('decodeHead() returns apiVersion, kind and metadata for arbitrary content', () => {
   fc.assert(
     fc.property(fc.dictionary(fc.string(), fc.jsonValue()), fc.jsonValue(), (annotations, data) => {
       const metadata = { name: 'a', annotations };
@@ -49,7 +49,7 @@ test('decodeHead() gives apiVersion, kind and metadata, whatever texts are in th
 });
 
 test.each(['[', ']', '],', '],"name":"', [], [[1], 'x'], { list: [], name: 'inner' }])(
-  'managedFields that have %j in them end where they do',
+  'finds the end of managedFields that contain %j',
   (odd) => {
     const managedFields = [{ fieldsV1: { 'f:odd': odd }, manager: 'a' }];
     const object = {
@@ -64,7 +64,7 @@ test.each(['[', ']', '],', '],"name":"', [], [[1], 'x'], { list: [], name: 'inne
   },
 );
 
-test('managedFields are read apart from the rest, whatever is in both', () => {
+test('decodes managedFields and the rest separately for arbitrary content', () => {
   const member = fc.constantFrom('annotations', 'labels', 'managedFieldz', 'name', 'managedFields\\');
   fc.assert(
     fc.property(
@@ -106,7 +106,7 @@ test('withMembers() equals encoding the changed object, whatever else is in it',
   expect(withMembers(encodeForStorage({ apiVersion: 'v1', kind: 'Pod' }), {}, { nodeName: 'a' }, {})).toBeUndefined();
 });
 
-test('decodeHead() refuses bytes that are cut short, wherever', () => {
+test('decodeHead() rejects input that is truncated anywhere before the end of the metadata', () => {
   const bytes = encodeForStorage(pod);
   const metadataEnd = Buffer.from(bytes).indexOf(',"spec"');
   for (let length = 0; length < metadataEnd; length++) expect(() => decodeHead(bytes.subarray(0, length), 7)).toThrow();
@@ -133,7 +133,7 @@ function reversed(value: unknown): unknown {
   );
 }
 
-test('encodeChanged() keeps managed fields that are the same, and writes those that are not', () => {
+test('encodeChanged() handles unchanged, changed and removed managed fields', () => {
   const managedFields = [{ manager: 'a"]}é', fieldsV1: { 'f:spec': { 'k:{"name":"c"}': {} } } }];
   const bytes = encodeForStorage({ apiVersion: 'v1', kind: 'Pod', metadata: { name: 'a', managedFields }, spec: {} });
   const before = decodeStored(bytes, 7);

@@ -16,7 +16,7 @@ const metadata = fc.record(
   { requiredKeys: [], noNullPrototype: true },
 );
 
-test('the metadata is what a client gets, and the rest of the object what is stored', () => {
+test('splitStored returns the full metadata as text and the rest as an object', () => {
   fc.assert(
     fc.property(metadata, json, fc.integer({ min: 0, max: 1e12 }), (meta, spec, revision) => {
       const object = { apiVersion: 'v1', kind: 'Pod', metadata: meta, spec } as unknown as KubernetesObject;
@@ -32,7 +32,7 @@ test('the metadata is what a client gets, and the rest of the object what is sto
   );
 });
 
-test('what is not to be shown is left out, wherever it stands', () => {
+test('splitStored omits the named spec members at any position', () => {
   const spec = fc.dictionary(
     fc.constantFrom('a', 'b', 'c', 'd'),
     fc.oneof(fc.array(json), fc.constant({ b: [1], '"': 'a' })),

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { canonicalJson } from './canonical-json.ts';
 import { storedValue } from './stored-value.ts';
 
-it('is what reading the text would give', () => {
+it('equals the result of parsing the canonical JSON', () => {
   const values = [
     { b: 1, a: undefined, c: [{ z: null, y: 'é' }, undefined, [true]], '1': {}, '0': 'x' },
     JSON.parse('{"b":{"__proto__":{"polluted":"no"},"a":1}}'),
@@ -16,7 +16,7 @@ it('is what reading the text would give', () => {
   }
 });
 
-it('shares what did not change', () => {
+it('shares unchanged parts with the previous value', () => {
   const before = { metadata: { labels: { a: 'b' } }, spec: { containers: [{ name: 'c' }] } };
   const after = storedValue({ ...before, spec: { ...before.spec, nodeName: 'n' }, status: undefined }, before);
   expect(after).toStrictEqual({ ...before, spec: { ...before.spec, nodeName: 'n' } });

@@ -8,7 +8,7 @@ const schemas = builtInSchemas();
 describe.each(
   registry.definitions.map((definition) => [`${apiVersionOf(definition)} ${definition.kind}`, definition] as const),
 )('%s', (name, definition) => {
-  test('has a schema for itself and its list, is found both ways, and survives an object without anything in it', () => {
+  test('has object and list schemas, is found by resource and by kind, and handles an empty object', () => {
     expect(schemas.get(definition.schema).properties).toHaveProperty('metadata');
     expect(schemas.get(`${definition.schema}List`).properties).toHaveProperty('items');
     expect(registry.find(definition)).toBe(definition);
@@ -29,7 +29,7 @@ describe('Deployment', () => {
   const template = { metadata: { labels: { app: 'web' } }, spec: { containers: [{ name: 'a', image: 'nginx' }] } };
   const deployment = { metadata: { name: 'web' }, spec: { selector: { matchLabels: { app: 'web' } }, template } };
 
-  test('defaults as upstream, template included', () => {
+  test('applies the Kubernetes defaults, including those of the template', () => {
     const { spec, status, metadata } = create('Deployment', deployment);
     expect(spec).toMatchObject({
       replicas: 1,
@@ -44,7 +44,7 @@ describe('Deployment', () => {
     expect(findings('Deployment', deployment)).toEqual([]);
   });
 
-  test('selector and template must belong together, and the selector stays', () => {
+  test('the selector must match the template and is immutable', () => {
     const other = { ...deployment.spec, selector: { matchLabels: { app: 'db' } } };
     expect(findings('Deployment', { spec: other })).toEqual([
       'spec.template.metadata.labels: Invalid value: {"app":"web"}: `selector` does not match template `labels`',
@@ -73,7 +73,7 @@ describe('Deployment', () => {
     ]);
   });
 
-  test('the generation moves with the spec only', () => {
+  test('the generation increases on a spec change, but not on a label or status change', () => {
     const scaled = update('Deployment', deployment, (object) => {
       object.spec = { ...(object.spec as object), replicas: 5 };
     });
@@ -90,7 +90,7 @@ describe('Deployment', () => {
 describe('Service', () => {
   const service = { metadata: { name: 'web' }, spec: { ports: [{ port: 80 }] } };
 
-  test('defaults, and no address that nobody allocated', () => {
+  test('applies defaults without assigning a cluster IP', () => {
     const { spec, status } = create('Service', service);
     expect(spec).toEqual({
       type: 'ClusterIP',
@@ -101,7 +101,7 @@ describe('Service', () => {
     expect(status).toEqual({ loadBalancer: {} });
   });
 
-  test('ports must be there, named when several, and unique', () => {
+  test('ports are required, must be unique, and need names if there are several', () => {
     expect(findings('Service', { spec: {} })).toContain('spec.ports: Required value');
     expect(findings('Service', { spec: { clusterIP: 'None' } })).toEqual([]);
     expect(findings('Service', { spec: { ports: [{ port: 80 }, { port: 80 }] } })).toEqual([
@@ -117,7 +117,7 @@ describe('Service', () => {
     expect(kind('Service').strategy.validateName?.('a.b')).toContain('RFC 1123 label');
   });
 
-  test('an address stays: kept when left out, refused when changed', () => {
+  test('an update keeps an omitted cluster IP and rejects a changed one', () => {
     const given = { spec: { clusterIP: '10.0.0.1', ports: [{ port: 80 }] } };
     const left = update('Service', given, (object) => {
       object.spec = { ports: [{ port: 81 }] };
@@ -141,7 +141,7 @@ describe('ConfigMap and Secret', () => {
     ]);
   });
 
-  test('immutable means immutable', () => {
+  test('an immutable ConfigMap rejects changes to its data and its immutable flag', () => {
     const changed = update('ConfigMap', { immutable: true, data: { a: '1' } }, (object) => {
       object.data = { a: '2' };
       delete object.immutable;
@@ -149,13 +149,13 @@ describe('ConfigMap and Secret', () => {
     expect(changed.fields).toEqual(['immutable', 'data']);
   });
 
-  test('stringData becomes data and is gone', () => {
+  test('stringData is merged into data and removed', () => {
     const secret = create('Secret', { data: { a: 'MQ==', b: 'Mg==' }, stringData: { b: 'ü' } });
     expect(secret).toMatchObject({ type: 'Opaque', data: { a: 'MQ==', b: Buffer.from('ü').toString('base64') } });
     expect(secret).not.toHaveProperty('stringData');
   });
 
-  test("a Secret's type says which keys it needs and stays", () => {
+  test("a Secret's type determines its required keys and is immutable", () => {
     expect(findings('Secret', { type: 'kubernetes.io/tls', data: { 'tls.crt': '' } })).toEqual([
       'data[tls.key]: Required value',
     ]);
@@ -167,7 +167,7 @@ describe('ConfigMap and Secret', () => {
 });
 
 describe('Namespace, Node and bindings', () => {
-  test('a namespace is active, named by label and held by its finalizer', () => {
+  test('a new namespace is Active, has the name label, and keeps its finalizer on update', () => {
     expect(create('Namespace', { metadata: { name: 'a' } })).toMatchObject({
       metadata: { labels: { 'kubernetes.io/metadata.name': 'a' } },
       spec: { finalizers: ['kubernetes'] },
@@ -187,7 +187,7 @@ describe('Namespace, Node and bindings', () => {
     expect(findings('Node', { spec: { taints: [{ key: 'a', effect: 'Never' }] } })[0]).toContain('Unsupported value');
   });
 
-  test('what a binding grants stays', () => {
+  test("a binding's roleRef is immutable", () => {
     const binding = { roleRef: { kind: 'Role', name: 'a', apiGroup: '' }, subjects: [{ kind: 'User', name: 'u' }] };
     const changed = update('RoleBinding', binding, (object) => {
       object.roleRef = { kind: 'Role', name: 'b' };

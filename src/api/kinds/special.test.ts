@@ -61,7 +61,7 @@ test('a certificate request: approving and signing each write their own part onl
   expect(approval.validateUpdate(undecided, approved).map(({ reason }) => reason)).toEqual(['FieldValueForbidden']);
 });
 
-test("a Job's controller may not take back what it told", () => {
+test("rejects invalid transitions of a Job's status", () => {
   const { strategy } = kind('Job');
   const template = { spec: { restartPolicy: 'Never', containers: [{ name: 'a', image: 'b' }] } };
   const job = create('Job', { metadata: { name: 'a', uid: 'u' }, spec: { template } });

@@ -152,14 +152,14 @@ test.each<[string, KubernetesObject, string[]]>([
   expect(warnings(name, object)).toEqual(expected);
 });
 
-test.each(['Deployment', 'ReplicaSet', 'Job', 'CronJob'])('a name of a %s that is no label', (name) => {
+test.each(['Deployment', 'ReplicaSet', 'Job', 'CronJob'])('warns about a %s name that is not a DNS label', (name) => {
   const spec = name === 'CronJob' ? { schedule: '* * * * *', jobTemplate: { spec: { template } } } : workload;
   expect(warnings(name, { metadata: { name: 'web.v2' }, spec })).toEqual([
     expect.stringContaining(`metadata.name: ${forHosts}; ${label}`),
   ]);
 });
 
-test('a pod’s profiles are taken from annotations; who wrote the fields too hears nothing', () => {
+test('AppArmor annotations become fields, with a warning unless the fields are also set', () => {
   const annotations = { 'container.apparmor.security.beta.kubernetes.io/c': 'localhost/own' };
   const appArmorProfile = { type: 'Localhost', localhostProfile: 'own' };
   const metadata = { name: 'a', annotations };
@@ -170,7 +170,7 @@ test('a pod’s profiles are taken from annotations; who wrote the fields too he
   expect(warnings('Pod', both)).toEqual([]);
 });
 
-test('a certificate and a key that do not belong together', async () => {
+test('warns about a TLS Secret whose key does not match its certificate', async () => {
   const ca = await createCa('test');
   const issue = () => issueCertificate(ca, { commonName: 'a', organizations: [], usages: ['server'] });
   const [one, other] = [await issue(), await issue()];

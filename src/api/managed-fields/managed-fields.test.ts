@@ -120,7 +120,7 @@ describe('field sets', () => {
   const set = (...paths: string[]): FieldSet =>
     paths.reduce<FieldSet>((all, path) => union(all, setOfPath(path.split('.').map((step) => `f:${step}`))), {});
 
-  test('difference takes a path and leaves what is below; recursive difference takes both', () => {
+  test('difference keeps the children of a removed path, and recursive difference removes them', () => {
     expect(difference(set('a', 'a.b', 'c'), set('a'))).toEqual(set('a.b', 'c'));
     expect(recursiveDifference(set('a', 'a.b', 'c'), set('a'))).toEqual(set('c'));
     expect(recursiveDifference(set('a.b', 'a.c'), set('a.b'))).toEqual(set('a.c'));
@@ -128,7 +128,7 @@ describe('field sets', () => {
 
   const paths = fc.array(fc.constantFrom('a', 'b', 'a.b', 'a.c', 'a.b.c', 'b.c', 'c.a.b', 'c.a'), { maxLength: 6 });
 
-  test('are sets', () => {
+  test('set operations agree with path membership', () => {
     fc.assert(
       fc.property(paths, paths, (left, right) => {
         const [a, b] = [set(...left), set(...right)];
@@ -150,13 +150,13 @@ describe('field sets', () => {
     );
   });
 
-  test('from a client come into one form', () => {
+  test('a set from a client is canonicalized', () => {
     const sent = { 'f:a': { '.': {} }, 'f:l': { 'k:{ "b": 1, "a": "x" }': { '.': {}, 'f:c': {} } }, 'q:new': {} };
     expect(canonicalSet(sent)).toEqual({ 'f:a': {}, 'f:l': { 'k:{"a":"x","b":1}': { '.': {}, 'f:c': {} } } });
   });
 
   test.each([[[]], ['x'], [{ a: {} }], [{ 'k:{': {} }], [{ 'f:a': 1 }], [{ 'v:{}': {} }], [{ 'i:x': {} }]])(
-    '%j is none',
+    '%j is not a valid set',
     (value) => {
       expect(canonicalSet(value)).toBeUndefined();
     },
@@ -192,7 +192,7 @@ describe('fields of a configuration', () => {
     expect(pathsOf(fieldsOf(type, configuration)).map(formatPath)).toEqual(expected);
   });
 
-  test('without any schema: maps by key, lists as a whole', () => {
+  test('without a schema, maps are tracked by key and lists are atomic', () => {
     const paths = pathsOf(fieldsOf(anyType, { spec: { a: 1, b: [{ c: 1 }] } })).map(formatPath);
     expect(paths).toEqual(['.spec', '.spec.a', '.spec.b']);
   });
@@ -237,7 +237,7 @@ describe('custom resources', () => {
     return pathsOf(managers![0]!.fields).map(formatPath);
   };
 
-  test('with a structural schema', () => {
+  test('tracks fields according to the structural schema', () => {
     expect(created({ type: 'object', properties: { spec } })).toEqual([
       '.spec',
       '.metadata.finalizers',
@@ -267,7 +267,7 @@ describe('custom resources', () => {
     ]);
   });
 
-  test('without one: lists as a whole, but for those of the metadata', () => {
+  test('without a schema, lists are atomic except in metadata', () => {
     expect(created(undefined)).toEqual(
       expect.arrayContaining(['.metadata.finalizers[="a/a"]', '.spec.ports', '.spec.template.metadata.finalizers']),
     );
@@ -308,8 +308,8 @@ describe('merging', () => {
   });
 });
 
-describe("merging on nobody's behalf", () => {
-  test('is merging, but for what is atomic: that is named with its path', () => {
+describe('mergeUnowned', () => {
+  test('merges like apply, but rejects atomic values and names their paths', () => {
     const live = { text: 'a', map: { a: '1' }, named: [{ name: 'a', value: 1 }] };
     const configuration = { map: { b: '2' }, named: [{ name: 'a', port: 1 }] };
     expect(mergeUnowned(type, live, configuration)).toEqual({
@@ -327,7 +327,7 @@ describe("merging on nobody's behalf", () => {
   });
 });
 
-describe('validation of what is applied', () => {
+describe('validateApplied', () => {
   test.each<[object, string[]]>([
     [{ text: 'a', free: { x: [1] }, either: 1, map: null }, []],
     [{ other: 1 }, ['.other: field not declared in schema']],
@@ -350,8 +350,8 @@ describe('validation of what is applied', () => {
   });
 });
 
-describe('owners', () => {
-  test('an applier owns what it names; what it drops goes', () => {
+describe('field ownership', () => {
+  test('an applier owns the fields that it applies, and fields that it omits are removed', () => {
     const first = apply(nothing, 'one', { text: 'a', map: { a: '1' }, named: [{ name: 'x' }, { name: 'y' }] });
     const second = apply(first, 'one', { map: { b: '1' }, named: [{ name: 'y' }] });
     expect(second.object).toMatchObject({ map: { b: '1' }, named: [{ name: 'y' }] });
@@ -359,7 +359,7 @@ describe('owners', () => {
     expect(owned(second).one).toEqual(['.map.b', '.named[name="y"]', '.named[name="y"].name']);
   });
 
-  test('an item stays as long as somebody else applies it; what an updater set in it does not hold it', () => {
+  test('an omitted item is kept if another manager applies it, but not if another manager only updated it', () => {
     const first = apply(nothing, 'one', { named: [{ name: 'x', value: 1 }] });
     const applied = apply(first, 'two', { named: [{ name: 'x', port: 2 }] });
     expect(apply(applied, 'one', {}).object.named).toEqual([{ name: 'x', port: 2 }]);
@@ -367,14 +367,14 @@ describe('owners', () => {
     expect(apply(updated, 'one', {}).object.named).toBeNull();
   });
 
-  test('with another the field stays', () => {
+  test('an omitted field is kept if another applier also owns it', () => {
     const both = apply(apply(nothing, 'one', { map: { a: '1' } }), 'two', { map: { a: '1' } });
     const one = apply(both, 'one', {});
     expect(one.object.map).toEqual({ a: '1' });
     expect(owned(one)).toEqual({ two: ['.map.a'] });
   });
 
-  test('keys that every object of JavaScript has are keys like others', () => {
+  test('Object.prototype property names are ordinary keys', () => {
     const map = (...keys: string[]) => ({ map: Object.fromEntries(keys.map((key) => [key, 'x'])) });
     const state = apply(nothing, 'one', map('constructor', '__proto__', 'toString'));
     const next = update(state, 'two', map('toString', 'valueOf'));
@@ -385,17 +385,17 @@ describe('owners', () => {
     ]);
   });
 
-  test('an update takes from all; what it deletes nobody owns', () => {
+  test('an update takes ownership of changed fields, and deleted fields lose their owner', () => {
     const state = apply(nothing, 'one', { map: { a: '1', b: '1', c: '1' } });
     expect(owned(update(state, 'two', { map: { a: '2', c: '1' } }))).toEqual({ one: ['.map.c'], two: ['.map.a'] });
   });
 
-  test('items that are there twice have one owner', () => {
+  test('duplicate items have a single owner', () => {
     const state = update(apply(nothing, 'one', { set: ['a'] }), 'two', { set: ['a', 'a'] });
     expect(owned(state)).toEqual({ two: ['.set[="a"]'] });
   });
 
-  test('a conflict names each field; forced, the fields change hands', () => {
+  test('a conflict lists each field, and force transfers their ownership', () => {
     const state = apply(nothing, 'one', { text: 'a', number: 1, list: [{ value: 1 }] });
     const wanted = { text: 'b', number: 1, list: [{ value: 2 }] };
     expect(() => apply(state, 'two', wanted)).toThrow(
@@ -407,7 +407,7 @@ describe('owners', () => {
     });
   });
 
-  test('what became atomic is owned as a whole, what became unknown is let go', () => {
+  test('a struct that became atomic is owned as a whole', () => {
     const state = apply(nothing, 'one', { struct: { a: '1' }, list: [{ value: 1 }] });
     const atomic: Schema = {
       ...schema,
@@ -418,7 +418,7 @@ describe('owners', () => {
     expect(() => apply(state, 'two', { struct: { b: '1' } }, false, versionsOf(newer))).toThrow('.struct');
   });
 
-  test('managers of a version that is gone are dropped', () => {
+  test('drops managers of a version that is no longer served', () => {
     const state = apply(nothing, 'one', { text: 'a' });
     const old = { ...state, managers: state.managers.map((manager) => ({ ...manager, apiVersion: 'example.org/v0' })) };
     expect(owned(apply(old, 'two', { text: 'b' }))).toEqual({ two: ['.text'] });
@@ -442,10 +442,10 @@ const configuration = fc.record(
   { requiredKeys: [] },
 );
 
-describe('for any configurations', () => {
+describe('properties of generated configurations', () => {
   const runs = { numRuns: 200 };
 
-  test('to apply twice is to apply once', () => {
+  test('apply is idempotent', () => {
     fc.assert(
       fc.property(configuration, configuration, configuration, (before, other, wanted) => {
         const state = apply(apply(nothing, 'zero', before), 'other', other, true);
@@ -456,7 +456,7 @@ describe('for any configurations', () => {
     );
   });
 
-  test('who applies by force has what it wants, and owns it', () => {
+  test('a forced apply sets and owns all applied fields', () => {
     fc.assert(
       fc.property(configuration, configuration, (before, wanted) => {
         const after = apply(update(nothing, 'zero', before), 'one', wanted, true);
@@ -497,7 +497,7 @@ describe('for any configurations', () => {
     );
   });
 
-  test('nobody but its writer owns what an update changed; an update of nothing changes no owner', () => {
+  test('only the updater owns the fields that it changed, and a no-op update changes no owner', () => {
     fc.assert(
       fc.property(configuration, configuration, (before, after) => {
         const state = apply(nothing, 'one', before);
@@ -514,7 +514,7 @@ describe('for any configurations', () => {
     );
   });
 
-  test('taking all fields away leaves nothing', () => {
+  test('removing all fields leaves an empty object', () => {
     fc.assert(
       fc.property(configuration, (value) => {
         const fields = fieldsOf(type, value);

@@ -5,7 +5,7 @@ import { invalid } from './field-error.ts';
 import { generateName } from './generate-name.ts';
 import { validateObjectMeta, validateObjectMetaUpdate } from './object-meta.ts';
 
-test('a bad name is told in the form that clients know', () => {
+test('reports an invalid name in the Kubernetes format', () => {
   const errors = validateObjectMeta(podDefinition, { metadata: { name: 'My_Pod', namespace: 'default' } });
   const status = invalid(podDefinition, 'My_Pod', errors).toStatus();
   expect(status.code).toBe(422);
@@ -19,7 +19,7 @@ test('a bad name is told in the form that clients know', () => {
   ]);
 });
 
-test('namespace is required or forbidden by scope, and a name always needed', () => {
+test('requires a name, and requires or forbids a namespace according to scope', () => {
   const fields = (errors: { field: string; reason: string }[]) =>
     errors.map((error) => `${error.field} ${error.reason}`);
   expect(fields(validateObjectMeta(podDefinition, { metadata: {} }))).toEqual([
@@ -50,7 +50,7 @@ test('labels, annotations, finalizers and owners are checked', () => {
   ]);
 });
 
-test('an update may change neither identity nor add finalizers to what is being deleted', () => {
+test('an update cannot change the UID or add finalizers during deletion', () => {
   const old = { metadata: { name: 'a', uid: '1', finalizers: ['x/y'], deletionTimestamp: '2026-01-01T00:00:00Z' } };
   expect(validateObjectMetaUpdate(podDefinition, { metadata: { ...old.metadata, finalizers: [] } }, old)).toEqual([]);
   const changed = { metadata: { ...old.metadata, uid: '2', finalizers: ['x/y', 'x/z'] } };

@@ -47,7 +47,7 @@ describe('canonicalQuantity()', () => {
 const suffix = fc.constantFrom('', 'm', 'k', 'M', 'G', 'Ki', 'Mi', 'Gi', 'n', 'u');
 const quantityText = fc.tuple(fc.integer({ min: -100_000, max: 100_000 }), suffix).map(([n, s]) => `${n}${s}`);
 
-test('a canonical form means the same value and is canonical itself', () => {
+test('canonicalization preserves the value and is idempotent', () => {
   fc.assert(
     fc.property(quantityText, (text) => {
       const quantity = parseQuantity(text);

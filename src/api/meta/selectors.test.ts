@@ -44,7 +44,7 @@ describe('parseLabelSelector()', () => {
     },
   );
 
-  test('what formatLabelSelector() writes reads back as the same', () => {
+  test('parses the output of formatLabelSelector() back to the same requirements', () => {
     const key = fc.stringMatching(/^[a-z]{1,5}(\/[a-z]{1,4})?$/);
     const values = fc.uniqueArray(fc.stringMatching(/^[a-z0-9]{1,4}$/), { minLength: 1, maxLength: 3 });
     const requirement: fc.Arbitrary<LabelRequirement> = fc
@@ -70,7 +70,7 @@ test('selectorMatches(): absent selects nothing, empty everything', () => {
   expect(selectorMatches(selector, { a: 'b', c: '' })).toBe(false);
 });
 
-test('validateLabelSelector() tells the field of what is wrong', () => {
+test('validateLabelSelector() reports the field path of each error', () => {
   const selector = {
     matchLabels: { 'a b': 'c' },
     matchExpressions: [

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { withoutManagedFields } from './without-managed-fields.ts';
 
-test('withoutManagedFields leaves all else, and the object itself, as it is', () => {
+test('withoutManagedFields removes only managedFields and does not mutate its input', () => {
   const metadata = { name: 'a', namespace: 'b', resourceVersion: '7', annotations: { kept: 'yes' } };
   const object = { apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { key: 'value' } };
   expect(withoutManagedFields(object)).toBe(object);

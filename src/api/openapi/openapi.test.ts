@@ -35,7 +35,7 @@ test('the index names a document for each group-version, by its hash', () => {
 describe.each(Object.keys(index.paths))('%s', (path) => {
   const document = read(path);
 
-  test('every reference leads somewhere', () => {
+  test('every reference resolves', () => {
     const references = [...JSON.stringify(document).matchAll(/"#\/components\/schemas\/([^"]+)"/g)].map(
       (match) => match[1]!,
     );
@@ -47,7 +47,7 @@ describe.each(Object.keys(index.paths))('%s', (path) => {
     expect(JSON.stringify(document).match(/"(parameters|properties|required)":(\[\]|\{\})/g)).toBeNull();
   });
 
-  test('every PATCH tells kind, field validation and strategic merge, which kubectl looks for', () => {
+  test('every PATCH declares the kind, field validation and strategic merge, which kubectl requires', () => {
     const patches = Object.values(document.paths).flatMap((item) => (item.patch ? [item.patch] : []));
     expect(patches.length).toBeGreaterThan(0);
     for (const patch of patches) {
@@ -69,7 +69,7 @@ test('definitions of a version that is off are not shown', () => {
   expect(hidden.filter((name) => !name.startsWith('io.k8s.api.admissionregistration.v1beta1.'))).toEqual([]);
 });
 
-test('merge keys and kinds of schemas survive', () => {
+test('schemas keep their merge keys and group-version-kind', () => {
   const { schemas } = read('api/v1').components;
   expect(schemas['io.k8s.api.core.v1.PodSpec']).toMatchObject({
     properties: { containers: { 'x-kubernetes-patch-merge-key': 'name', 'x-kubernetes-patch-strategy': 'merge' } },

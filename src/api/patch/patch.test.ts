@@ -23,7 +23,7 @@ const names = (object: Patched) => object.spec.containers.map((item) => item.nam
 describe('merge patch', () => {
   const json = fc.jsonValue({ maxDepth: 3 }).map((value) => JSON.parse(JSON.stringify(value)));
 
-  test('applying twice is applying once, and the empty patch changes no object', () => {
+  test('is idempotent, and the empty patch changes no object', () => {
     fc.assert(
       fc.property(json, json, (target, patch) => {
         const once = applyMergePatch(target, patch);
@@ -66,7 +66,7 @@ describe('JSON patch', () => {
     expect(target).toEqual({ a: [1, 2], 'b/c': 1 });
   });
 
-  test('what is no patch is BadRequest, what is too much is refused', () => {
+  test('rejects malformed, inapplicable and oversized patches', () => {
     const code = (patch: unknown) => {
       try {
         applyJsonPatch({ a: 'x'.repeat(1000) }, patch);
@@ -87,7 +87,7 @@ describe('JSON patch', () => {
 });
 
 describe('strategic merge patch', () => {
-  test('what a patch adds comes before what it does not name', () => {
+  test('puts added elements before the elements that the patch does not mention', () => {
     expect(names(strategic(pod(container('a'), container('b')), pod(container('c'))))).toEqual(['c', 'a', 'b']);
     const both = strategic(pod(container('a'), container('b')), pod({ name: 'b', image: 'b:2' }, container('c')));
     expect(names(both)).toEqual(['a', 'b', 'c']);
@@ -185,7 +185,7 @@ describe('strategic merge patch', () => {
     expect(() => strategic(pod(container('a')), pod({ image: 'x' }))).toThrow(expect.objectContaining({ code: 400 }));
   });
 
-  test('patching with what is already there changes nothing', () => {
+  test('patching an object with itself changes nothing', () => {
     const arbitraryPod = fc
       .uniqueArray(fc.stringMatching(/^[a-z]{1,3}$/), { maxLength: 4 })
       .map((list) => pod(...list.map((name) => container(name, { env: [{ name: 'A', value: name }] }))));

@@ -48,7 +48,7 @@ function fitting(schema: Schema, depth: number): fc.Arbitrary<unknown> {
 const arbitraryPod = fitting({ $ref: pod }, 6);
 
 describe('decodeBySchema()', () => {
-  test('what fits has no unknown field, and decoding again changes nothing', () => {
+  test('a matching value has no unknown fields, and decoding is idempotent', () => {
     fc.assert(
       fc.property(arbitraryPod, (value) => {
         const decoded = decodeBySchema(schemas, pod, value);
@@ -60,7 +60,7 @@ describe('decodeBySchema()', () => {
     );
   });
 
-  test('what is empty is absent where Kubernetes leaves it out, and stays where it means something', () => {
+  test('drops empty values that Kubernetes omits, and keeps those of pointer fields', () => {
     const spec = (value: object) => (decodeBySchema(schemas, pod, { spec: value }).value as { spec: object }).spec;
     const absent = { hostNetwork: false, nodeName: '', tolerations: [], nodeSelector: {}, containers: [] };
     expect(spec(absent)).toEqual({ containers: [] });
@@ -81,7 +81,7 @@ describe('decodeBySchema()', () => {
     });
   });
 
-  test('a field that nobody knows is dropped and told with its path, wherever it is', () => {
+  test('drops an unknown field at any depth and reports its path', () => {
     fc.assert(
       fc.property(arbitraryPod, (value) => {
         const clean = decodeBySchema(schemas, pod, value);
@@ -102,7 +102,7 @@ describe('decodeBySchema()', () => {
     );
   });
 
-  test('a wrong type is an error, never a value', () => {
+  test('rejects a value of the wrong type', () => {
     const wrong: [unknown, RegExp][] = [
       [[], /cannot unmarshal array into Go value of type v1\.Pod/],
       [{ spec: 'x' }, /cannot unmarshal string into Go struct field Pod\.spec of type v1\.PodSpec/],

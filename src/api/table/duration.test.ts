@@ -26,7 +26,7 @@ test.each([
   expect(humanDuration(durationMs)).toBe(text);
 });
 
-test('ageOf() nothing is unknown', () => {
+test('ageOf() returns the age, or <unknown> for a missing or invalid timestamp', () => {
   expect(ageOf(undefined)).toBe('<unknown>');
   expect(ageOf('yesterday')).toBe('<unknown>');
   const age = ageOf('1970-01-01T00:00:00Z') as (nowMs: number) => string;

@@ -108,12 +108,12 @@ function render(kind: string, objects: readonly KubernetesObject[]): string {
   return [header, ...table.rows.map((row) => row.cells.map(String))].map((cells) => cells.join(' | ')).join('\n');
 }
 
-test('tables as kubectl will show them', async () => {
+test('the table of each kind matches the snapshot', async () => {
   const text = samples.map(([kind, ...objects]) => `# ${kind}\n${render(kind, objects)}\n`).join('\n');
   await expect(text).toMatchFileSnapshot('testdata/tables.txt');
 });
 
-test('rows carry metadata, the whole object or nothing, as asked', () => {
+test('rows carry metadata, the whole object or nothing, according to includeObject', () => {
   const namespaces = registry.definitions.find((one) => one.kind === 'Namespace')!;
   const object = { apiVersion: 'v1', kind: 'Namespace', metadata: meta('a'), status: { phase: 'Active' } };
   const row = (includeObject?: 'Metadata' | 'Object' | 'None') =>
@@ -144,7 +144,7 @@ test('rows carry metadata, the whole object or nothing, as asked', () => {
   });
 });
 
-test('no column looks at what its kind says is not shown', () => {
+test('no column reads a field that its kind lists as unshown', () => {
   const looked: string[] = [];
   for (const { kind, columns, unshown = [] } of registry.definitions) {
     const spec = Object.defineProperties(

@@ -127,7 +127,7 @@ test('a certificate must start within five minutes of the write', () => {
   expect(statusErrors(issued, undefined, late)).toEqual([expect.stringContaining('within 5 minutes')]);
 });
 
-test('an answer is final', () => {
+test('the status is immutable once the request is denied', () => {
   const denied = { conditions: [condition('Denied')] };
   expect(statusErrors(denied)).toEqual([]);
   const old = { ...create(name, requestOf()), status: denied };

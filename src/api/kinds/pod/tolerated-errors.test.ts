@@ -44,7 +44,7 @@ test('a fileKeyRef to a missing volume is refused', () => {
   expect(check({ env }).errors).toEqual(['spec.containers[0].env[0].valueFrom.fileKeyRef.volumeName: Not found: "v"']);
 });
 
-test('an ephemeral container is warned of what it cannot have, once', () => {
+test('warns about forbidden fields of an ephemeral container only when it is added', () => {
   const containers = [{ name: 'a', image: 'b' }];
   const ephemeralContainers = [{ name: 'debug', image: 'b', ports: [{ containerPort: 80 }] }];
   const pod = create('Pod', { spec: { containers, ephemeralContainers } });

@@ -22,13 +22,13 @@ test.each([
   expect(errors[0]!.message).toMatch(why);
 });
 
-test('a class keeps a wrong selector that is stored, and gets no new one', () => {
+test('a DeviceClass update may keep a stored invalid selector, but not add one', () => {
   expect(strategy.validate!(classOf('1'))).toEqual([]);
   const errors = strategy.validateUpdate!(classOf('2', '1'), classOf('1'));
   expect(errors.map(({ field }) => field)).toEqual(['spec.selectors[0].cel.expression']);
 });
 
-test('claims and templates are looked at in every request and alternative, but only when they are made', () => {
+test('validates the selectors of every request and subrequest of claims and templates, on create only', () => {
   const wanted = { deviceClassName: 'gpu', allocationMode: 'All', selectors: selectorsOf('1') };
   const requests = [
     { name: 'a', exactly: wanted },

@@ -81,7 +81,7 @@ test('with perDeviceNodeSelection each device names its nodes in one way', () =>
   ]);
 });
 
-test('counters have a slice of their own, and taints halve the number of devices', () => {
+test('a slice cannot have both counters and devices, and taints halve the device limit', () => {
   const sharedCounters = [{ name: 's', counters }];
   expect(causes('ResourceSlice', slice({ sharedCounters }))).toEqual([]);
   expect(ofDevice({}, { sharedCounters })).toEqual(['spec Invalid']);

@@ -8,7 +8,7 @@ const conditions = (...types: string[]) => ({
   conditions: types.map((type) => ({ type, status: 'True', reason: 'R', lastTransitionTime: '2026-01-01T00:00:00Z' })),
 });
 
-test('a migration names one resource for good', () => {
+test('a migration must name a valid resource, which is immutable', () => {
   expect(causes(name, secrets)).toEqual([]);
   expect(causes(name, migrationOf({ group: 'A' }))).toEqual([
     'spec.resource.resource Required',
