@@ -5,7 +5,9 @@ import { ageColumn, column, nameColumn } from './column.ts';
 
 export const scaleColumns: readonly Column[] = [
   nameColumn,
-  column<Scale>('Desired', 'How many there shall be.', ({ spec }) => spec?.replicas ?? 0, { type: 'integer' }),
-  column<Scale>('Available', 'How many there are.', ({ status }) => status?.replicas ?? 0, { type: 'integer' }),
+  column<Scale>('Desired', 'The desired number of replicas.', ({ spec }) => spec?.replicas ?? 0, { type: 'integer' }),
+  column<Scale>('Available', 'The current number of replicas.', ({ status }) => status?.replicas ?? 0, {
+    type: 'integer',
+  }),
   ageColumn,
 ];

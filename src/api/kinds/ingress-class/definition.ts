@@ -26,8 +26,12 @@ export const ingressClassDefinition = defineKind({
       ({ metadata }) => `${metadata?.name ?? ''}${metadata?.annotations?.[defaultMark] === 'true' ? ' (default)' : ''}`,
       { format: 'name' },
     ),
-    column<IngressClass>('Controller', 'Who serves its Ingresses.', ({ spec }) => spec?.controller ?? ''),
-    column<IngressClass>('Parameters', 'What configures it.', ({ spec }) => {
+    column<IngressClass>(
+      'Controller',
+      'The controller that implements this class.',
+      ({ spec }) => spec?.controller ?? '',
+    ),
+    column<IngressClass>('Parameters', "The object that holds the class's configuration.", ({ spec }) => {
       const { parameters } = spec ?? {};
       if (!parameters) return none;
       const group = parameters.apiGroup === undefined ? '' : `.${parameters.apiGroup}`;

@@ -19,7 +19,7 @@ export const ipAddressDefinition = defineKind({
   shortNames: ['ip'],
   allColumns: [
     nameColumn,
-    column<IPAddress>('ParentRef', 'What has it.', ({ spec }) => {
+    column<IPAddress>('ParentRef', 'The object that owns the address.', ({ spec }) => {
       const { parentRef } = spec ?? {};
       if (!parentRef) return none;
       const { group, resource = '', namespace, name } = parentRef;

@@ -12,13 +12,13 @@ const roleColumns = [nameColumn, createdAtColumn];
 
 const bindingColumns = [
   nameColumn,
-  column<Binding>('Role', 'What is granted.', ({ roleRef }) => `${roleRef?.kind}/${roleRef?.name}`),
+  column<Binding>('Role', 'The role that is granted.', ({ roleRef }) => `${roleRef?.kind}/${roleRef?.name}`),
   ageColumn,
-  column<Binding>('Users', 'To which users.', (binding) => subjects(binding, 'User'), wide),
-  column<Binding>('Groups', 'To which groups.', (binding) => subjects(binding, 'Group'), wide),
+  column<Binding>('Users', 'The bound users.', (binding) => subjects(binding, 'User'), wide),
+  column<Binding>('Groups', 'The bound groups.', (binding) => subjects(binding, 'Group'), wide),
   column<Binding>(
     'ServiceAccounts',
-    'To which service accounts.',
+    'The bound service accounts.',
     (binding) => subjects(binding, 'ServiceAccount'),
     wide,
   ),

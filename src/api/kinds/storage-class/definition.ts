@@ -33,16 +33,24 @@ export const storageClassDefinition = defineKind({
       },
       { format: 'name' },
     ),
-    column<StorageClass>('Provisioner', 'Who makes the volumes.', ({ provisioner }) => provisioner ?? ''),
-    column<StorageClass>('ReclaimPolicy', 'What becomes of them.', ({ reclaimPolicy }) => reclaimPolicy ?? 'Delete'),
+    column<StorageClass>(
+      'Provisioner',
+      'The provisioner that creates the volumes.',
+      ({ provisioner }) => provisioner ?? '',
+    ),
+    column<StorageClass>(
+      'ReclaimPolicy',
+      'What happens to a volume when its claim is deleted.',
+      ({ reclaimPolicy }) => reclaimPolicy ?? 'Delete',
+    ),
     column<StorageClass>(
       'VolumeBindingMode',
-      'When they are made.',
+      'When volumes are provisioned and bound.',
       ({ volumeBindingMode }) => volumeBindingMode ?? 'Immediate',
     ),
     column<StorageClass>(
       'AllowVolumeExpansion',
-      'Whether they can grow.',
+      'Whether volumes can be expanded.',
       ({ allowVolumeExpansion }) => allowVolumeExpansion ?? false,
     ),
     ageColumn,

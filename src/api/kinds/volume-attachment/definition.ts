@@ -21,10 +21,12 @@ export const volumeAttachmentDefinition = defineKind({
   subresources: [statusSubresource(kind)],
   allColumns: [
     nameColumn,
-    column<VolumeAttachment>('Attacher', 'Whose volume it is.', ({ spec }) => spec?.attacher ?? '', { format: 'name' }),
+    column<VolumeAttachment>('Attacher', 'The driver that attaches the volume.', ({ spec }) => spec?.attacher ?? '', {
+      format: 'name',
+    }),
     column<VolumeAttachment>('PV', 'Which volume.', ({ spec }) => spec?.source?.persistentVolumeName ?? ''),
-    column<VolumeAttachment>('Node', 'To which node.', ({ spec }) => spec?.nodeName ?? ''),
-    column<VolumeAttachment>('Attached', 'Whether it is.', ({ status }) => status?.attached ?? false, {
+    column<VolumeAttachment>('Node', 'The node that the volume is attached to.', ({ spec }) => spec?.nodeName ?? ''),
+    column<VolumeAttachment>('Attached', 'Whether the volume is attached.', ({ status }) => status?.attached ?? false, {
       type: 'boolean',
     }),
     ageColumn,
