@@ -1,6 +1,9 @@
 import { backupGroup } from './types.ts';
 
-/** On the policy: "true" if the bucket keys that nodes get also reach the state backups. The leader keeps it current. */
+/**
+ * A policy annotation: "true" if the S3 keys given to nodes can also access the state backups. The leader keeps it
+ * current.
+ */
 export const sharedKeysAnnotation = `${backupGroup}/keys-reach-state-backups`;
 
 export function sharedKeysRemedy(to: string): string {

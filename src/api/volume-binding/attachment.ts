@@ -1,4 +1,4 @@
-/** Names by which the cluster and its nodes speak of attached CSI volumes; Kubernetes' own. Pure. */
+/** The standard Kubernetes names for attached CSI volumes. Pure. */
 import { createHash } from 'node:crypto';
 
 interface DriverVolume {
@@ -6,12 +6,12 @@ interface DriverVolume {
   readonly volumeHandle: string;
 }
 
-/** Of the VolumeAttachment. */
+/** Returns the name of the VolumeAttachment. */
 export function attachmentName({ driver, volumeHandle }: DriverVolume, node: string): string {
   return `csi-${createHash('sha256').update(`${volumeHandle}${driver}${node}`).digest('hex')}`;
 }
 
-/** In `status.volumesInUse` of a Node. */
+/** Returns the volume's entry in a Node's `status.volumesInUse`. */
 export function volumeInUse({ driver, volumeHandle }: DriverVolume): string {
   return `kubernetes.io/csi/${driver}^${volumeHandle}`;
 }

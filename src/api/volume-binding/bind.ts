@@ -1,4 +1,7 @@
-/** Claim and volume as they have to be to belong to each other; the very object when it is so already. Pure. */
+/**
+ * Computes the claim and volume objects that bind the two together. An object that needs no change is returned as is.
+ * Pure.
+ */
 import type { PersistentVolume, PersistentVolumeClaim } from '../generated/types/core-v1.ts';
 import { isReservedFor, makingFinalizer, volumeAnnotations } from './facts.ts';
 
@@ -11,13 +14,13 @@ export function volumeFor(claim: PersistentVolumeClaim, volume: PersistentVolume
   const claimRef = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', namespace, name, uid, resourceVersion };
   return {
     ...volume,
-    // Who reserved it keeps it reserved: then the cluster does not take the reservation back.
+    // A volume that a user pre-bound is not marked bound-by-controller, so the controller never clears its reservation.
     ...(!isReserved && { metadata: annotated(volume.metadata, [boundByController]) }),
     spec: { ...volume.spec, claimRef },
   };
 }
 
-/** Without its status. */
+/** Returns the claim bound to the volume. Its status is not changed. */
 export function claimWith(volume: PersistentVolume, claim: PersistentVolumeClaim): PersistentVolumeClaim {
   const volumeName = volume.metadata!.name!;
   const isNamed = claim.spec?.volumeName === volumeName;
@@ -30,7 +33,8 @@ export function boundStatus(
   { status }: PersistentVolumeClaim,
 ): PersistentVolumeClaim['status'] {
   const bound = { ...status, phase: 'Bound', accessModes: volume?.accessModes };
-  // From now on it can differ: a file system may be smaller than its device.
+  // Once bound, the claim's capacity may differ from the volume's, because a file system can be smaller than its
+  // device.
   if (status?.phase === 'Bound') return bound;
   const attributesClass = volume?.volumeAttributesClassName;
   return {
@@ -40,7 +44,7 @@ export function boundStatus(
   };
 }
 
-/** `phase`: of a claim without a volume. */
+/** Returns the status of a claim that has no volume. */
 export function unboundStatus({ status }: PersistentVolumeClaim, phase: 'Pending' | 'Lost') {
   const { accessModes: _, capacity: __, currentVolumeAttributesClassName: ___, ...rest } = status ?? {};
   return { ...rest, phase };

@@ -1,51 +1,56 @@
-/** What PersistentVolumes and their claims say of each other. Pure. */
+/** Reads the binding state of PersistentVolumes and claims. Pure. */
 import type { PersistentVolume, PersistentVolumeClaim } from '../generated/types/core-v1.ts';
 import { parseQuantity, type Quantity } from '../meta/quantity.ts';
 import { classOf } from '../quota/claims.ts';
 
 const classAnnotation = 'volume.beta.kubernetes.io/storage-class';
 
-/** Kubernetes' names: other programs go by them. */
+/** Annotation names. Other programs rely on the Kubernetes ones. */
 export const volumeAnnotations = {
-  /** Of a claim that has its volume for good. */
+  /** On a claim: binding has completed. */
   bindCompleted: 'pv.kubernetes.io/bind-completed',
-  /** The claim, or the volume, was given to the other by the cluster and not by its user. */
+  /** On a claim or volume: the controller chose the binding, not the user. */
   boundByController: 'pv.kubernetes.io/bound-by-controller',
-  /** Of a claim that waits for its first consumer: the node that the consumer will run on. */
+  /** On a WaitForFirstConsumer claim: the node that the consumer will run on. */
   selectedNode: 'volume.kubernetes.io/selected-node',
-  /** Of a claim whose volume begins with data that lies on one node's disk: that node. The volume can be made nowhere else. */
+  /** On a claim whose data source is on one node's disk: that node. The volume must be provisioned there. */
   contentNode: 'volume.trimast.io/content-node',
-  /** Of a volume: who made it. */
+  /** On a volume: the provisioner that created it. */
   provisionedBy: 'pv.kubernetes.io/provisioned-by',
-  /** Of a claim: who is to make a volume for it. */
+  /** On a claim: the provisioner that should create its volume. */
   provisioner: 'volume.kubernetes.io/storage-provisioner',
   betaProvisioner: 'volume.beta.kubernetes.io/storage-provisioner',
-  /** Of a volume: with what its driver deletes it. */
+  /** On a volume: the Secret that its driver needs to delete it. */
   deletionSecretName: 'volume.kubernetes.io/provisioner-deletion-secret-name',
   deletionSecretNamespace: 'volume.kubernetes.io/provisioner-deletion-secret-namespace',
 } as const;
 
-/** Of a claim for which a driver is asked for a volume. Until there is an object for that volume, nobody else would know of it. */
+/**
+ * Set on a claim while a driver provisions its volume. Until the PersistentVolume exists, the claim is the only record
+ * of that volume.
+ */
 export const makingFinalizer = 'trimast.io/volume-in-the-making';
 
-/** Empty: none. */
+/** Returns the storage class name, or an empty string if there is none. */
 export function claimClass(claim: PersistentVolumeClaim): string {
   return classOf(claim) ?? '';
 }
 
-/** Empty: none. */
+/** Returns the storage class name, or an empty string if there is none. */
 export function volumeClass({ metadata, spec }: PersistentVolume): string {
   return metadata?.annotations?.[classAnnotation] ?? spec?.storageClassName ?? '';
 }
 
-/** The volume names the claim: as its user wrote it, without a uid, or as the cluster did. */
+/**
+ * Whether the volume's claimRef names the claim, either without a UID (pre-bound by a user) or with the claim's UID.
+ */
 export function isReservedFor({ spec }: PersistentVolume, { metadata }: PersistentVolumeClaim): boolean {
   const claimRef = spec?.claimRef;
   if (!claimRef || claimRef.name !== metadata?.name || claimRef.namespace !== metadata?.namespace) return false;
   return !claimRef.uid || claimRef.uid === metadata?.uid;
 }
 
-/** The claim has its volume for good, or had it. */
+/** Whether the claim was ever bound, even if its volume has since been lost. */
 export function isBindCompleted({ metadata }: PersistentVolumeClaim): boolean {
   return metadata?.annotations?.[volumeAnnotations.bindCompleted] !== undefined;
 }

@@ -1,4 +1,4 @@
-/** How far the growing of a claim is, as its status says it (Kubernetes, "RecoverVolumeExpansionFailure"). Pure. */
+/** Reads and writes the expansion progress in a claim's status (Kubernetes, "RecoverVolumeExpansionFailure"). Pure. */
 import type { PersistentVolumeClaim, PersistentVolumeClaimCondition } from '../generated/types/core-v1.ts';
 import { compareQuantities, formatQuantity, parseQuantity, type Quantity } from '../meta/quantity.ts';
 import { claimSize } from './facts.ts';
@@ -19,7 +19,7 @@ const ownConditions: ReadonlySet<string> = new Set([
   'NodeResizeError',
 ]);
 
-/** The claim asks for more than it has. */
+/** Whether a bound claim requests more than its current capacity. */
 export function isToGrow(claim: PersistentVolumeClaim): boolean {
   const { phase, capacity } = claim.status ?? {};
   if (phase !== 'Bound' || capacity?.storage === undefined) return false;
@@ -30,7 +30,7 @@ export function growthState({ status }: PersistentVolumeClaim): GrowthState | un
   return status?.allocatedResourceStatuses?.storage as GrowthState | undefined;
 }
 
-/** The file system, or what the node knows of a device, has yet to grow. */
+/** Whether the node still has to expand the file system or device. */
 export function isNodeToGrow(claim: PersistentVolumeClaim): boolean {
   const state = growthState(claim);
   return state === 'NodeResizePending' || state === 'NodeResizeInProgress';

@@ -14,17 +14,17 @@ export const orphansAnnotation = 'trimast.io/orphaned-volumes';
 /** On a PersistentVolume: a {@link DataProblem}. */
 export const dataProblemAnnotation = 'trimast.io/data-problem';
 
-/** `DataMissing`: no disk of its node has it. `DiskMissing`: it may be on a disk that is not mounted. */
+/** `DataMissing`: the volume is on none of its node's disks. `DiskMissing`: it may be on a disk that is not mounted. */
 export type DataProblem = 'DataMissing' | 'DiskMissing';
 
 /** A volume on a node's disk that no PersistentVolume refers to. */
 export interface OrphanedVolume {
   readonly handle: string;
-  /** Of the PersistentVolume that it was created for. */
+  /** The name of the PersistentVolume that it was created for. */
   readonly name: string;
   readonly capacityBytes: number;
   readonly volumeMode: 'Filesystem' | 'Block';
-  /** The last claim that had it, if known. */
+  /** The last claim that used the volume, if known. */
   readonly claim?: { readonly namespace: string; readonly name: string };
 }
 
@@ -33,7 +33,7 @@ export function dataProblemOf(volume: PersistentVolume | undefined): DataProblem
   return value === 'DataMissing' || value === 'DiskMissing' ? value : undefined;
 }
 
-/** What happened, and what to do. */
+/** Describes the problem and its remedy. */
 export function describeDataProblem(problem: DataProblem, node: string, claim?: PersistentVolumeClaim): string {
   const { namespace = 'NAMESPACE', name = 'CLAIM' } = claim?.metadata ?? {};
   return problem === 'DiskMissing'
@@ -47,7 +47,7 @@ export function orphansOf({ metadata }: CSINode): OrphanedVolume[] {
     const entries: unknown = JSON.parse(metadata?.annotations?.[orphansAnnotation] ?? '[]');
     return Array.isArray(entries) ? entries.filter(isOrphan) : [];
   } catch {
-    // The leader rewrites it.
+    // The annotation is not valid JSON. The leader will rewrite it.
     return [];
   }
 }

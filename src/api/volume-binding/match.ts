@@ -1,4 +1,4 @@
-/** Which volume a claim gets, by the rules of Kubernetes' volume controller and scheduler. Pure. */
+/** Chooses a volume for a claim, by the rules of the Kubernetes volume controller and scheduler. Pure. */
 import type { PersistentVolume, PersistentVolumeClaim } from '../generated/types/core-v1.ts';
 import { selectorMatches } from '../meta/label-selector.ts';
 import { matchesAnyTerm, type SelectableNode } from '../meta/node-selector.ts';
@@ -6,15 +6,18 @@ import { compareQuantities } from '../meta/quantity.ts';
 import { claimClass, claimSize, isReservedFor, volumeClass, volumeSize } from './facts.ts';
 
 export interface Choice {
-  /** Only what can be reached from there. Absent: any. */
+  /** If set, only volumes accessible from this node are considered. */
   readonly node?: SelectableNode | undefined;
-  /** Only a volume that names the claim: others are given when its first consumer has a node. */
+  /** Considers only volumes that are pre-bound to the claim. Others must wait until its first consumer is scheduled. */
   readonly onlyReserved?: boolean | undefined;
-  /** Volumes that were given away just now. */
+  /** Excludes volumes that were just assigned to another claim. */
   readonly isTaken?: ((volume: PersistentVolume) => boolean) | undefined;
 }
 
-/** One that names the claim; else the one with the fewest access modes beyond those asked for, and among these the smallest. */
+/**
+ * Prefers a volume that is pre-bound to the claim. Otherwise chooses the smallest of the matching volumes with the
+ * fewest access modes.
+ */
 export function chooseVolume(
   claim: PersistentVolumeClaim,
   volumes: readonly PersistentVolume[],
@@ -22,7 +25,7 @@ export function chooseVolume(
 ): PersistentVolume | undefined {
   const reserved = volumes.find((volume) => isReservedFor(volume, claim) && misfitOf(volume, claim) === undefined);
   if (reserved) return isReachable(reserved, node) ? reserved : undefined;
-  // Whatever lies on others, it is not the data that the claim is to begin with.
+  // A claim with a data source cannot use an arbitrary existing volume, which would not hold that data.
   const wantsContent = (claim.spec?.dataSourceRef ?? claim.spec?.dataSource) !== undefined;
   if (onlyReserved || wantsContent) return undefined;
   let best: PersistentVolume | undefined;
@@ -35,13 +38,15 @@ export function chooseVolume(
   return best;
 }
 
-/** Why a volume that the claim asks for by name cannot be its own; in Kubernetes' words. */
+/** Returns why the volume that the claim names cannot be bound to it, worded as in Kubernetes. */
 export function refusalOf(volume: PersistentVolume, claim: PersistentVolumeClaim): string | undefined {
   if (volumeClass(volume) !== claimClass(claim)) return 'storageClassName does not match';
   return misfitOf(volume, claim);
 }
 
-/** What counts also for a volume that names the claim; in Kubernetes' words. */
+/**
+ * Returns why the volume does not fit the claim, worded as in Kubernetes. These checks also apply to pre-bound volumes.
+ */
 export function misfitOf(volume: PersistentVolume, claim: PersistentVolumeClaim): string | undefined {
   if (volume.metadata?.deletionTimestamp) return `the volume is marked for deletion "${volume.metadata.name}"`;
   if (compareQuantities(volumeSize(volume), claimSize(claim)) < 0) return 'requested PV is too small';
@@ -52,7 +57,7 @@ export function misfitOf(volume: PersistentVolume, claim: PersistentVolumeClaim)
   return (claim.spec?.accessModes ?? []).every((mode) => modes.includes(mode)) ? undefined : 'incompatible accessMode';
 }
 
-/** A device to a claim for a device, a file system to one for a file system. */
+/** Whether the volume and the claim have the same volumeMode. */
 export function hasSameMode({ spec: volume }: PersistentVolume, { spec: claim }: PersistentVolumeClaim): boolean {
   return (volume?.volumeMode ?? 'Filesystem') === (claim?.volumeMode ?? 'Filesystem');
 }

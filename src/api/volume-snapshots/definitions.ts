@@ -1,6 +1,6 @@
 /**
- * The CustomResourceDefinitions of snapshots: fields, columns, names and rules are those of external-snapshotter 8, so that its programs and its own definitions
- * fit in their place.
+ * The CustomResourceDefinitions of volume snapshots. Fields, columns, names and rules match external-snapshotter 8, so
+ * that its controllers and definitions can replace Trimast's.
  */
 import type {
   CustomResourceColumnDefinition,

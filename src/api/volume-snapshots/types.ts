@@ -1,4 +1,4 @@
-/** Snapshots of volumes, `snapshot.storage.k8s.io/v1`: custom resources that Kubernetes' storage programs have agreed on. */
+/** The types of `snapshot.storage.k8s.io/v1`, the standard custom resources for CSI volume snapshots. */
 import type { ObjectReference } from '../generated/types/core-v1.ts';
 import type { ObjectMeta } from '../generated/types/meta-v1.ts';
 import type { GroupVersionResource } from '../types.ts';
@@ -27,10 +27,10 @@ export interface SnapshotError {
   time?: string;
 }
 
-/** What a user asks for. */
+/** A user's request for a snapshot. */
 export interface VolumeSnapshot extends SnapshotObject {
   spec: {
-    /** One of them: a claim to take a snapshot of, or a content that stands for a snapshot that exists. */
+    /** Exactly one is set: the claim to snapshot, or the content of an existing snapshot. */
     source: { persistentVolumeClaimName?: string; volumeSnapshotContentName?: string };
     volumeSnapshotClassName?: string;
   };
@@ -45,10 +45,10 @@ export interface VolumeSnapshot extends SnapshotObject {
     | undefined;
 }
 
-/** The snapshot as its driver knows it. */
+/** A snapshot in the driver's storage. */
 export interface VolumeSnapshotContent extends SnapshotObject {
   spec: {
-    /** One of them: a volume to take a snapshot of, or a snapshot that exists. */
+    /** Exactly one is set: the volume to snapshot, or an existing snapshot. */
     source: { volumeHandle?: string; snapshotHandle?: string };
     volumeSnapshotRef: ObjectReference;
     deletionPolicy: DeletionPolicy;
@@ -59,7 +59,7 @@ export interface VolumeSnapshotContent extends SnapshotObject {
   status?:
     | {
         snapshotHandle?: string;
-        /** Unix time in nanoseconds. JSON's numbers are too coarse for the last digits. */
+        /** Unix time in nanoseconds. The last digits are lost to floating-point precision. */
         creationTime?: number;
         readyToUse?: boolean;
         restoreSize?: number;
@@ -74,18 +74,18 @@ export interface VolumeSnapshotClass extends SnapshotObject {
   parameters?: Record<string, string>;
 }
 
-/** Names that others go by. */
+/** The standard annotation names, which other controllers rely on. */
 export const snapshotAnnotations = {
   isDefaultClass: 'snapshot.storage.kubernetes.io/is-default-class',
-  /** Of a content: its snapshot is being deleted, and the driver's one may go, too. */
+  /** On a content: its VolumeSnapshot is being deleted, so the driver's snapshot may be deleted too. */
   beingDeleted: 'snapshot.storage.kubernetes.io/volumesnapshot-being-deleted',
-  /** Of a content: the driver has been asked, and nobody knows yet what has become of it. */
+  /** On a content: creation was requested from the driver, and the outcome is not yet known. */
   beingCreated: 'snapshot.storage.kubernetes.io/volumesnapshot-being-created',
   deletionSecretName: 'snapshot.storage.kubernetes.io/deletion-secret-name',
   deletionSecretNamespace: 'snapshot.storage.kubernetes.io/deletion-secret-namespace',
 } as const;
 
-/** Label of a content: on this node's disk it lies, and only there can it be used. */
+/** A label on a content: the node whose disk holds the snapshot. It can be used only on that node. */
 export const snapshotNodeLabel = 'snapshot.storage.kubernetes.io/managed-by';
 
 export const snapshotFinalizers = {
