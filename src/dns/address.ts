@@ -1,14 +1,17 @@
-/** Addresses in names: reverse names, dashed addresses. Pure. */
+/** Parses IP addresses out of DNS names: reverse names and dashed addresses. Pure. */
 import { isIPv4, isIPv6, SocketAddress } from 'node:net';
 import type { Labels } from './name.ts';
 
-/** The one way in which an address is written; IPv6 has many. */
+/** Returns the canonical form of an address, because IPv6 has many spellings. */
 export function addressKey(address: string): string {
   if (!isIPv6(address)) return address;
   return new SocketAddress({ address, family: 'ipv6' }).address;
 }
 
-/** `4 3 2 1 in-addr arpa` → `1.2.3.4`; IPv6 from its 32 hexadecimal digits. Undefined: not the name of one address. */
+/**
+ * Parses a reverse name: `4 3 2 1 in-addr arpa` → `1.2.3.4`, or IPv6 from 32 hex digits. Returns undefined if it does
+ * not name one address.
+ */
 export function reverseAddress(labels: Labels): string | undefined {
   if (labels.at(-1) !== 'arpa') return undefined;
   const parts = labels.slice(0, -2).reverse();

@@ -1,6 +1,6 @@
 /**
- * What the cluster's own names mean: the Kubernetes DNS-Based Service Discovery specification 1.1.0, and where that leaves a choice what CoreDNS
- * does. Pure but for the index it reads.
+ * Resolves cluster names by the Kubernetes DNS-Based Service Discovery specification 1.1.0, and like CoreDNS where that
+ * leaves a choice. Pure apart from reading the index.
  */
 import { isIPv6 } from 'node:net';
 import type { Service } from '../api/generated/types/core-v1.ts';
@@ -18,14 +18,14 @@ export interface ZoneAnswer {
   readonly rcode: number;
   readonly answers: readonly DnsRecord[];
   readonly additional?: readonly DnsRecord[];
-  /** The answer is a CNAME: ask for this. */
+  /** The target to resolve next if the answer is a CNAME. */
   readonly alias?: string;
 }
 
 export interface ClusterZoneOptions {
   /** For example `cluster.local`. */
   readonly domain: string;
-  /** Where the DNS itself is found. */
+  /** The addresses of the cluster DNS itself. */
   readonly addresses: readonly string[];
   readonly index: ServiceIndex;
 }
@@ -42,7 +42,7 @@ export class ClusterZone {
     this.#zone = labelsOf(options.domain);
   }
 
-  /** Undefined: not a name of the cluster's; somebody else may know it. */
+  /** Returns undefined if the name is not in the cluster's zone, in which case it should be forwarded. */
   lookUp(labels: Labels, type: number): ZoneAnswer | undefined {
     const inside = before(labels, this.#zone);
     if (inside) return this.#inZone(inside, type);
@@ -50,7 +50,7 @@ export class ClusterZone {
     return address === undefined ? undefined : this.#reverse(address, type);
   }
 
-  /** Goes with negative answers: who says so, and how long it may be believed. */
+  /** Returns the SOA record for negative responses, which names the authority and sets the negative caching TTL. */
   soa(name?: string): DnsRecord {
     const { domain, index } = this.#options;
     const data = {
@@ -90,7 +90,7 @@ export class ClusterZone {
     return { ...found([{ type: 'NS', ttl, data }]), additional: addresses.map((address) => record(address, data)) };
   }
 
-  /** `1-2-3-4.namespace`: whatever the address, as kubeadm's clusters do it. */
+  /** Resolves `1-2-3-4.namespace` without checking that a pod has the address, as kubeadm clusters do. */
   #pod(labels: Labels, type: number): ZoneAnswer {
     const namespace = labels.at(-1);
     if (namespace === undefined) return noData;
@@ -166,12 +166,12 @@ function plainService(service: Service, endpoints: () => ReadyEndpoint[], host: 
   }
   const addresses = clusterAddresses(service);
   if (addresses.length === 0) return noName;
-  // What Go's LookupSRV asks for with an empty service and protocol.
+  // Go's LookupSRV queries the bare name when service and protocol are empty.
   if (type === types.SRV) return clusterSrv(service, addresses, host, () => true);
   return addressAnswer(addresses, type);
 }
 
-/** `_port._protocol`, and `_protocol` alone, below which there are names. */
+/** Resolves `_port._protocol`. `_protocol` alone is an empty non-terminal, so it returns NODATA. */
 function servicePort(
   service: Service,
   endpoints: () => ReadyEndpoint[],

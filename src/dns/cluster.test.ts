@@ -1,4 +1,4 @@
-/** The Kubernetes DNS specification 1.1.0 as a table: question, answer. */
+/** Table-driven tests of the Kubernetes DNS specification 1.1.0. */
 import packet from 'dns-packet';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { object, question, slice, TestCluster, type Told } from './testing/cluster.ts';

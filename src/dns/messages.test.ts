@@ -1,4 +1,4 @@
-/** What anybody may send: strict reading, and any bytes at all. */
+/** Tests strict parsing of DNS messages, including arbitrary bytes. */
 import packet from 'dns-packet';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';

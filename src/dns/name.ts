@@ -1,6 +1,6 @@
 /**
- * Names as lists of labels in lower case, one character per byte (latin1), so that any bytes survive and comparing ignores case as RFC 4343
- * has it. Pure.
+ * Represents names as lists of lowercase labels with one character per byte (latin1). All bytes are preserved, and
+ * comparison ignores case as RFC 4343 requires. Pure.
  */
 
 const maxNameBytes = 255;
@@ -10,11 +10,11 @@ export type Labels = readonly string[];
 
 export interface ReadName {
   readonly labels: Labels;
-  /** After the name. */
+  /** The offset just past the name. */
   readonly end: number;
 }
 
-/** Reads a name without compression, as a question has it. Undefined: there is none at `offset`. */
+/** Reads an uncompressed name, as in a question. Returns undefined if there is no valid name at `offset`. */
 export function readName(bytes: Buffer, offset: number): ReadName | undefined {
   const labels: string[] = [];
   let at = offset;
@@ -29,7 +29,7 @@ export function readName(bytes: Buffer, offset: number): ReadName | undefined {
   }
 }
 
-/** Where the name at `offset` ends, compressed or not. Undefined: there is none. */
+/** Returns the offset just past the possibly compressed name at `offset`, or undefined if it is invalid. */
 export function skipName(bytes: Buffer, offset: number): number | undefined {
   let at = offset;
   while (at - offset < maxNameBytes) {
@@ -43,12 +43,12 @@ export function skipName(bytes: Buffer, offset: number): number | undefined {
   return undefined;
 }
 
-/** ASCII only: other bytes are no letters to the DNS. */
+/** Lowercases only ASCII letters, as DNS requires. */
 function lowerCase(label: string): string {
   return /[A-Z]/.test(label) ? label.replace(/[A-Z]+/g, (letters) => letters.toLowerCase()) : label;
 }
 
-/** `web.default.svc` → its labels. A dot at the end says nothing. */
+/** Splits a name such as `web.default.svc` into labels. A trailing dot is ignored. */
 export function labelsOf(name: string): Labels {
   return name
     .replace(/\.$/, '')

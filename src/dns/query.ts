@@ -1,12 +1,13 @@
 /**
- * Reads what clients send: a header, one question, and at most EDNS (RFC 1035, RFC 6891). Strict: whatever a resolver has no reason to send is
- * refused, and what is no question at all is dropped, so that nobody is answered who did not ask. Pure; any bytes give a result.
+ * Parses client queries: a header, one question, and optionally EDNS (RFC 1035, RFC 6891). Malformed queries are
+ * refused. Packets that are not queries are dropped, so that the server sends no unsolicited responses. Pure, and never
+ * throws on malformed input.
  */
 import { maxQueryBytes, maxUdpBytes, plainUdpBytes } from './limits.ts';
 import { type Labels, readName, skipName } from './name.ts';
 
 export const headerBytes = 12;
-/** Additional records of a query: OPT, and TSIG or a cookie of some kind. */
+/** The maximum number of additional records in a query, such as OPT and TSIG. */
 const maxAdditional = 4;
 
 export const types = {
@@ -29,7 +30,7 @@ export const rcodes = {
   NXDOMAIN: 3,
   NOTIMP: 4,
   REFUSED: 5,
-  /** Extended: its upper bits are in the OPT record. */
+  /** An extended code, whose upper bits go in the OPT record. */
   BADVERS: 16,
 } as const;
 
@@ -47,12 +48,15 @@ export interface Query {
   readonly labels: Labels;
   readonly type: number;
   readonly class: number;
-  /** The question as it came, case and all, is `bytes` from {@link headerBytes} to here. */
+  /**
+   * The end of the question. In `bytes`, the question runs from {@link headerBytes} to this offset, in its original
+   * case.
+   */
   readonly questionEnd: number;
   readonly edns: Edns | undefined;
 }
 
-/** `drop`: answer nothing. `refuse`: answer with this code and, where there is one to repeat, the question. */
+/** `drop` means no response. `refuse` means a response with this error code. */
 export type Parsed =
   | { readonly kind: 'query'; readonly query: Query }
   | { readonly kind: 'refuse'; readonly rcode: number }
@@ -91,7 +95,7 @@ export function parseQuery(bytes: Buffer): Parsed {
   };
 }
 
-/** How long an answer over UDP may be. */
+/** Returns the maximum size of a UDP response. */
 export function udpLimit(edns: Edns | undefined): number {
   return edns ? Math.min(Math.max(edns.udpBytes, plainUdpBytes), maxUdpBytes) : plainUdpBytes;
 }

@@ -1,6 +1,6 @@
 /**
- * One question in, one answer out: the cluster's names from the index, everything else from the forwarder. Answers about the cluster are made
- * at once; those that are the same for everybody are kept ready to send until the cluster changes.
+ * Answers queries for cluster names from the index and forwards all others. Cluster responses are built synchronously.
+ * Those that do not depend on the client are cached in encoded form until the cluster changes.
  */
 
 import packet from 'dns-packet';
@@ -18,20 +18,23 @@ export interface ResolverOptions {
   readonly index: ServiceIndex;
   readonly zone: ClusterZone;
   readonly forwarder: Pick<Forwarder, 'answer'>;
-  /** From 0 to 1: which of several addresses comes first. */
+  /** Returns a number in [0, 1), used to rotate the order of addresses. */
   readonly random: () => number;
 }
 
-/** What QUIC allows before it knows that an address is the client's (RFC 9000, 8.1). */
+/** The maximum ratio of response size to query size for untrusted sources, as in QUIC (RFC 9000, 8.1). */
 const maxGain = 3;
 
 export interface Transport {
   readonly tcp: boolean;
-  /** A client that may not be who it seems to be gets little more over UDP than it has sent: for the rest it is to come back over TCP. */
+  /**
+   * False if the source address may be spoofed. UDP responses are then limited to prevent amplification, and the client
+   * must retry over TCP for more.
+   */
   readonly trusted: boolean;
 }
 
-/** Fits every network without being split (dnsflagday.net/2020). */
+/** Avoids IP fragmentation on any network (dnsflagday.net/2020). */
 const outsideUdpBytes = 1_232;
 
 interface OutsideAnswer {
@@ -45,7 +48,7 @@ export type AnswerKind = (typeof answerKinds)[number];
 
 export class Resolver {
   readonly #options: ResolverOptions;
-  /** By the question's bytes but for its id. */
+  /** Encoded responses, keyed by the query's bytes without its ID. */
   readonly #ready = new Map<string, Buffer>();
   readonly counts: Record<AnswerKind, number> = { cluster: 0, forwarded: 0, refused: 0, dropped: 0, failed: 0 };
 
@@ -58,7 +61,7 @@ export class Resolver {
     if (changes.some(({ resource }) => resource !== 'pods')) this.#ready.clear();
   }
 
-  /** Undefined: nothing is answered. Any bytes may come. */
+  /** Handles an arbitrary packet. Returns undefined if no response should be sent. */
   handle(bytes: Buffer, transport: Transport): Buffer | undefined | Promise<Buffer | undefined> {
     const key = transport.tcp || !transport.trusted ? undefined : bytes.toString('latin1', 2);
     const ready = key === undefined ? undefined : this.#ready.get(key);
@@ -93,7 +96,7 @@ export class Resolver {
       trusted ? Number.POSITIVE_INFINITY : maxGain * query.bytes.length,
     );
     const maxBytes = tcp ? maxTcpBytes : maxUdpBytes;
-    // A long answer to a short question helps only whoever forges where it came from (RFC 8482).
+    // Answer ANY minimally, because a large response mainly serves amplification attacks (RFC 8482).
     if (query.type === types.ANY) return encodeAnswer(query, minimal, maxBytes);
     const found = this.#options.zone.lookUp(query.labels, query.type);
     if (!found) return this.#forward(query, tcp, maxBytes);
@@ -117,7 +120,9 @@ export class Resolver {
     return { ...found, authoritative: true, answers, authority: [zone.soa(isReverse ? undefined : zone.domain)] };
   }
 
-  /** A CNAME, and what it leads to, within the cluster or outside. Clients in pods do not ask again for themselves. */
+  /**
+   * Follows a CNAME chain inside or outside the cluster, because stub resolvers in pods do not follow it themselves.
+   */
   async #follow(query: Query, tcp: boolean, first: ZoneAnswer, maxBytes: number): Promise<Buffer> {
     const { zone } = this.#options;
     const answers: DnsRecord[] = [...first.answers];
@@ -126,7 +131,7 @@ export class Resolver {
       const found = zone.lookUp(labelsOf(target), query.type);
       if (!found) {
         const outside = await this.#outside(target, query, tcp);
-        // The client comes back over TCP, where there is room for all.
+        // Set TC so that the client retries over TCP and gets the full response.
         if (outside.truncated) return encodeEmpty(query, outside.rcode, true);
         return encodeAnswer(
           query,
@@ -144,14 +149,14 @@ export class Resolver {
     return encodeEmpty(query, rcodes.SERVFAIL);
   }
 
-  /** Asked as a question of its own; of the answer, addresses and the names that lead to them. */
+  /** Resolves an external CNAME target upstream. Returns the address and CNAME records of the response. */
   async #outside(name: string, query: Query, tcp: boolean): Promise<OutsideAnswer> {
     const type = query.type === types.AAAA ? 'AAAA' : 'A';
     const bytes = packet.encode({
       type: 'query',
       flags: packet.RECURSION_DESIRED,
       questions: [{ type, name }],
-      // Without it an answer over UDP is cut at 512 bytes.
+      // Without EDNS, a UDP response is truncated at 512 bytes.
       additionals: [
         {
           type: 'OPT',
@@ -179,7 +184,7 @@ export class Resolver {
       );
       return { rcode, answers };
     } catch {
-      // What another server sent does not hold together.
+      // The upstream response is malformed.
       return { rcode: rcodes.SERVFAIL, answers: [] };
     }
   }
@@ -216,7 +221,7 @@ function refusalOf(query: Query): number | undefined {
   return isInternet ? undefined : rcodes.REFUSED;
 }
 
-/** Clients take the first address: it is another one each time. */
+/** Rotates the records by a random offset, because clients usually use the first address. */
 function rotated(records: readonly DnsRecord[], random: () => number): readonly DnsRecord[] {
   if (records.length < 2) return records;
   const start = Math.floor(random() * records.length);

@@ -1,7 +1,7 @@
 /**
- * Writes answers. The question goes back byte for byte as it came, so its case is kept (what resolvers check against forged answers); names
- * that are or end the question's are written as pointers into it (RFC 1035, section 4.1.4). What does not fit is cut off at a whole
- * record and marked truncated. The data of records is dns-packet's work.
+ * Encodes responses. The question is echoed byte for byte, because resolvers check its case to detect spoofing.
+ * Repeated owner names use compression pointers (RFC 1035, section 4.1.4). An oversized response is truncated at a
+ * record boundary and gets the TC flag. dns-packet encodes the record data.
  */
 import packet from 'dns-packet';
 import { maxTcpBytes, maxUdpBytes } from './limits.ts';
@@ -34,7 +34,7 @@ export type RecordData =
     };
 
 export type DnsRecord = RecordData & {
-  /** Absent: the name asked for. */
+  /** Defaults to the queried name. */
   readonly name?: string;
   readonly ttl: number;
 };
@@ -91,7 +91,7 @@ export function encodeAnswer(query: Query, answer: Answer, maxBytes: number): Bu
   };
   const answers = write(answer.answers);
   const authority = write(answer.authority);
-  // What is missing here the client can ask for: no reason to come back over TCP.
+  // Dropping additional records does not set TC, because the client can query for them.
   const before = truncated;
   const additional = write(answer.additional);
   truncated = before;
@@ -107,14 +107,14 @@ export function encodeAnswer(query: Query, answer: Answer, maxBytes: number): Bu
   return Buffer.from(scratch.subarray(0, at));
 }
 
-/** The question and a code, nothing else. `truncated`: come back over TCP. */
+/** Encodes a response with only the question and a code. `truncated` makes the client retry over TCP. */
 export function encodeEmpty(query: Query, rcode: number, truncated = false): Buffer {
   const bytes = encodeAnswer(query, { rcode, authoritative: false, answers: [] }, maxUdpBytes);
   if (truncated) bytes.writeUInt16BE(bytes.readUInt16BE(2) | flag.truncated, 2);
   return bytes;
 }
 
-/** For what could not be read: only the header, with the id that came. */
+/** Encodes a header-only response with the query's ID, for a query that could not be parsed. */
 export function encodeRefusal(bytes: Buffer, rcode: number): Buffer {
   const opcode = bytes.readUInt16BE(2) & 0x7800;
   writeHeader(bytes.readUInt16BE(0), flag.response | opcode | (rcode & 0xf), [0, 0, 0, 0]);

@@ -1,4 +1,4 @@
-/** Over real sockets: UDP, TCP, and other servers that answer, do not, or lie. */
+/** Tests over real UDP and TCP sockets, with upstream servers that respond, stay silent or send forged responses. */
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 import { connect, createServer } from 'node:net';
 import packet, { type Packet, type RecordType } from 'dns-packet';
@@ -19,7 +19,7 @@ afterEach(async () => {
 
 const name = 'web.default.svc.cluster.local';
 
-/** Answers whatever `answer` gives for the name asked. */
+/** Starts an upstream server that responds with the result of `answer`. */
 async function upstream(
   answer: (name: string, type: string) => Partial<Packet> | 'silence' | 'lie',
   address = '127.0.0.1',

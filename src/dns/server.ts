@@ -12,7 +12,7 @@ const receiveBufferBytes = 4 * 1024 * 1024;
 
 export interface DnsServerOptions {
   readonly resolver: Resolver;
-  /** Whether packets with this source address come from where they say: pods and addresses of this node. */
+  /** Whether a source address cannot be spoofed, which holds for this node's pods and its own addresses. */
   readonly isTrusted: (address: string) => boolean;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -31,7 +31,7 @@ export class DnsServer {
     this.#options = options;
   }
 
-  /** Returns the port. @throws Error when an address cannot be listened on */
+  /** Returns the bound port. @throws Error if the address cannot be bound */
   async listen(address: string, port: number): Promise<number> {
     const server = createServer({ allowHalfOpen: true }, (socket) => this.#accept(socket));
     server.maxConnections = limits.maxConnections;
@@ -48,7 +48,7 @@ export class DnsServer {
       socket.once('error', reject);
       socket.bind({ address, port: bound }, resolve);
     });
-    // What is wrong with one packet, such as a client that is gone, must not end the others'.
+    // An error for one packet, such as an unreachable client, must not stop the server.
     socket.on('error', (error) => this.#options.logger.debug({ err: error }, 'DNS over UDP'));
     socket.on('message', (bytes, client) => this.#datagram(socket, bytes, client.address, client.port));
     this.#sockets.push(socket);
@@ -64,7 +64,7 @@ export class DnsServer {
   }
 
   #datagram(socket: UdpSocket, bytes: Buffer, address: string, port: number): void {
-    // Nobody asks from there; two servers must not be made to talk to each other.
+    // Real clients do not use these source ports. Responding could start a loop between two servers.
     if (port === 0 || port === 53) return;
     const transport = { tcp: false, trusted: this.#options.isTrusted(address) };
     const answer = this.#options.resolver.handle(bytes, transport);
@@ -96,7 +96,7 @@ export class DnsServer {
     this.#read(socket);
   }
 
-  /** Answers by their code, as text. */
+  /** Yields the number of responses for each response code name. */
   *responses(): Generator<[rcode: string, count: number]> {
     for (const [rcode, count] of this.#responses.entries())
       if (count > 0) yield [rcodeNames.get(rcode) ?? String(rcode), count];
@@ -106,7 +106,7 @@ export class DnsServer {
     return this.#connectionCount;
   }
 
-  /** Questions of a connection may be answered in any order; who sends them faster than they are answered is read no further. */
+  /** Reads pipelined queries, which may be answered in any order. Reading pauses while too many are pending. */
   #read(socket: Socket): void {
     let buffered: Buffer = Buffer.alloc(0);
     let pending = 0;
@@ -127,7 +127,7 @@ export class DnsServer {
             pending--;
             this.#count('tcp', response);
             if (response && !socket.destroyed) socket.write(framed(response));
-            // What is no question has no place in a stream of them.
+            // Close a connection that sends something other than a query.
             if (!response) socket.destroy();
             take();
           },

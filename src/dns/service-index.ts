@@ -1,4 +1,7 @@
-/** What names need of the {@link NetworkView}, found without searching: slices by Service, and who has an address. Follows the view's changes. */
+/**
+ * Indexes the {@link NetworkView} for DNS lookups: EndpointSlices by Service, and names by address. It is updated from
+ * the view's changes.
+ */
 import { isIP } from 'node:net';
 import type { Service } from '../api/generated/types/core-v1.ts';
 import type { Endpoint, EndpointSlice } from '../api/generated/types/discovery-v1.ts';
@@ -13,7 +16,10 @@ export class ServiceIndex {
   readonly #slices = new Map<string, Map<string, EndpointSlice>>();
   /** Cluster addresses → `namespace/name`. */
   readonly #services = new Map<string, string>();
-  /** Addresses of ready endpoints → `hostname.name.namespace` per slice; without a hostname the address with dashes stands for it. */
+  /**
+   * Maps the address of a ready endpoint to `hostname.name.namespace`, per slice. The dashed address replaces a missing
+   * hostname.
+   */
   readonly #hosts = new Map<string, Map<string, string>>();
 
   constructor(view: NetworkView) {
@@ -24,7 +30,7 @@ export class ServiceIndex {
     return this.#view.complete;
   }
 
-  /** Grows with every change that was taken in. */
+  /** Increases with every applied change. */
   get revision(): bigint {
     return this.#view.revision;
   }
@@ -59,14 +65,14 @@ export class ServiceIndex {
     );
   }
 
-  /** An address of this cluster's pods: whoever does not know its name need not be asked. */
+  /** Whether the address is in a node's pod CIDR. Reverse lookups for such addresses are never forwarded. */
   isPodAddress(address: string): boolean {
     for (const node of this.#view.nodes.values())
       if (node.spec?.podCIDRs?.some((range) => rangeContains(range, address))) return true;
     return false;
   }
 
-  /** Endpoints of other Services have no names of their own. `name.namespace`. */
+  /** Whether the Service `name.namespace` is headless. Only then do endpoints without a hostname get reverse names. */
   #isHeadless(name: string): boolean {
     const [service = '', namespace = ''] = name.split('.');
     return this.service(namespace, service)?.spec?.clusterIP === 'None';
@@ -111,7 +117,7 @@ export class ServiceIndex {
   }
 }
 
-/** As consumers of EndpointSlices are to read them: unknown means ready. */
+/** An unset ready condition counts as ready, as the EndpointSlice API specifies. */
 export function isReady(endpoint: Endpoint): boolean {
   return endpoint.conditions?.ready !== false;
 }

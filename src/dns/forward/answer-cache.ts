@@ -1,4 +1,4 @@
-/** Answers of other servers while they hold: least recently used first out, bounded in number and bytes. */
+/** Caches upstream responses until their TTL expires. It is an LRU cache, bounded by count and bytes. */
 import type { Clock } from '../../lib/clock.ts';
 import { forward } from '../limits.ts';
 import type { UpstreamAnswer } from './upstream-message.ts';
@@ -42,7 +42,7 @@ export class AnswerCache {
     }
   }
 
-  /** A copy with what is left of its TTLs. */
+  /** Returns a copy of the response with its TTLs reduced by its age. */
   get(key: string): Buffer | undefined {
     const entry = this.#entries.get(key);
     if (!entry) return undefined;

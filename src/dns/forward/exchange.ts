@@ -1,6 +1,7 @@
 /**
- * One question to one server, one answer back. Over UDP each question has a socket of its own, so that its port is as random as its id, and
- * only that server's packets are seen; what does not match the question is ignored until the time is over.
+ * Sends one query to one server and waits for the response. Each UDP query uses its own connected socket, so its source
+ * port is random and only that server's packets arrive. Packets that do not match the query are ignored until the
+ * timeout.
  */
 import { createSocket } from 'node:dgram';
 import { isIPv6 } from 'node:net';
@@ -11,7 +12,11 @@ export interface Server {
   readonly port: number;
 }
 
-/** `read`: undefined for what is not the answer. @throws Error when there is no answer */
+/**
+ * `read` returns undefined for a packet that is not the response.
+ *
+ * @throws Error if no response arrives
+ */
 export function exchangeUdp<T>(
   server: Server,
   message: Buffer,
@@ -23,12 +28,12 @@ export function exchangeUdp<T>(
     const settle = (end: () => void): void => {
       signal.removeEventListener('abort', onAbort);
       socket.removeAllListeners();
-      // A socket that is closed before it is bound still reports.
+      // A socket that is closed before it is bound can still emit an error.
       socket.on('error', () => {});
       try {
         socket.close();
       } catch {
-        // It had not begun: nothing to close.
+        // The socket is not running, so there is nothing to close.
       }
       end();
     };
@@ -44,7 +49,7 @@ export function exchangeUdp<T>(
   });
 }
 
-/** @throws Error when there is no answer */
+/** @throws Error if no response arrives */
 export function exchangeTcp<T>(
   server: Server,
   message: Buffer,

@@ -1,6 +1,6 @@
 /**
- * Names that are not the cluster's: asked of the node's own resolvers, or of those that a stub domain names. Equal questions that come
- * together are asked once. A server that fails is asked last next time.
+ * Forwards non-cluster names to the node's resolvers or to the servers of a stub domain. Identical concurrent queries
+ * are sent once. A server that fails is tried last next time.
  */
 import { randomInt } from 'node:crypto';
 import type { Clock } from '../../lib/clock.ts';
@@ -14,7 +14,7 @@ import { readUpstreamAnswer, type UpstreamAnswer } from './upstream-message.ts';
 
 export interface ForwarderOptions {
   readonly servers: readonly Server[];
-  /** By domain: who is asked for what ends with it. The longest match counts. */
+  /** The servers for each domain suffix. The longest match wins. */
   readonly stubDomains: ReadonlyMap<string, readonly Server[]>;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -22,11 +22,14 @@ export interface ForwarderOptions {
 
 interface Route {
   readonly suffix: Labels;
-  /** The one that answered last comes first. */
+  /** The server that most recently responded comes first. */
   readonly servers: Server[];
 }
 
-/** What is asked; `question` is the name, type and class as bytes, in lower case so that equal questions are equal. */
+/**
+ * An upstream query. `question` holds the name, type and class in wire format, lowercased so that identical queries
+ * compare equal.
+ */
 interface Outgoing {
   readonly question: Buffer;
   readonly labels: Labels;
@@ -64,7 +67,10 @@ export class Forwarder {
     this.#abort.abort();
   }
 
-  /** The whole answer to `query`, ready to send but for its length; at once (not a promise) when it is in the cache. Undefined: no server answered. */
+  /**
+   * Returns the full response to `query`, which the caller may still have to truncate. A cached response is returned
+   * synchronously. Resolves to undefined if no server responded.
+   */
   answer(query: Query, tcp: boolean): Buffer | Promise<Buffer | undefined> {
     const outgoing = outgoingOf(query, tcp);
     const cached = this.#cache.get(keyOf(outgoing));
@@ -136,7 +142,7 @@ function prefer(servers: Server[], server: Server, good: boolean): void {
 function outgoingOf(query: Query, tcp: boolean): Outgoing {
   const { labels, recursionDesired, checkingDisabled, edns, bytes, questionEnd } = query;
   const question = Buffer.from(bytes.subarray(headerBytes, questionEnd));
-  // Lengths are at most 63, which is no letter; type and class stay as they are.
+  // Lowercase the name only. Length bytes are at most 63, so they never look like letters.
   for (let at = 0; at < question.length - 4; at++) {
     const byte = question[at]!;
     if (byte >= 0x41 && byte <= 0x5a) question[at] = byte + 0x20;
@@ -173,7 +179,7 @@ function encode({ question, recursionDesired, checkingDisabled, hasEdns, dnssecO
   return message;
 }
 
-/** With the id and the question, case and all, of whoever asked. */
+/** Writes the client's ID and its question, in the original case, into the response. */
 function addressed(bytes: Buffer, query: Query): Buffer {
   bytes.writeUInt16BE(query.id, 0);
   query.bytes.copy(bytes, headerBytes, headerBytes, query.questionEnd);

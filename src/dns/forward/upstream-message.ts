@@ -1,6 +1,7 @@
 /**
- * Reads what other servers answer, as far as it must be understood to be passed on: is it the answer to what was asked, how long does it
- * hold, where are its TTLs. Everything else stays as it is, so that any type of record can pass. Pure; any bytes give a result.
+ * Parses upstream responses just enough to relay them: whether one matches the query, how long it may be cached, and
+ * where its TTLs are. The rest is untouched, so any record type passes through. Pure, and never throws on malformed
+ * input.
  */
 import { forward } from '../limits.ts';
 import { skipName } from '../name.ts';
@@ -10,15 +11,18 @@ export interface UpstreamAnswer {
   readonly bytes: Buffer;
   readonly rcode: number;
   readonly truncated: boolean;
-  /** Seconds; 0: not to be kept. */
+  /** How long the response may be cached, in seconds. 0 means not at all. */
   readonly ttl: number;
-  /** Where each record's TTL is. */
+  /** The byte offset of each record's TTL. */
   readonly ttlOffsets: readonly number[];
 }
 
 const maxRecords = 4_096;
 
-/** `question`: the bytes of name, type and class that were asked, which must come back as they were. Undefined: not an answer to that. */
+/**
+ * `question` is the name, type and class that were sent, which the response must repeat exactly. Returns undefined if
+ * it is malformed or does not match.
+ */
 export function readUpstreamAnswer(bytes: Buffer, id: number, question: Buffer): UpstreamAnswer | undefined {
   const start = headerBytes + question.length;
   if (bytes.length < start || bytes.readUInt16BE(0) !== id || bytes.readUInt16BE(4) !== 1) return undefined;
@@ -61,7 +65,7 @@ function readRecord(bytes: Buffer, offset: number) {
   return { type: bytes.readUInt16BE(nameEnd), ttlOffset: nameEnd + 4, dataBytes, end };
 }
 
-/** The highest bit set means 0 (RFC 2181, section 8). */
+/** A TTL with the highest bit set is treated as 0 (RFC 2181, section 8). */
 function secondsAt(bytes: Buffer, offset: number): number {
   const seconds = bytes.readUInt32BE(offset);
   return seconds > 0x7fff_ffff ? 0 : seconds;

@@ -1,4 +1,4 @@
-/** A small cluster for tests of names: what the view holds, and questions asked of a resolver as bytes. */
+/** A test fixture with a NetworkView and a resolver that is queried in wire format. */
 import packet, { type DecodedPacket, type RecordType } from 'dns-packet';
 import type { TypedObject } from '../../api/types.ts';
 import { NetworkView } from '../../network/view.ts';
@@ -98,7 +98,7 @@ export class TestCluster {
     return packet.decode(answer);
   }
 
-  /** The answer on one line: code, flags that are not usual, records. */
+  /** Returns the response as one line: the code, the AA and TC flags, and the records. */
   async line(name: string, type: RecordType | 'ANY', transport: Partial<Transport> = {}): Promise<string> {
     return show(await this.ask(name, type, transport));
   }
