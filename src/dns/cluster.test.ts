@@ -42,7 +42,7 @@ beforeAll(() => {
   cluster = new TestCluster(told);
 });
 
-describe('names of the cluster', () => {
+describe('cluster names', () => {
   it.each([
     [`web.default.${S}`, 'A', `NOERROR aa: web.default.${S} A 10.96.0.7`],
     [`web.default.${S}`, 'AAAA', `NOERROR aa: web.default.${S} AAAA fd00::7`],
@@ -131,7 +131,7 @@ describe('names of the cluster', () => {
     expect(cluster.forwarded).toEqual([]);
   });
 
-  it('all hold for five seconds', async () => {
+  it('have a TTL of five seconds, also in negative responses', async () => {
     for (const [name, type] of [
       [`web.default.${S}`, 'A'],
       [`x.default.${S}`, 'A'],
@@ -141,12 +141,12 @@ describe('names of the cluster', () => {
     }
   });
 
-  it('are unknown, not missing, until the whole cluster has been told', async () => {
+  it('return SERVFAIL rather than NXDOMAIN until the initial sync completes', async () => {
     const starting = new TestCluster(told, { complete: false });
     expect(await starting.line(`nothing.default.${S}`, 'A')).toBe('SERVFAIL');
   });
 
-  it('follow the cluster', async () => {
+  it('reflect added and removed Services', async () => {
     const changing = new TestCluster(told);
     const name = `later.default.${S}`;
     expect(await changing.line(name, 'A')).toMatch(/^NXDOMAIN/);
@@ -164,7 +164,7 @@ describe('names of the cluster', () => {
     expect(await changing.line(`db.default.${S}`, 'A')).toMatch(/^NXDOMAIN/);
   });
 
-  it('lead with another address each time', async () => {
+  it('rotate the order of their addresses', async () => {
     let turn = 0;
     const turning = new TestCluster(told, { random: () => (turn++ % 2 === 0 ? 0 : 0.5) });
     const first = async () => (await turning.ask(`db.default.${S}`, 'A')).answers![0];
@@ -172,8 +172,8 @@ describe('names of the cluster', () => {
   });
 });
 
-describe('other names', () => {
-  it('are asked of other servers, also to complete a CNAME', async () => {
+describe('external names', () => {
+  it('are forwarded upstream, also to resolve a CNAME target', async () => {
     const outside = new TestCluster(told, {
       forwarder: async ({ bytes }) => {
         const { questions } = packet.decode(bytes);
@@ -193,7 +193,7 @@ describe('other names', () => {
     expect(outside.forwarded).toEqual(['example.org', 'www.example.com']);
   });
 
-  it('ask for more than 512 bytes, and send the client to TCP when an answer was cut all the same', async () => {
+  it('are queried with EDNS for a CNAME target, and a truncated response sends the client to TCP', async () => {
     const asked: number[] = [];
     const outside = new TestCluster(told, {
       forwarder: async ({ bytes }) => {
@@ -208,7 +208,7 @@ describe('other names', () => {
     expect(asked).toEqual([1232]);
   });
 
-  it('fail as such when nobody answers', async () => {
+  it('return SERVFAIL when no upstream server responds', async () => {
     const alone = new TestCluster(told);
     expect(await alone.line('example.org', 'A')).toBe('SERVFAIL');
     expect(await alone.line(`outside.default.${S}`, 'A')).toBe(
@@ -218,7 +218,7 @@ describe('other names', () => {
   });
 });
 
-describe('length of answers', () => {
+describe('response size', () => {
   const many = Array.from({ length: 200 }, (_, i) => ({ ip: `10.244.2.${i}` }));
   const large = new TestCluster([
     ...told,
@@ -232,7 +232,7 @@ describe('length of answers', () => {
     [100, 512],
     [900, 900],
     [4_096, 1_232],
-  ])('over UDP with EDNS %s: at most %s bytes, cut off at a whole record and marked', async (edns, limit) => {
+  ])('over UDP with EDNS %s: truncated at a record boundary to at most %s bytes, with TC set', async (edns, limit) => {
     const bytes = await large.raw(question(name, 'A', edns));
     const answer = packet.decode(bytes!);
     expect(bytes!.length).toBeLessThanOrEqual(limit);
@@ -241,13 +241,13 @@ describe('length of answers', () => {
     expect(answer.additionals).toHaveLength(edns === undefined ? 0 : 1);
   });
 
-  it('over TCP: whole', async () => {
+  it('over TCP: not truncated', async () => {
     const answer = await large.ask(name, 'A', { tcp: true });
     expect(answer.answers).toHaveLength(200);
     expect(answer.flag_tc).toBe(false);
   });
 
-  it('over UDP to somebody who may be somebody else: at most three times the question', async () => {
+  it('over UDP to an untrusted source: at most three times the size of the query', async () => {
     const asked = question(name, 'A', 4_096);
     const bytes = await large.raw(asked, { trusted: false });
     expect(bytes!.length).toBeLessThanOrEqual(3 * asked.length);

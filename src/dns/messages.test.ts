@@ -21,8 +21,8 @@ const answerOf = async (bytes: Buffer) => {
   return answer && show(packet.decode(answer));
 };
 
-describe('a question', () => {
-  it('that is no question is dropped', async () => {
+describe('a query', () => {
+  it('is dropped if it is too short, too long or a response', async () => {
     expect(await answerOf(good().subarray(0, 11))).toBeUndefined();
     expect(await answerOf(changed(2, 0x81)), 'an answer').toBeUndefined();
     expect(await answerOf(Buffer.concat([good(), Buffer.alloc(2_000)]))).toBeUndefined();
@@ -39,11 +39,11 @@ describe('a question', () => {
     ['more after its end', Buffer.concat([good(), Buffer.from([0])]), 'FORMERR'],
     ['200 additional records', changed(11, 200), 'FORMERR'],
     ['class CHAOS', changed(good().length - 12, 3), 'REFUSED'],
-  ])('with %s is answered %s', async (_what, bytes, expected) => {
+  ])('with %s gets %s', async (_what, bytes, expected) => {
     expect(await answerOf(bytes)).toBe(expected);
   });
 
-  it('with EDNS of a later version is told so', async () => {
+  it('with an unsupported EDNS version gets BADVERS', async () => {
     const bytes = await cluster.raw(changed(good().length - 5, 1));
     const { rcode, additionals } = packet.decode(bytes!) as ReturnType<typeof packet.decode> & { rcode: string };
     expect({ rcode, extended: (additionals![0] as { extendedRcode: number }).extendedRcode }).toEqual({
@@ -52,14 +52,14 @@ describe('a question', () => {
     });
   });
 
-  it('may have a name of 255 bytes, and no longer one', async () => {
+  it('may have a name of up to 255 bytes', async () => {
     const label = 'a'.repeat(63);
     const name = (last: number) => [label, label, label, 'b'.repeat(last)].join('.');
     const read = (last: number) => parseQuery(question(name(last), 'A')).kind;
     expect([read(61), read(62)]).toEqual(['query', 'refuse']);
   });
 
-  it('of any bytes gets at most one answer, never longer than UDP may be, and breaks nothing', async () => {
+  it('of arbitrary bytes gets no response or a valid one within the UDP limit', async () => {
     await fc.assert(
       fc.asyncProperty(anyMessage(), async (bytes) => {
         const answer = await cluster.raw(bytes);
@@ -74,7 +74,7 @@ describe('a question', () => {
   });
 });
 
-describe("another server's answer", () => {
+describe('an upstream response', () => {
   const asked = question('example.org', 'A').subarray(headerBytes);
   const answer = () =>
     packet.encode({
@@ -87,11 +87,11 @@ describe("another server's answer", () => {
       ],
     });
 
-  it('holds as long as its shortest record', () => {
+  it('is cached for its shortest TTL', () => {
     expect(readUpstreamAnswer(answer(), 7, asked)).toMatchObject({ rcode: 0, ttl: 60, truncated: false });
   });
 
-  it('that something is missing holds as long as its SOA says, and not at all without', () => {
+  it('that is negative is cached for its SOA minimum, and not at all without an SOA', () => {
     const negative = (authorities: packet.Packet['authorities']) =>
       readUpstreamAnswer(
         packet.encode({
@@ -109,14 +109,14 @@ describe("another server's answer", () => {
     expect(negative(undefined)).toMatchObject({ rcode: 3, ttl: 0 });
   });
 
-  it('to another question, with another id, or no answer at all is none', () => {
+  it('is rejected if its ID or question differs, or if it is a query or cut short', () => {
     expect(readUpstreamAnswer(answer(), 8, asked)).toBeUndefined();
     expect(readUpstreamAnswer(answer(), 7, question('example.com', 'A').subarray(headerBytes))).toBeUndefined();
     expect(readUpstreamAnswer(question('example.org', 'A'), 7, asked)).toBeUndefined();
     expect(readUpstreamAnswer(answer().subarray(0, 50), 7, asked)).toBeUndefined();
   });
 
-  it('of any bytes is read or not, and breaks nothing', () => {
+  it('of arbitrary bytes never throws or yields out-of-range offsets', () => {
     fc.assert(
       fc.property(mutated(answer()), (bytes) => {
         const read = readUpstreamAnswer(bytes, 7, asked);

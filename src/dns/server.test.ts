@@ -133,7 +133,7 @@ async function overTcp(port: number, messages: Buffer[], expected = messages.len
 }
 
 describe('the server', () => {
-  it('answers over UDP, and over TCP many questions of one connection', async () => {
+  it('responds over UDP, and to several queries on one TCP connection', async () => {
     const dns = await serve([]);
     expect(await dns.line(name)).toBe(`NOERROR aa: ${name} A 10.96.0.7`);
     const answers = await overTcp(dns.port, [question(name, 'A'), question('many.default.svc.cluster.local', 'A')]);
@@ -141,7 +141,7 @@ describe('the server', () => {
     expect(answers[1]!.split(', ')).toHaveLength(100);
   });
 
-  it('ends a connection that sends no questions, and answers the others', async () => {
+  it('closes a connection that sends invalid data, and keeps serving other clients', async () => {
     const dns = await serve([]);
     await overTcp(dns.port, [Buffer.alloc(4)], 0);
     await overTcp(dns.port, [Buffer.alloc(5_000)], 0);
@@ -154,7 +154,7 @@ describe('forwarding', () => {
     (data: string, ttl = 30) =>
     (name: string) => ({ answers: [{ type: 'A' as const, name, ttl, data }] });
 
-  it('asks once for what it has been told already, however it is spelled', async () => {
+  it('caches responses case-insensitively', async () => {
     const { server, asked } = await upstream(address('192.0.2.1'));
     const dns = await serve([server]);
     expect(await dns.line('example.org')).toBe('NOERROR: example.org A 192.0.2.1');
@@ -165,7 +165,7 @@ describe('forwarding', () => {
     expect(asked).toEqual(['example.org']);
   });
 
-  it('asks stub domains of their own servers, the longest match first', async () => {
+  it('sends stub domains to their own servers, by longest match', async () => {
     const [general, corp, inner] = await Promise.all([
       upstream(address('192.0.2.1')),
       upstream(address('192.0.2.2')),
@@ -184,7 +184,7 @@ describe('forwarding', () => {
     expect(await dns.line('notcorp')).toContain('192.0.2.1');
   });
 
-  it('goes on to the next server after one that refuses, and then asks that one first', async () => {
+  it('falls back to the next server after REFUSED, and then prefers that server', async () => {
     const refusing = await upstream(() => ({ flags: 5 }));
     const good = await upstream((name) => address('192.0.2.1', 0)(name));
     const dns = await serve([refusing.server, good.server]);
@@ -193,7 +193,7 @@ describe('forwarding', () => {
     expect(refusing.asked).toEqual(['a.example']);
   });
 
-  it('passes on a cut-off answer, and the whole one over TCP, which then is cached', async () => {
+  it('relays a truncated response, and caches the full one fetched over TCP', async () => {
     const long = (name: string) => ({
       answers: Array.from({ length: 60 }, (_, i) => address(`192.0.2.${i}`)(name).answers[0]!),
     });
@@ -205,7 +205,7 @@ describe('forwarding', () => {
     expect(asked).toHaveLength(2);
   });
 
-  it('does not believe a forged answer', async () => {
+  it('ignores a forged response', async () => {
     const { server } = await upstream(() => 'lie');
     const dns = await serve([server]);
     expect(await dns.line('example.org')).toBe('SERVFAIL');
@@ -223,7 +223,7 @@ describe('the cache', () => {
     return readUpstreamAnswer(bytes, 7, question(its, 'A').subarray(headerBytes))!;
   };
 
-  it('tells how long an answer still holds, and forgets it then', () => {
+  it('reduces the TTL with age, and drops an expired response', () => {
     const clock = new ManualClock();
     const cache = new AnswerCache(clock);
     cache.put('a', answerTo('a.example', 30));
@@ -234,7 +234,7 @@ describe('the cache', () => {
     expect(cache.size).toBe(0);
   });
 
-  it('keeps no more than it may, what was used last', () => {
+  it('evicts the least recently used response', () => {
     const cache = new AnswerCache(new ManualClock(), { maxCached: 2, maxCachedBytes: 10_000 });
     for (const key of ['a', 'b']) cache.put(key, answerTo(`${key}.example`, 30));
     cache.get('a');
