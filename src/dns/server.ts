@@ -39,7 +39,7 @@ export class DnsServer {
       server.once('error', reject);
       server.listen({ host: address, port }, resolve);
     });
-    server.on('error', (error) => this.#options.logger.warn({ err: error }, 'DNS over TCP'));
+    server.on('error', (error) => this.#options.logger.warn({ err: error }, "the DNS server's TCP listener failed"));
     this.#servers.push(server);
     const bound = (server.address() as { port: number }).port;
     const family = isIPv6(address) ? 'udp6' : 'udp4';
@@ -49,7 +49,9 @@ export class DnsServer {
       socket.bind({ address, port: bound }, resolve);
     });
     // An error for one packet, such as an unreachable client, must not stop the server.
-    socket.on('error', (error) => this.#options.logger.debug({ err: error }, 'DNS over UDP'));
+    socket.on('error', (error) =>
+      this.#options.logger.debug({ err: error }, "the DNS server's UDP socket reported an error"),
+    );
     socket.on('message', (bytes, client) => this.#datagram(socket, bytes, client.address, client.port));
     this.#sockets.push(socket);
     return bound;
@@ -158,7 +160,7 @@ export class DnsServer {
   }
 
   #failed(error: unknown): void {
-    this.#options.logger.error({ err: error }, 'DNS question not answered: this is a bug');
+    this.#options.logger.error({ err: error }, 'failed to handle a DNS query: this is a bug');
   }
 }
 

@@ -37,7 +37,7 @@ export function exchangeUdp<T>(
       }
       end();
     };
-    const onAbort = (): void => settle(() => reject(new Error(`${show(server)} does not answer`)));
+    const onAbort = (): void => settle(() => reject(new Error(`${show(server)} did not respond`)));
     if (signal.aborted) return onAbort();
     signal.addEventListener('abort', onAbort, { once: true });
     socket.on('error', (error) => settle(() => reject(error)));
@@ -61,7 +61,7 @@ export function exchangeTcp<T>(
     const chunks: Buffer[] = [];
     let size = 0;
     socket.on('error', reject);
-    socket.on('close', () => reject(new Error(`${show(server)} ended the connection`)));
+    socket.on('close', () => reject(new Error(`${show(server)} closed the connection`)));
     socket.on('connect', () => {
       const length = Buffer.alloc(2);
       length.writeUInt16BE(message.length);
@@ -75,7 +75,7 @@ export function exchangeTcp<T>(
       const expected = all.readUInt16BE(0);
       if (size < 2 + expected) return;
       const answer = read(all.subarray(2, 2 + expected));
-      if (answer === undefined) reject(new Error(`${show(server)} answers another question`));
+      if (answer === undefined) reject(new Error(`${show(server)} sent a response that does not match the query`));
       else resolve(answer);
       socket.destroy();
     });
