@@ -1,6 +1,6 @@
 /**
- * Addresses as rules need them. The API accepts spellings that `nft` refuses, and ranges that overlap, so rules are
- * printed from parsed values and never from an object's text. Pure.
+ * Normalizes addresses and ranges for nftables rules. The API accepts overlapping ranges and spellings that `nft`
+ * rejects, so rules are printed from parsed values and never from an object's text. Pure.
  */
 import { isIPv4 } from 'node:net';
 import { addressToBigint, bigintToAddress, canonicalAddress, type IpFamily } from '../api/meta/address-range.ts';
@@ -31,7 +31,7 @@ export function intervalsOf(ranges: readonly string[], family: IpFamily): Interv
   return union(intervals);
 }
 
-/** Intervals that touch or overlap become one. */
+/** Merges intervals that touch or overlap. */
 export function union(intervals: readonly Interval[]): Interval[] {
   const merged: [bigint, bigint][] = [];
   for (const [first, last] of intervals.toSorted(([a], [b]) => Number(a - b))) {
@@ -42,7 +42,7 @@ export function union(intervals: readonly Interval[]): Interval[] {
   return merged;
 }
 
-/** `holes` are sorted and do not overlap. */
+/** Removes `holes`, which must be sorted and disjoint, from an interval. */
 export function subtract([first, last]: Interval, holes: readonly Interval[]): Interval[] {
   const left: Interval[] = [];
   let next = first;

@@ -1,10 +1,11 @@
 /**
- * Who watches whom: nodes stand in a ring, in the order of a hash of their names, and each watches the few that come after it. So a node costs the
- * same in a cluster of three and of five thousand, and everybody knows without asking who watches a node. Pure.
+ * Assigns which nodes monitor each other. Nodes form a ring ordered by a hash of their names, and each watches the next
+ * few. The cost per node is therefore independent of the cluster size, and any node can compute another's watchers
+ * locally. Pure.
  */
 import type { Node } from '../api/generated/types/core-v1.ts';
 
-/** Nodes that each one watches, and by which each one is watched. */
+/** The number of nodes that each node watches, and is watched by. */
 export const watchedByEach = 3;
 
 export interface Neighbour {
@@ -13,7 +14,7 @@ export interface Neighbour {
   readonly port: number;
 }
 
-/** Where a node can be asked whether it is there; undefined while it has not said. */
+/** Returns the endpoint for probing a node, or undefined until the node has reported its address and port. */
 export function neighbourOf({ metadata, status }: Node): Neighbour | undefined {
   const host = status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;
   const port = status?.daemonEndpoints?.kubeletEndpoint?.Port;
@@ -31,12 +32,12 @@ export class Ring {
     this.#positions = new Map(this.#names.map((name, position) => [name, position]));
   }
 
-  /** Whom `name` watches. */
+  /** Returns the nodes that `name` watches. */
   watched(name: string): string[] {
     return this.#around(name, 1);
   }
 
-  /** Who watches `name`. */
+  /** Returns the nodes that watch `name`. */
   watchersOf(name: string): string[] {
     return this.#around(name, -1);
   }
@@ -50,7 +51,7 @@ export class Ring {
   }
 }
 
-/** FNV-1a with a last mix: names that differ in a digit do not stand side by side. */
+/** FNV-1a with a final mix, so that names that differ by one digit are not adjacent in the ring. */
 function hash(name: string): number {
   let value = 0x811c9dc5;
   for (let i = 0; i < name.length; i++) value = Math.imul(value ^ name.charCodeAt(i), 0x01000193);

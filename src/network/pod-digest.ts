@@ -4,7 +4,9 @@ import type { Pod } from '../api/generated/types/core-v1.ts';
 
 const checksums = new WeakMap<Pod, number>();
 
-/** Independent of order, and of resourceVersion: changes that no node can notice are not sent. */
+/**
+ * The digest ignores order. It also ignores resourceVersion, because the stream omits changes that do not affect nodes.
+ */
 export function podDigest(pods: Iterable<Pod>): number {
   let digest = 0;
   for (const pod of pods) {

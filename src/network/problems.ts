@@ -23,7 +23,7 @@ export class ProblemReporter {
     this.#logger = logger;
   }
 
-  /** `problems` are all that exist now. */
+  /** Takes the complete current list of problems, and reports the new ones. */
   update(problems: Iterable<Problem>): void {
     const reported = new Set<string>();
     for (const { object, reason, message } of problems) {

@@ -1,10 +1,10 @@
-/** Ranges of addresses, as text. Pure; what was parsed once is remembered. */
+/** Helpers for CIDR strings. Pure, apart from a cache of parsed ranges. */
 import { BlockList, isIP, isIPv4, isIPv6 } from 'node:net';
 
 const parsed = new Map<string, BlockList | undefined>();
 const maxParsed = 20_000;
 
-/** Whether `range` (`10.0.0.0/8`, `fd00::/8`) holds `address`; never for what is no range. */
+/** Whether `range` (`10.0.0.0/8`, `fd00::/8`) contains `address`. False for an invalid range. */
 export function rangeContains(range: string, address: string): boolean {
   let list = parsed.get(range);
   if (!list) {
@@ -27,7 +27,7 @@ export function isIPv6Range(range: string): boolean {
   return range.includes(':');
 }
 
-/** A cluster's pod ranges with commas between them, in the order in which nodes get them. */
+/** Returns the cluster's pod CIDRs, comma-separated, in allocation order. */
 export function allPodCidrs(network: {
   readonly podCidr: string;
   readonly additionalPodCidrs?: readonly string[] | undefined;

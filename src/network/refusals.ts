@@ -9,10 +9,10 @@ import type { Logger } from '../lib/logger.ts';
 import type { Table } from './nftables/index.ts';
 
 const recheckMs = 60_000;
-/** After a search without a result. The table is still refused then, and nothing else starts the next search. */
+/** The delay after a failed search. The table is still refused then, and nothing else would start another search. */
 const retryMs = 5_000;
 
-/** The state at one moment. Later changes must not show in it, or the search would blame the wrong object. */
+/** A snapshot of the objects. It must not reflect later changes, or the search would blame the wrong object. */
 export interface Trial<T> {
   readonly objects: readonly T[];
   /** The tables with the rules of these objects only. */
@@ -41,7 +41,7 @@ export class Refusals<T extends TypedObject> {
     this.#options = options;
   }
 
-  /** Undefined while no search runs. */
+  /** The running search, if any. */
   get searching(): Promise<void> | undefined {
     return this.#searching;
   }
@@ -50,7 +50,7 @@ export class Refusals<T extends TypedObject> {
     return this.#reasons.get(object);
   }
 
-  /** The kernel has refused a table. */
+  /** Starts a search, or queues one if a search is running. Call it when the kernel refuses a table. */
   search(): void {
     this.#isDue = true;
     if (this.#searching || this.#stopped) return;

@@ -84,7 +84,7 @@ describe('AddressBook', () => {
         const other = nodes[below(nodes.length)]!;
         const step = below(4);
         if (step === 0) one.hearsMasters = !one.hearsMasters;
-        // Masters give the address to whom they reach.
+        // The masters assign the address only to a node that they can reach.
         if (step === 1 && one.hearsMasters)
           truth = { address, holder: one.name, revision: truth.revision + 1 + below(3) };
         for (const node of nodes) if (node.hearsMasters) hear(node, nowMs);
@@ -95,7 +95,7 @@ describe('AddressBook', () => {
           const both = holders().filter((node) => node === one || node === other);
           expect(both.length).toBeLessThan(2);
         }
-        // Who has lost it without knowing may hold it still, but nobody else does.
+        // Only a node that has not yet learned of a reassignment may still hold the address.
         for (const { name, book } of holders()) expect(name).toBe(book.newest(address)!.holder);
         for (const { name, hearsMasters } of holders()) if (hearsMasters) expect(name).toBe(truth.holder);
       }

@@ -1,14 +1,16 @@
 /**
- * For which addresses a node answers. Masters decide that, and their word comes through the {@link NetworkView}; other nodes pass on what they have heard from
- * them, for the one who loses an address may be the one whom masters cannot reach. Pure: time comes in from outside.
+ * Tracks which addresses this node holds. The masters assign them through the {@link NetworkView}. Nodes also relay
+ * assignments to each other, because the masters may be unable to reach the node that loses an address. Pure: the
+ * caller passes the time.
  *
  * Invariants:
- * - Only the masters' own word gives an address to this node. Other nodes' words can only take one away, and only by a newer generation.
- * - Without any news everything stays as it is, for as long as that lasts.
+ * - Only the masters can give this node an address. A peer can only take one away, with a claim that outranks the
+ *   current one.
+ * - Without new information, nothing changes or expires.
  */
 import { type Claim, outranks } from './claims.ts';
 
-/** A master that has been talking to this node for so long, and knows nothing of what another node said, is right. */
+/** A peer's claim is dropped if a master still has not confirmed it this long after it arrived. */
 const refutedMs = 10_000;
 
 interface Told {
@@ -20,14 +22,14 @@ export class AddressBook {
   readonly #nodeName: string;
   #given: ReadonlyMap<string, Claim> = new Map();
   readonly #told = new Map<string, Told>();
-  /** Somebody answers for them on the link, and there was nobody to ask: until there is. */
+  /** Addresses given up because another host claims them on the link and no master was reachable. */
   readonly #yielded = new Set<string>();
 
   constructor(nodeName: string) {
     this.#nodeName = nodeName;
   }
 
-  /** What this node answers for, sorted. */
+  /** Returns the addresses that this node holds, sorted. */
   held(): string[] {
     return [...this.#given.keys()].filter((address) => this.isHeld(address)).sort();
   }
@@ -36,7 +38,7 @@ export class AddressBook {
     return this.isOurs(address) && !this.#yielded.has(address);
   }
 
-  /** By the newest word; whether it answers just now is another question. */
+  /** Whether the newest claim assigns the address to this node, even if it is currently yielded. */
   isOurs(address: string): boolean {
     return this.#given.get(address)?.holder === this.#nodeName && this.newest(address)?.holder === this.#nodeName;
   }
@@ -47,7 +49,7 @@ export class AddressBook {
     return told && (!given || outranks(told, given)) ? told : given;
   }
 
-  /** Masters have said this. Returns from whom addresses came that are this node's now. */
+  /** Applies the masters' assignments. Returns the previous holder of each address that moved to this node. */
   give(given: ReadonlyMap<string, Claim>): Map<string, string> {
     const former = new Map<string, string>();
     for (const [address, { holder }] of given) {
@@ -59,7 +61,7 @@ export class AddressBook {
     return former;
   }
 
-  /** Other nodes have said this. It matters only for what this node was given. */
+  /** Applies claims relayed by peers. They matter only for addresses assigned to this node. */
   tell(claims: readonly Claim[], nowMs: number): void {
     for (const claim of claims) {
       const isGiven = this.#given.get(claim.address)?.holder === this.#nodeName;
@@ -68,7 +70,10 @@ export class AddressBook {
     }
   }
 
-  /** A master has spoken: this node knows everything up to `revision`. What other nodes said of that time has been in it, or was wrong. */
+  /**
+   * Records that this node is in sync with a master up to `revision`. Drops peer claims that this revision covers or
+   * that stayed unconfirmed too long.
+   */
   heardMaster(revision: number, nowMs: number): void {
     for (const [address, { claim, atMs }] of this.#told)
       if (claim.revision <= revision || nowMs - atMs >= refutedMs) this.#told.delete(address);

@@ -1,13 +1,13 @@
 /**
- * Frames by which machines on one link say and ask who has an address: ARP (RFC 826, announcements and probes RFC 5227) and neighbour discovery (RFC 4861).
- * Whole Ethernet frames. Pure.
+ * Builds and parses the Ethernet frames that announce and probe addresses on a link: ARP (RFC 826, RFC 5227) and IPv6
+ * neighbour discovery (RFC 4861). Pure.
  */
 import { isIPv6 } from 'node:net';
 import { addressToBigint, bigintToAddress } from '../../api/meta/address-range.ts';
 
 export const etherTypes = { arp: 0x0806, ipv6: 0x86dd } as const;
 
-/** Somebody answers for an address, or uses it. */
+/** A host with this MAC address claims or uses the IP address. */
 export interface LinkClaim {
   readonly address: string;
   readonly mac: string;
@@ -26,7 +26,9 @@ const everybody = 'ff:ff:ff:ff:ff:ff';
 const allNodes = 'ff02::1';
 const allNodesMac = '33:33:00:00:00:01';
 
-/** "The address is here": neighbours that know it turn to `mac` at once. */
+/**
+ * Builds a gratuitous ARP or unsolicited neighbour advertisement, which makes neighbours switch to `mac` immediately.
+ */
 export function announcement(address: string, mac: string): Buffer {
   if (!isIPv6(address)) return arp(mac, addressBytes(address), addressBytes(address));
   const body = neighbourMessage(advertisement, overrides, address);
@@ -34,7 +36,7 @@ export function announcement(address: string, mac: string): Buffer {
   return ipv6Frame({ mac, to: allNodesMac, from: address, destination: allNodes }, Buffer.concat([body, option]));
 }
 
-/** "Who has this address?", without a word of who asks: nobody's knowledge changes by it. */
+/** Builds a probe for the address. It has no source IP address, so it changes no neighbour's cache. */
 export function probe(address: string, mac: string): Buffer {
   if (!isIPv6(address)) return arp(mac, Buffer.alloc(4), addressBytes(address));
   const last = addressBytes(address).subarray(13);
@@ -45,7 +47,7 @@ export function probe(address: string, mac: string): Buffer {
   return ipv6Frame({ mac, to, from: '::', destination: toAddress(destination) }, body);
 }
 
-/** Undefined: the frame claims nothing. */
+/** Returns undefined if the frame claims no address. */
 export function readClaim(frame: Buffer): LinkClaim | undefined {
   if (frame.length < ethernetBytes + arpBytes) return undefined;
   const type = frame.readUInt16BE(12);
@@ -62,7 +64,7 @@ function readArp(body: Buffer): LinkClaim | undefined {
 }
 
 function readAdvertisement(frame: Buffer, body: Buffer): LinkClaim | undefined {
-  // Routers lower the last number: only a neighbour can have sent 255.
+  // A hop limit of 255 proves that the sender is on this link, because routers decrement it.
   if (body.length < ipv6Bytes + neighbourBytes || body[6] !== icmpv6 || body[7] !== 255) return undefined;
   if (body[ipv6Bytes] !== advertisement) return undefined;
   return { address: toAddress(body.subarray(ipv6Bytes + 8, ipv6Bytes + 24)), mac: toMac(frame.subarray(6, 12)) };
@@ -106,7 +108,7 @@ function ipv6Frame({ mac, to, from, destination }: Ipv6Way, message: Buffer): Bu
   return Buffer.concat([ethernet(to, mac, etherTypes.ipv6), header, message]);
 }
 
-/** RFC 4443, 2.3: over both addresses, length and next header as well. */
+/** The ICMPv6 checksum (RFC 4443, 2.3), which also covers both addresses, the length and the next header. */
 function checksum(addresses: Buffer, message: Buffer): number {
   let sum = message.length + icmpv6;
   for (const part of [addresses, message]) for (let i = 0; i < part.length; i += 2) sum += part.readUInt16BE(i);

@@ -1,22 +1,22 @@
-/** `network.bgp` of the masters' configuration: to which routers nodes announce addresses of load balancers. Pure. */
+/** The masters' `network.bgp` setting: the routers to which nodes announce load balancer addresses. Pure. */
 import { isIP } from 'node:net';
 
 export interface BgpConfig {
-  /** Of the nodes: their autonomous system. */
+  /** The autonomous system number of the nodes. */
   readonly asn: number;
   readonly peers: readonly BgpPeer[];
 }
 
 export interface BgpPeer {
-  /** Of a router that all nodes reach. */
+  /** The router's address. */
   readonly address: string;
-  /** The router's autonomous system; the nodes' own for iBGP. */
+  /** The router's autonomous system number. For iBGP it equals that of the nodes. */
   readonly asn: number;
   /** Default 179. */
   readonly port?: number;
-  /** A node that is silent for so long is gone; default 9. The router may ask for less. */
+  /** The BGP hold time. Defaults to 9. The router may negotiate a lower one. */
   readonly holdSeconds?: number;
-  /** Only nodes of this zone (`topology.kubernetes.io/zone`) speak to it; default all. */
+  /** If set, only nodes in this zone (`topology.kubernetes.io/zone`) peer with the router. */
   readonly zone?: string;
 }
 
@@ -24,7 +24,7 @@ export const defaultPort = 179;
 export const defaultHoldSeconds = 9;
 const largestAsn = 2 ** 32 - 1;
 
-/** What is wrong, with the field; undefined: nothing. Types have been checked. */
+/** Returns the first invalid field and why, or undefined. Assumes that the types were already checked. */
 export function bgpProblem({ asn, peers }: BgpConfig): { field: string; problem: string } | undefined {
   const isAsn = (value: number) => Number.isInteger(value) && value >= 1 && value <= largestAsn;
   const asnProblem = (value: number) => `is ${value}, but must be a whole number from 1 to ${largestAsn}`;

@@ -1,6 +1,7 @@
 /**
- * BGP-4 on the wire: RFC 4271, with IPv6 (RFC 4760), numbers of four bytes (RFC 6793), route refresh (RFC 2918) and graceful restart (RFC 4724). Only what a speaker
- * needs that announces addresses of its own and takes no routes. Pure.
+ * The BGP-4 wire format (RFC 4271), with IPv6 (RFC 4760), four-byte ASNs (RFC 6793), route refresh (RFC 2918) and
+ * graceful restart (RFC 4724). It covers only what a speaker needs to announce its own addresses; received routes are
+ * ignored. Pure.
  */
 import { addressToBigint, familyOf, type IpFamily } from '../../api/meta/address-range.ts';
 
@@ -10,19 +11,19 @@ const types = { open: 1, update: 2, notification: 3, keepalive: 4, refresh: 5 } 
 const capabilities = { multiprotocol: 1, refresh: 2, gracefulRestart: 64, fourByteAsn: 65 } as const;
 const afis = { IPv4: 1, IPv6: 2 } as const;
 const unicast = 1;
-/** RFC 6793: stands for numbers that do not fit into two bytes. */
+/** AS_TRANS (RFC 6793), the placeholder for an ASN that does not fit into two bytes. */
 const asTrans = 23_456;
 
 export interface Open {
   readonly asn: number;
   readonly holdSeconds: number;
-  /** As an IPv4 address. */
+  /** The BGP identifier, in IPv4 notation. */
   readonly routerId: string;
   readonly families: readonly IpFamily[];
   readonly hasFourByteAsn: boolean;
-  /** For so long routes stay after a connection has broken; undefined: they do not. */
+  /** The graceful restart time: how long routes are kept after the connection breaks. Undefined if unsupported. */
   readonly restartSeconds?: number | undefined;
-  /** The speaker has just started, and forwards packets as before. */
+  /** Whether the speaker has just restarted, with its forwarding state intact. */
   readonly hasRestarted?: boolean;
 }
 
@@ -31,7 +32,7 @@ export type Message =
   | { readonly type: 'notification'; readonly code: number; readonly subcode: number; readonly text: string }
   | { readonly type: 'keepalive' | 'update' | 'refresh' };
 
-/** The other side breaks the protocol; it is told so with this code. */
+/** A protocol violation by the peer, which is reported to it in a NOTIFICATION with this code. */
 export class BgpError extends Error {
   readonly code: number;
   readonly subcode: number;
@@ -69,12 +70,12 @@ export function encodeNotification(code: number, subcode: number): Buffer {
 export interface Path {
   readonly nextHop: string;
   readonly asn: number;
-  /** The other side is of the same autonomous system. */
+  /** Whether the peer is in the same autonomous system (iBGP). */
   readonly isInternal: boolean;
   readonly hasFourByteAsn: boolean;
 }
 
-/** Routes to single addresses of one family, in as many messages as they need. */
+/** Encodes host routes of one address family, split into as many UPDATE messages as needed. */
 export function encodeAnnouncements(addresses: readonly string[], path: Path): Buffer[] {
   return inParts(addresses, (family, prefixes) => {
     const nextHop = addressBytes(path.nextHop);
@@ -95,14 +96,14 @@ export function encodeWithdrawals(addresses: readonly string[]): Buffer[] {
   });
 }
 
-/** "That was all" after a restart: what is left of before is old. */
+/** Encodes the End-of-RIB marker, after which the router drops stale routes from before a restart. */
 export function encodeEndOfRoutes(family: IpFamily): Buffer {
   const none = Buffer.alloc(0);
   const marker = attribute(15, Buffer.from([0, afis.IPv6, unicast]), 0x80);
   return update(none, family === 'IPv4' ? [] : [marker], none);
 }
 
-/** Takes whole messages from the beginning of `bytes`; `rest` waits for more. @throws BgpError */
+/** Decodes the complete messages at the start of `bytes`. `rest` is the incomplete remainder. @throws BgpError */
 export function decodeMessages(bytes: Buffer): { messages: Message[]; rest: Buffer } {
   const messages: Message[] = [];
   let rest = bytes;
@@ -154,7 +155,7 @@ function decodeOpen(body: Buffer): Open {
     } else if (code === capabilities.gracefulRestart && value.length >= 2)
       restartSeconds = value.readUInt16BE(0) & 0xfff;
   }
-  // A router without the extension speaks of IPv4 only.
+  // A router without the multiprotocol capability supports only IPv4.
   if (!known.some(([code]) => code === capabilities.multiprotocol)) families.add('IPv4');
   const routerId = [...body.subarray(5, 9)].join('.');
   return { asn, holdSeconds: body.readUInt16BE(3), routerId, families: [...families], hasFourByteAsn, restartSeconds };
@@ -166,7 +167,7 @@ function capabilitiesIn(options: Buffer): [code: number, value: Buffer][] {
   return found;
 }
 
-/** Type, length and value, one after the other. */
+/** Parses a sequence of type-length-value entries. */
 function typed(bytes: Buffer): [type: number, value: Buffer][] {
   const found: [number, Buffer][] = [];
   for (let at = 0; at < bytes.length; ) {
@@ -178,13 +179,13 @@ function typed(bytes: Buffer): [type: number, value: Buffer][] {
   return found;
 }
 
-/** RFC 9003: what an administrator wrote when he ended the session. */
+/** Returns the administrator's shutdown message (RFC 9003), if any. */
 function shutdownText(body: Buffer): string {
   const hasText = body[0] === 6 && (body[1] === 2 || body[1] === 4) && body.length > 3;
   return hasText ? body.toString('utf8', 3, 3 + body[2]!) : '';
 }
 
-/** As many prefixes in each message as certainly fit. */
+/** Splits the prefixes into batches that are sure to fit into one message. */
 function inParts(addresses: readonly string[], encode: (family: IpFamily, prefixes: Buffer) => Buffer): Buffer[] {
   if (addresses.length === 0) return [];
   const family = familyOf(addresses[0]!);
@@ -205,7 +206,7 @@ function asPath({ asn, isInternal, hasFourByteAsn }: Path): Buffer[] {
   return twoBytes(asn) === asn ? [short] : [short, attribute(17, sequence(uint32(asn)), 0xc0)];
 }
 
-/** Length in two bytes: the last flag says so. */
+/** Encodes a path attribute, always with the Extended Length flag and a two-byte length. */
 function attribute(type: number, value: Buffer, flags = 0x40): Buffer {
   return Buffer.concat([Buffer.from([flags | 0x10, type]), uint16(value.length), value]);
 }

@@ -1,4 +1,4 @@
-/** What a router means by the numbers of a NOTIFICATION (RFC 4271, 4486, 6608), and what to do. Pure. */
+/** Explains the code and subcode of a router's NOTIFICATION (RFC 4271, 4486, 6608). Pure. */
 
 const codes: Readonly<Record<number, string>> = {
   1: 'message header error',

@@ -15,7 +15,7 @@ const router: Open = {
   hasFourByteAsn: true,
 };
 
-/** A node of AS 64512, and a router that says what the test wants. */
+/** Starts a session for a node in AS 64512, with a router that the test controls. */
 function start() {
   const clock = new ManualClock();
   const states: SessionState[] = [];

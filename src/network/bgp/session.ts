@@ -1,6 +1,7 @@
 /**
- * One session with a router. This side always opens the connection and never listens, so two connections cannot collide. After an end it tries again, with
- * growing pauses. When the agent ends, the connection just breaks: a router that knows graceful restart keeps the routes for the next agent.
+ * A BGP session with one router. This side always connects and never listens, so connections cannot collide. After a
+ * failure it reconnects with exponential backoff. When the agent exits, it sends no NOTIFICATION, so a router with
+ * graceful restart keeps the routes until the agent is back.
  */
 import type { Socket } from 'node:net';
 import type { IpFamily } from '../../api/meta/address-range.ts';
@@ -21,23 +22,23 @@ import {
 } from './messages.ts';
 import { explainNotification } from './notifications.ts';
 
-/** Without an answer of the router. */
+/** How long to wait for the router's OPEN. */
 const openLimitMs = 10_000;
 const firstRetryMs = 1_000;
 const maxRetryMs = 60_000;
-/** How long a router keeps the routes of an agent that is restarted. */
+/** How long a router keeps the routes while the agent restarts. */
 const restartSeconds = 120;
 const broken = 'the router has closed the connection';
-/** Some also do so for a while after an error. */
+/** Some routers also close connections for a while after an error. */
 const unwanted = 'the router closes connections of this node at once: it must know the node as a peer';
-/** A router that asks for the routes again while this much waits for it does not read. */
+/** The session is closed if a router requests a route refresh while this much data is still unsent. */
 const maxUnsentBytes = 2 ** 20;
 const holdExpired = 4;
 const ceased = { code: 6, deconfigured: 3 } as const;
 
 export interface SessionState {
   readonly isUp: boolean;
-  /** Why it is not up. */
+  /** Why the session is down. */
   readonly problem?: string | undefined;
 }
 
@@ -45,18 +46,18 @@ export interface SessionOptions {
   readonly peer: BgpPeer;
   readonly asn: number;
   readonly routerId: string;
-  /** Of this node, by family: where packets to announced addresses are to go. What has none is not announced. */
+  /** This node's next-hop address for each family. Addresses of a family without one are not announced. */
   readonly nextHops: ReadonlyMap<IpFamily, string>;
   readonly connect: () => Socket;
   onState(state: SessionState): void;
-  /** From 0 to 1. */
+  /** Returns a number in [0, 1), for retry jitter. */
   readonly random: () => number;
   readonly clock: Clock;
 }
 
 export class BgpSession {
   readonly #options: SessionOptions;
-  /** Addresses that should be announced, and those that the router knows of. */
+  /** The addresses to announce. The next field holds those already announced. */
   #wanted: readonly string[] = [];
   #told = new Set<string>();
   #socket: Socket | undefined;
@@ -80,7 +81,9 @@ export class BgpSession {
     if (this.#isUp) this.#update();
   }
 
-  /** `isForGood`: the router forgets the routes at once. Else it may keep them for the next agent. */
+  /**
+   * With `isForGood`, the router withdraws the routes immediately. Otherwise it may keep them until the agent restarts.
+   */
   stop(isForGood: boolean): void {
     this.#stopped = true;
     this.#cancelRetry?.();
@@ -193,7 +196,7 @@ export class BgpSession {
     }
   }
 
-  /** 0: neither side demands to hear from the other. */
+  /** Returns the negotiated hold time. 0 disables the hold timer and keepalives. */
   #holdMs(): number {
     const { holdSeconds = defaultHoldSeconds } = this.#options.peer;
     return 1_000 * Math.min(holdSeconds, this.#router!.holdSeconds);
@@ -239,7 +242,7 @@ export class BgpSession {
     this.#isUp = false;
     this.#cancelHold?.();
     this.#cancelKeepalive?.();
-    // What was written last still goes out.
+    // Flush pending writes before closing.
     socket?.destroySoon();
   }
 }

@@ -1,4 +1,4 @@
-/** Where a packet goes and why it is dropped, step by step, in words. Pure. */
+/** Explains step by step where a packet goes, or why it is dropped. Pure. */
 
 import { isIP } from 'node:net';
 import type { Node, Pod, Service } from '../../api/generated/types/core-v1.ts';
@@ -15,10 +15,10 @@ import { type End, judge, type Packet } from './judge.ts';
 export interface Question {
   /** `NAME`, `pod/NAME`, `service/NAME` (each `NAMESPACE/…` too), or an address; with `:PORT`, a number or a Service port's name. */
   readonly to: string;
-  /** A pod. Undefined: somebody outside of the cluster. */
+  /** The source pod. Undefined means a client outside the cluster. */
   readonly from?: string | undefined;
   readonly namespace: string;
-  /** In lower case. */
+  /** The protocol in lowercase. */
   readonly protocol: string;
   /** The host firewall of a node on the way, or why it is unknown. Absent: firewalls are not considered. */
   readonly firewallOf?: (node: string) => FirewallStatus | string | undefined;
@@ -26,7 +26,7 @@ export interface Question {
 
 export interface Explanation {
   readonly lines: readonly string[];
-  /** Whether the packet arrives, at one backend at least. */
+  /** Whether the packet reaches at least one backend. */
   readonly reaches: boolean;
   /** A host firewall on the way is unknown, or has rules that may drop the packet. */
   readonly isUncertain?: true;
@@ -36,7 +36,7 @@ export class UnknownTargetError extends Error {
   override readonly name = 'UnknownTargetError';
 }
 
-/** Backends that are gone through one by one. */
+/** The maximum number of backends that are explained individually. */
 const maxBackends = 20;
 const serviceLabel = 'kubernetes.io/service-name';
 const outside: End = { address: '', pod: undefined };
@@ -222,7 +222,7 @@ class Explainer {
 
   #verdict(direction: Direction, packet: Packet): boolean {
     const { pod } = direction === 'ingress' ? packet.to : packet.from;
-    // What answers on every node by itself is no pod that policies could select.
+    // The cluster DNS runs in each node's agent, so no policy can select it.
     if (!pod || pod.node === '') return true;
     const labelsOf = (name: string) => this.#view.namespaces.get(name)?.metadata?.labels;
     const { policies, allowed, by } = judge(this.#policies, direction, packet, labelsOf);

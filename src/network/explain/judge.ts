@@ -1,4 +1,7 @@
-/** What policies say of one packet, and which rule says it: the same meaning as the rules of the nodes, found another way. Pure. */
+/**
+ * Evaluates NetworkPolicies for one packet and identifies the deciding rule. It implements the same semantics as the
+ * nodes' rules, independently. Pure.
+ */
 import type {
   Direction,
   NamespaceLabels,
@@ -14,27 +17,27 @@ import { isIPv6Range, rangeContains } from '../range.ts';
 export interface Packet {
   readonly from: End;
   readonly to: End;
-  /** In lower case. */
+  /** The protocol in lowercase. */
   readonly protocol: string;
-  /** Undefined: any. */
+  /** Undefined if the port is unspecified. */
   readonly port: number | undefined;
 }
 
 export interface End {
   readonly address: string;
-  /** Undefined: not a pod of the cluster, or one on a node's own network. */
+  /** Undefined for a hostNetwork pod or an address that is not a pod's. */
   readonly pod: PolicyPod | undefined;
 }
 
 export interface Verdict {
-  /** By name; none: everything is allowed. */
+  /** The policies that select the pod, sorted by name. If there are none, all traffic is allowed. */
   readonly policies: readonly Policy[];
   readonly allowed: boolean;
-  /** Which rule lets it pass, counted from 1. */
+  /** The rule that allows the packet, numbered from 1. */
   readonly by?: { readonly policy: Policy; readonly rule: number };
 }
 
-/** `egress` is what the sender's node decides, `ingress` the receiver's. */
+/** Returns the verdict of the sender's node for `egress`, or of the receiver's node for `ingress`. */
 export function judge(
   policies: Iterable<Policy>,
   direction: Direction,

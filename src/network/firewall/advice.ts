@@ -1,4 +1,4 @@
-/** What to tell the administrator about a host firewall. Pure. */
+/** Advice for the administrator about host firewalls. Pure. */
 import type { Firewall, FirewallStatus } from './types.ts';
 
 /** The firewalls that lack rules for this cluster's pods. */
@@ -7,7 +7,7 @@ export function closedToPods({ firewalls, ranges }: FirewallStatus): Firewall[] 
   return firewalls.filter(({ closed, family }) => closed.length > 0 && families.some((it) => it === (family ?? it)));
 }
 
-/** Otherwise the administrator's own rules decide. */
+/** Whether the firewall drops forwarded packets by default and has no administrator rules that might accept them. */
 export function dropsAllForwarded({ closed, hasOwnRules }: Firewall): boolean {
   return closed.includes('forward') && !hasOwnRules;
 }

@@ -1,4 +1,6 @@
-/** Finds the firewalls of this network namespace by what is loaded in the kernel, whatever is installed. */
+/**
+ * Detects the firewalls of this network namespace from the rules loaded in the kernel, not from the installed packages.
+ */
 import { readFile } from 'node:fs/promises';
 import { isMissingTool, runTool } from '../../lib/process/run-tool.ts';
 import { deleteFirewalldPolicies, firewalldBackend } from './firewalld.ts';
@@ -64,7 +66,7 @@ function handWritten(name: string, family: 'ip' | 'ip6' | 'inet', chains: readon
   return { inspect: async () => (filters.length > 0 ? firewall : undefined) };
 }
 
-/** Undefined: `nft` is not installed, which only workers need. */
+/** Returns undefined if `nft` is not installed. Only workers require it. */
 async function listChains(): Promise<Chain[] | undefined> {
   const output = await runTool('nft', ['--json', 'list', 'chains']).catch(unlessMissing);
   if (output === undefined) return undefined;

@@ -18,7 +18,7 @@ const directory = '/etc/firewalld/policies';
 const fileOf = (policy: string) => `${directory}/${policy}.xml`;
 const firewallCmd = (...args: string[]) => runTool('firewall-cmd', args);
 
-/** `chains`: the names in firewalld's table. */
+/** `chains` are the chain names in firewalld's nftables table. */
 export function firewalldBackend(chains: readonly string[]): FirewallBackend {
   const missing = policies.filter(({ name }) => !chains.some((chain) => chain.includes(name)));
   return {
@@ -46,13 +46,16 @@ export function firewalldBackend(chains: readonly string[]): FirewallBackend {
   };
 }
 
-/** Also while firewalld is stopped. The emptied runtime policies disappear with its next reload. */
+/**
+ * Deletes the policy files, which also works while firewalld is stopped. The runtime policies disappear with its next
+ * reload.
+ */
 export async function deleteFirewalldPolicies(): Promise<void> {
   for (const { name } of policies)
     for (const file of [fileOf(name), `${fileOf(name)}.old`]) await rm(file, { force: true });
 }
 
-/** In the format of firewalld.policy(5). */
+/** Writes the policy files in the format of firewalld.policy(5). */
 async function writePolicies(traffic: PodTraffic): Promise<void> {
   await makeDirectory(directory, 0o755);
   for (const { name, hook, egress } of policies) {
@@ -64,12 +67,15 @@ async function writePolicies(traffic: PodTraffic): Promise<void> {
       ...richRules(hook, traffic).map(ruleXml),
       '</policy>\n',
     ];
-    // Synced: firewalld does not start with an empty policy file.
+    // Write durably, because firewalld does not start with an empty policy file.
     await replaceFile(fileOf(name), lines.join('\n'), 0o644);
   }
 }
 
-/** A new policy takes effect only with a reload, which discards runtime settings: one might keep SSH open. */
+/**
+ * A new policy takes effect only after a reload. A reload discards runtime settings, which might be keeping SSH open,
+ * so refuse if there are any.
+ */
 async function reload(): Promise<void> {
   for (const list of ['--list-all-zones', '--list-all-policies']) {
     if (settingsOf(await firewallCmd(list)) !== settingsOf(await firewallCmd('--permanent', list)))
@@ -81,7 +87,10 @@ async function reload(): Promise<void> {
   await firewallCmd('--reload');
 }
 
-/** Without our own policies, and without interfaces, which NetworkManager and Docker assign again after a reload. */
+/**
+ * Normalizes a listing for comparison. Omits Trimast's policies, and interfaces, which NetworkManager and Docker
+ * reassign after a reload.
+ */
 function settingsOf(listing: string): string {
   return listing
     .split(/^(?=\S)/m)

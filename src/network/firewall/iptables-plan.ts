@@ -12,10 +12,10 @@ const ownChain = (hook: Hook) => `TRIMAST-${builtIn(hook)}`;
 /** The kernel's limit on nested jumps. */
 const maxJumpDepth = 16;
 
-/** By chain name. Rules are without `-A CHAIN` and without comments. */
+/** The chains of a filter table by name. Rules omit `-A CHAIN` and comments. */
 export type FilterTable = ReadonlyMap<string, { readonly policy: string; readonly rules: readonly string[] }>;
 
-/** `text`: the output of `iptables -S`. */
+/** Parses the output of `iptables -S`. */
 export function parseFilterTable(text: string): FilterTable {
   const table = new Map<string, { policy: string; rules: string[] }>();
   for (const [, verb, chain, rest = ''] of text.matchAll(/^-([PNA]) (\S+) ?(.*)$/gm)) {
@@ -38,7 +38,10 @@ export function describeFilterTable(table: FilterTable, program: string): Firewa
   };
 }
 
-/** Commands for `iptables-restore --noflush`; none if the table is as wanted. `traffic` is of the table's IP family. */
+/**
+ * Returns the commands for `iptables-restore --noflush`, or none if the table is up to date. `traffic` must be of the
+ * table's IP family.
+ */
 export function planFilterTable(table: FilterTable, traffic: PodTraffic): string[] {
   return hooks.flatMap((hook) => {
     const chain = ownChain(hook);
@@ -88,7 +91,10 @@ function isReached(table: FilterTable, hook: Hook): boolean {
   return rulesOf(table, builtIn(hook)).find((rule) => rule === jump || dropsAll(table, rule)) === jump;
 }
 
-/** Rules that log everything directly before the verdict belong to it: they would report pod traffic as blocked. */
+/**
+ * Returns the position of the default verdict. Catch-all LOG rules just before it count as part of it, because they
+ * would otherwise log pod traffic as blocked.
+ */
 function defaultVerdictAt(table: FilterTable, rules: readonly string[]): number {
   const found = rules.findIndex((rule) => /^-j ufw6?-after-logging-/.test(rule) || dropsAll(table, rule));
   let position = found < 0 ? rules.length : found;

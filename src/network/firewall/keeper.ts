@@ -10,7 +10,7 @@ import { mergeRanges } from './merge-ranges.ts';
 import { type FirewallBackend, type FirewallStatus, noTraffic, type PodTraffic } from './types.ts';
 
 const pollMs = 5_000;
-/** For a slow backend that has failed. */
+/** The number of polls to wait before retrying a slow backend that failed. */
 const pollsUntilRetry = 12;
 
 export interface FirewallKeeperOptions extends Omit<PodTraffic, 'ranges'> {
@@ -36,7 +36,7 @@ export class FirewallKeeper {
     this.#options = options;
   }
 
-  /** The pod ranges of all nodes. Nothing is changed before the first call. */
+  /** Sets the pod ranges of all nodes. No rules are changed before the first call. */
   setRanges(ranges: readonly string[]): void {
     const merged = mergeRanges(ranges);
     if (merged.join() === this.#ranges?.join()) return;
@@ -44,7 +44,7 @@ export class FirewallKeeper {
     void this.#poll();
   }
 
-  /** Read from the kernel now. */
+  /** Reads the current status from the kernel. */
   async status(backends?: readonly FirewallBackend[]): Promise<FirewallStatus> {
     const disabled = 'Set "hostFirewall" to "auto" in the agent\'s configuration';
     const problem = this.#options.mode === 'never' ? disabled : this.#problem;
@@ -90,7 +90,7 @@ export class FirewallKeeper {
     return (warnings.length > 0 ? warnings : problems).join('; ');
   }
 
-  /** Returns why it failed. */
+  /** Applies the rules to one backend. Returns the error message if that fails. */
   async #allow(backend: FirewallBackend, traffic: PodTraffic): Promise<string | undefined> {
     const key = backend.fingerprint === undefined ? undefined : `${backend.fingerprint} ${traffic.ranges}`;
     const last = this.#slowCall;

@@ -16,7 +16,7 @@ export function mergeRanges(ranges: readonly string[]): string[] {
 
 interface Range {
   readonly base: string;
-  /** The family's digit, then the network's bits. */
+  /** The family digit (4 or 6) followed by the network bits in binary. */
   readonly prefix: string;
 }
 

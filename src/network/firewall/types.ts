@@ -1,11 +1,11 @@
-/** What pods need from a host firewall, and what is known about one. */
+/** Types for the traffic that pods need through a host firewall, and for a firewall's state. */
 
 export interface PodTraffic {
   /** Pod ranges of all nodes. Empty: nothing is needed, and existing rules are removed. */
   readonly ranges: readonly string[];
   /** TCP ports of the node that pods may connect to, besides DNS. */
   readonly ports: readonly number[];
-  /** Addresses of the cluster's DNS, which every node answers itself. */
+  /** The cluster DNS addresses, which every node serves locally. */
   readonly dns: readonly string[];
 }
 
@@ -18,17 +18,17 @@ export interface Firewall {
   readonly kind: 'iptables' | 'ufw' | 'firewalld' | 'nftables';
   /** For messages: `ufw (iptables-nft)`, `nftables table inet filter`. */
   readonly name: string;
-  /** Absent: both. */
+  /** Absent if the firewall covers both families. */
   readonly family?: 'ip' | 'ip6';
-  /** Where it drops by default. */
+  /** The hooks on which it drops by default. */
   readonly filters: readonly Hook[];
-  /** Those of `filters` that lack Trimast's rules for pods. */
+  /** The hooks in `filters` that lack Trimast's rules for pods. */
   readonly closed: readonly Hook[];
   /** Whether the administrator's own rules might accept forwarded pod traffic. They are not evaluated. */
   readonly hasOwnRules: boolean;
 }
 
-/** The agent's answer at `/firewall`. */
+/** The agent's response at `/firewall`. */
 export interface FirewallStatus {
   readonly firewalls: readonly Firewall[];
   /** The pod ranges that must pass. Empty where another CNI plugin runs the pod network. */
@@ -40,8 +40,10 @@ export interface FirewallStatus {
 export interface FirewallBackend {
   /** Present where `allow` is slow: it need not be repeated while this value and the traffic stay the same. */
   readonly fingerprint?: string;
-  /** Undefined: it drops nothing by default. Changes nothing. */
+  /** Inspects the firewall without changing it. Returns undefined if it drops nothing by default. */
   inspect(): Promise<Firewall | undefined>;
-  /** Idempotent. Returns whether anything changed. Absent: Trimast does not edit this firewall. */
+  /**
+   * Idempotently adds the rules, and returns whether anything changed. Absent if Trimast does not edit this firewall.
+   */
   allow?(traffic: PodTraffic): Promise<boolean>;
 }

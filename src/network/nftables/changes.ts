@@ -1,16 +1,17 @@
 /**
- * From one state of a table to another as an `nft -f` script, which the kernel takes as a whole or not at all. Pure.
+ * Computes the `nft -f` script that turns one state of a table into another. The kernel applies it atomically. Pure.
  *
- * Order matters inside of a transaction: what is new is declared first, so that everything may refer to it; then whatever refers to something
- * that goes is emptied, then it goes, then contents come.
+ * Order matters within the transaction: declare new objects, remove references to obsolete ones, delete those, and then
+ * add elements and rules.
  */
 import { elementsOf } from './elements.ts';
 import * as script from './script.ts';
 import type { Chain, Hook, NftSet, PresentSet, PresentTable, Table } from './types.ts';
 
-/** The least that turns `from`, which is what the kernel has, into `to`. Empty when they are equal. */
+/** Returns the minimal commands that turn the kernel's table `from` into `to`. Empty if they are equal. */
 export function changes(from: Table, to: Table): string[] {
-  // What is made anew under its name must first be let go by everything that names it.
+  // Recreating a set or chain under the same name requires removing all references to it first, so replace the table's
+  // contents.
   if (isRemade(from, to)) return replace(to, presentOf(from));
   const declare: string[] = [];
   const empty: string[] = [];
@@ -55,8 +56,8 @@ function isRemade(from: Table, to: Table): boolean {
 }
 
 /**
- * Makes the kernel's table what `to` says, whatever is in it. What packets have put into dynamic sets stays where the set is still wanted as it
- * is. `present` undefined: nothing is known, the table is made anew.
+ * Returns the commands that make the kernel's table equal to `to`, whatever it contains. Dynamic sets whose declaration
+ * is unchanged keep their elements. If `present` is undefined, the table is deleted and recreated.
  */
 export function replace(to: Table, present: PresentTable | undefined): string[] {
   if (!present) return [...script.deleteTable(to), script.addTable(to), ...everything(to, new Set())];

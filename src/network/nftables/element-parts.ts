@@ -1,16 +1,17 @@
 /**
- * Elements of a set by whom they are for, as a value that is made from the one before it. Owners are in groups: a change copies the groups that it
- * touches, and whoever compares two values passes over all the others at once. So what a change costs hardly grows with the number of owners.
+ * A persistent map of set elements by owner. Owners are hashed into groups. An update copies only the groups that it
+ * touches, and a diff skips identical groups by reference. The cost of a change therefore barely grows with the number
+ * of owners.
  */
 export type ElementPart = ReadonlyMap<string, string>;
 export type ElementParts = ReadonlyMap<number, ReadonlyMap<string, ElementPart>>;
 
-/** About the root of how many owners there may be. */
+/** About the square root of the largest expected number of owners. */
 const groups = 128;
 
 export const noParts: ElementParts = new Map();
 
-/** `changes`: by owner; undefined or without elements: the owner has none any more. */
+/** Returns `parts` with the changes applied by owner. An undefined or empty part removes the owner. */
 export function withParts(parts: ElementParts, changes: ReadonlyMap<string, ElementPart | undefined>): ElementParts {
   const copies = new Map<number, Map<string, ElementPart>>();
   for (const [owner, part] of changes) {

@@ -1,4 +1,4 @@
-/** Reads `nft monitor`: which tables did a program change that is not ours? Pure. */
+/** Parses `nft monitor` output to find the tables that other programs changed. Pure. */
 
 const eventPattern =
   /^(?:add|insert|replace|create|delete|destroy) (table|chain|rule|set|map|element|flowtable|counter|limit|quota)s? (\S+) (\S+)/;
@@ -7,7 +7,7 @@ const lostPattern = /^# ERR/;
 
 export type Finding = { readonly kind: 'changed'; readonly tables: readonly string[] } | { readonly kind: 'lost' };
 
-/** Feed it line by line; a transaction's events come before the line that tells whose it was. */
+/** Consumes the output line by line. A transaction's events precede the line that names its program. */
 export class ForeignChanges {
   readonly #ownProgram: string;
   #touched = new Set<string>();
@@ -16,7 +16,7 @@ export class ForeignChanges {
     this.#ownProgram = ownProgram;
   }
 
-  /** `tables` are `family name`. */
+  /** Returns a finding when a foreign transaction ends or events were lost. Tables are named as `family name`. */
   line(line: string): Finding | undefined {
     const event = eventPattern.exec(line);
     if (event) {

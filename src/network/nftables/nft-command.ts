@@ -1,6 +1,6 @@
 /**
- * The `nft` program. It is started through a link of our own name: the kernel tells everybody who listens the name of the program that changed the
- * rules, and so our changes can be told from others'.
+ * Runs the `nft` program through a symlink with Trimast's own name. The kernel reports the name of the program that
+ * changed the rules, so this distinguishes Trimast's changes from those of others.
  */
 import { spawn } from 'node:child_process';
 import { access, constants, mkdir, rm, symlink } from 'node:fs/promises';
@@ -9,7 +9,7 @@ import { spawnDependent } from '../../lib/process/dependent-process.ts';
 import { loadNftLibrary } from './nft-library.ts';
 import { QuickScripts } from './quick-scripts.ts';
 
-/** At most 15 bytes: the kernel keeps no more of a name. */
+/** At most 15 bytes, the kernel's limit on a process name. */
 export const ownProgramName = 'trimast-nft';
 const timeoutMs = 60_000;
 const maxErrorBytes = 64 * 1024;
@@ -18,17 +18,20 @@ const maxListBytes = 256 * 2 ** 20;
 const usualFolders = ['/usr/sbin', '/sbin', '/usr/local/sbin', '/usr/bin'];
 
 export interface NftCommand {
-  /** Applies a script as one transaction. @throws Error with the first lines of what `nft` says */
+  /** Applies a script as one transaction. @throws Error with the start of nft's error output */
   apply(script: string): Promise<void>;
   /** Sends a script to the kernel without committing it. @throws Error as {@link apply} does */
   check?(script: string): Promise<void>;
-  /** What stands under the table's name, without rules' elements, as JSON; undefined: there is no such table. */
+  /** Lists the table as JSON, without set elements. Returns undefined if the table does not exist. */
   list(family: string, table: string): Promise<string | undefined>;
-  /** Calls back with every line of `nft monitor` until the returned function is called. `ended`: the program ended by itself. */
+  /**
+   * Calls `onLine` for every line of `nft monitor` until the returned function is called. Calls `ended` if the program
+   * exits unexpectedly.
+   */
   monitor(onLine: (line: string) => void, ended: (reason: string) => void): () => void;
 }
 
-/** Puts the link into `directory`. @throws Error when this machine has no `nft` */
+/** Creates the symlink in `directory`. @throws Error if `nft` is not installed */
 export async function createNftCommand(directory: string): Promise<NftCommand> {
   const program = await findProgram('nft');
   const path = join(directory, ownProgramName);
@@ -79,7 +82,7 @@ export async function createNftCommand(directory: string): Promise<NftCommand> {
   };
 }
 
-/** nft 1.0 complains about the declared type of a map with ports of any protocol, and takes it all the same. */
+/** Drops a spurious error that nft 1.0 prints for a map with ports of any protocol, although it accepts the map. */
 function withoutNoise(error: string): string {
   const lines = error
     .split('\n')
@@ -124,7 +127,7 @@ function run(
     child.on('close', (code, signal) =>
       resolve({ code: code ?? 1, output: Buffer.concat(chunks).toString(), error: error || `ended by ${signal}` }),
     );
-    // A program that ends early closes its input; its exit says why.
+    // Ignore write errors if the program exits early. Its exit status reports the cause.
     child.stdin.on('error', () => undefined);
     child.stdin.end(input);
   });

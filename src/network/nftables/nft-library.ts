@@ -1,16 +1,19 @@
 /**
- * The library that `nft` is made of, inside of this process: a few elements are in the kernel within a millisecond, where the program takes 20, most of
- * them until the kernel has let go of its socket. The call blocks the event loop, so it is for small scripts. Nothing in JavaScript can make it but
- * `node:ffi`, which Node.js has since 26; where that or the library is missing there is the program.
+ * Calls libnftables in-process. A small update takes about 1 ms, against 20 ms for the `nft` program, which mostly
+ * waits for the kernel to release its socket. The call blocks the event loop, so it is only for small scripts. It needs
+ * `node:ffi` (Node.js 26). Without that or the library, callers use the program.
  */
 
-/** @throws Error with what the library says; then nothing of the script counts */
+/** @throws Error with the library's message, in which case none of the script is applied */
 export type RunScript = (script: string) => void;
 
 const libraryName = 'libnftables.so.1';
 const nameBytes = 16;
 
-/** `programName`: what the kernel tells others about who changed the rules. Undefined: there is none here. */
+/**
+ * `programName` is the name under which the kernel reports the changes. Returns undefined if the library cannot be
+ * loaded.
+ */
 export function loadNftLibrary(programName: string): RunScript | undefined {
   try {
     const ffi = process.getBuiltinModule('node:ffi');
@@ -26,7 +29,7 @@ export function loadNftLibrary(programName: string): RunScript | undefined {
       pthread_getname_np: { arguments: ['uint64', 'buffer', 'uint64'], return: 'int32' },
       pthread_setname_np: { arguments: ['uint64', 'string'], return: 'int32' },
     });
-    // Kept for good: the kernel makes whoever closes such a socket wait.
+    // The context is never freed, because closing its netlink socket blocks in the kernel.
     const context = nft.nft_ctx_new(0);
     nft.nft_ctx_buffer_output(context);
     nft.nft_ctx_buffer_error(context);

@@ -1,8 +1,9 @@
 /**
- * Keeps the kernel's tables as they are wanted: takes whole tables as values, sends what differs as one transaction per table, and puts back
- * what somebody else changed. One per network namespace; whoever owns a table calls {@link Nftables.set} with all of it.
+ * Reconciles the kernel's tables with their desired state. It sends the differences as one transaction per table, and
+ * repairs changes by other programs. There is one instance per network namespace. A table's owner passes the complete
+ * table to {@link Nftables.set}.
  *
- * The rules stay when the program ends. The next one takes over what it finds, without a moment in which a rule is missing.
+ * The rules remain when the process exits. The next process takes them over atomically, so no rule is ever missing.
  */
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -15,34 +16,34 @@ import type { Family, Table } from './types.ts';
 
 const firstRetryMs = 500;
 const lastRetryMs = 30_000;
-/** Between two repairs of one table, so that two programs that fight over it do no harm to the rest. */
+/** The minimum time between two repairs of a table, so that a fight with another program cannot starve other work. */
 const repairPauseMs = 500;
 const monitorPauseMs = 1_000;
-/** Whatever the monitor may have missed is found by looking. */
+/** The interval of the periodic check that catches changes that the monitor missed. */
 const checkIntervalMs = 60_000;
 
 export interface NftablesOptions {
   readonly command: NftCommand;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Somebody else changed the table, it has been put right. */
+  /** Called after a change by another program was repaired. */
   onRepaired?(table: string): void;
-  /** The kernel refused a change of the table, which is tried again. */
+  /** Called when the kernel rejects a change, which is then retried. */
   onFailed?(table: string): void;
 }
 
 interface Kept {
   wanted: Table;
-  /** What the kernel has; undefined: not known. */
+  /** The table in the kernel; undefined if unknown. */
   applied: Table | undefined;
   dirty: boolean;
-  /** How often somebody else has changed it. */
+  /** The number of changes by other programs. */
   disturbances: number;
   repairing: boolean;
   notBeforeMs: number;
   retryMs: number;
   waiting: (() => void)[];
-  /** Of whoever set `wanted`. It is called once. */
+  /** The callback that was passed with `wanted`. It is called at most once. */
   onRefused?: (() => void) | undefined;
 }
 
@@ -58,15 +59,15 @@ export class Nftables {
     this.#options = options;
   }
 
-  /** Begins to look for others' changes. */
+  /** Starts watching for changes by other programs. */
   start(): void {
     this.#monitor();
     this.#checkLater();
   }
 
   /**
-   * Resolves once the kernel has this state or a later one. What cannot be applied is logged and tried again, until a
-   * later state replaces it. `onRefused` is called once if the kernel refuses this state as a whole table.
+   * Resolves once the kernel has this state or a later one. A failed update is logged and retried until a later state
+   * replaces it. `onRefused` is called once if the kernel rejects this state as a whole table.
    */
   set(table: Table, onRefused?: () => void): Promise<void> {
     const key = `${table.family} ${table.name}`;
@@ -81,7 +82,7 @@ export class Nftables {
     return done;
   }
 
-  /** A dry run under another name. Undefined if the kernel would accept the table, and otherwise the reason. */
+  /** Dry-runs the table under another name. Returns the kernel's reason for rejecting it, or undefined. */
   async check(table: Table): Promise<string | undefined> {
     const lines = replace({ ...table, name: `${table.name}-check` }, undefined);
     try {
@@ -92,28 +93,28 @@ export class Nftables {
     }
   }
 
-  /** Deletes the table, whoever made it. */
+  /** Deletes the table, even if another process created it. */
   async remove(family: Family, name: string): Promise<void> {
     this.#tables.delete(`${family} ${name}`);
     await this.#options.command.apply(`${deleteTable({ family, name }).join('\n')}\n`);
   }
 
-  /** Whether the kernel has a table of this name, whoever made it. */
+  /** Whether the kernel has a table of this name, from any process. */
   async isPresent(family: Family, name: string): Promise<boolean> {
     return (await this.#options.command.list(family, name)) !== undefined;
   }
 
-  /** As JSON, with counters but without elements; undefined: there is no such table. */
+  /** Lists the table as JSON, with counters but without elements. Returns undefined if it does not exist. */
   list(family: Family, name: string): Promise<string | undefined> {
     return this.#options.command.list(family, name);
   }
 
-  /** What the kernel was last given under this name. */
+  /** Returns the table that was last applied under this name. */
   applied(family: Family, name: string): Table | undefined {
     return this.#tables.get(`${family} ${name}`)?.applied;
   }
 
-  /** Rules stay as they are. */
+  /** Stops reconciling. The rules remain in the kernel. */
   stop(): void {
     this.#stopped = true;
     this.#cancelRun?.();
@@ -160,7 +161,7 @@ export class Nftables {
       }
       for (const resolve of waiting) resolve();
     } catch (error) {
-      // Most likely something that we build on is not there any more; then making all of it anew helps at once.
+      // A diff most likely fails because the table changed underneath it, so retry immediately with the full table.
       const again = applied !== undefined || kept.wanted !== wanted;
       kept.applied = undefined;
       kept.dirty = true;
@@ -170,7 +171,7 @@ export class Nftables {
       this.#options.onFailed?.(name);
       logger[again ? 'warn' : 'error']({ table: name, err: error, retryMs: kept.retryMs }, 'rules not applied');
       if (applied) return;
-      // Also if a later state waits: in a busy cluster one always does.
+      // Report the refusal even if a newer state is pending, which is always the case in a busy cluster.
       if (kept.onRefused === onRefused) kept.onRefused = undefined;
       onRefused?.();
     }
@@ -222,7 +223,7 @@ export class Nftables {
       if (!applied || kept.dirty) continue;
       try {
         const present = await this.#present(applied);
-        // It may have been changed by us while it was listed: then the next look tells.
+        // Skip a table that was updated during the listing. The next check covers it.
         if (kept.applied === applied && !(present && isComplete(applied, present))) this.#disturbed(key);
       } catch (error) {
         this.#options.logger.warn({ table: key, err: error }, 'rules cannot be checked');

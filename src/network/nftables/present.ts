@@ -1,4 +1,4 @@
-/** Reads what `nft -j -t list table` prints: which chains and sets are there. Pure. */
+/** Parses the output of `nft -j -t list table` into the chains and sets that exist. Pure. */
 import type { Hook, PresentSet, PresentTable } from './types.ts';
 
 interface Listed {

@@ -1,6 +1,7 @@
 /**
- * Which scripts may go to the library that lives in the agent's own process: it ends that process when it meets a rule that it cannot cope with. Elements are
- * no danger, and neither is a line that the program has taken before, but for its numbers. Pure but for what it remembers.
+ * Decides which scripts may run through the in-process library, which can crash the agent on a rule that it cannot
+ * handle. Element changes are safe, and so is a line that differs only in its numbers from one that the `nft` program
+ * has applied. No I/O.
  */
 
 /** Longer scripts would hold up the event loop. */
@@ -16,7 +17,7 @@ export class QuickScripts {
     return script.split('\n').every((line) => elementsPattern.test(line) || this.#forms.has(formOf(line)));
   }
 
-  /** The program has applied it. */
+  /** Records a script that the `nft` program applied successfully. */
   taken(script: string): void {
     for (const line of script.split('\n'))
       if (this.#forms.size < maxForms && !elementsPattern.test(line)) this.#forms.add(formOf(line));

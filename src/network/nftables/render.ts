@@ -1,4 +1,4 @@
-/** A table as one reads it, in a steady order: for golden files and `trimast net`. */
+/** Renders a table as readable text in a stable order, for golden files and `trimast net`. */
 import { elementsOf } from './elements.ts';
 import { declaration, hookText } from './script.ts';
 import type { Table } from './types.ts';

@@ -1,7 +1,7 @@
-/** The single commands of an `nft -f` script. */
+/** Builds the individual commands of an `nft -f` script. */
 import type { Chain, Hook, NftSet, Table } from './types.ts';
 
-/** So that no line gets out of hand; all lines of a script are one transaction in any case. */
+/** Limits the line length. All lines of a script still form one transaction. */
 const elementsPerLine = 1_000;
 
 const where = ({ family, name }: Pick<Table, 'family' | 'name'>): string => `${family} ${name}`;

@@ -1,6 +1,6 @@
 /**
- * An nftables table as a plain value. A rule and an element are written as `nft` writes them, so that what a plan returns, what a golden file
- * shows and what `nft list ruleset` prints can be held side by side.
+ * An nftables table as a plain value. Rules and elements use `nft` syntax, so that plans, golden files and `nft list
+ * ruleset` output can be compared directly.
  */
 import type { ElementParts } from './element-parts.ts';
 
@@ -8,18 +8,18 @@ export type Family = 'ip' | 'ip6' | 'inet' | 'bridge' | 'arp' | 'netdev';
 
 export interface Table {
   readonly family: Family;
-  /** Owned by us alone: whatever else is found in it is removed. */
+  /** Trimast owns the table exclusively, and removes anything else found in it. */
   readonly name: string;
-  /** By name. A chain that did not change should be the same object as before: comparing it then costs nothing. */
+  /** The chains by name. An unchanged chain should be the same object, so that the diff can skip it. */
   readonly chains: ReadonlyMap<string, Chain>;
   /** Sets and maps, by name. */
   readonly sets: ReadonlyMap<string, NftSet>;
 }
 
 export interface Chain {
-  /** Where the kernel enters it. Absent: a chain that others jump to. */
+  /** The hook of a base chain. Absent for a regular chain, which is only jumped to. */
   readonly hook?: Hook;
-  /** Without `add rule …`, e.g. `ip saddr 10.0.0.0/8 drop`. */
+  /** The rules without the `add rule …` prefix, such as `ip saddr 10.0.0.0/8 drop`. */
   readonly rules: readonly string[];
 }
 
@@ -33,20 +33,25 @@ export interface Hook {
 
 export interface NftSet {
   readonly kind: 'set' | 'map';
-  /** `type …` or `typeof …` as it stands in the declaration, e.g. `type ipv4_addr . inet_service : verdict`. */
+  /** The `type …` or `typeof …` clause of the declaration, such as `type ipv4_addr . inet_service : verdict`. */
   readonly type: string;
   readonly flags?: readonly ('interval' | 'timeout' | 'dynamic' | 'constant')[];
-  /** How long an element that packets add stays; every `dynamic` set has it. */
+  /** The lifetime of elements that packets add. Every `dynamic` set has one. */
   readonly timeoutSeconds?: number;
-  /** Most elements that packets may add. */
+  /** The maximum number of elements that packets may add. */
   readonly size?: number;
-  /** Key to value; the value of a set's element is ''. A `dynamic` set is filled by packets: its elements are never touched from here. */
+  /**
+   * Maps keys to values, which are '' in a set. The elements of a `dynamic` set come from packets and are never
+   * modified here.
+   */
   readonly elements: ReadonlyMap<string, string>;
-  /** More elements, by whom they are for: a part that is the same object as before is not looked into. No key may be in two parts. */
+  /**
+   * Further elements, by owner. The diff skips a part that is the same object as before. A key may be in only one part.
+   */
   readonly parts?: ElementParts;
 }
 
-/** What stands in the kernel under a table's name, as far as it matters for replacing it. */
+/** The chains and sets of a table in the kernel, as needed to replace it. */
 export interface PresentTable {
   readonly chains: ReadonlyMap<string, Hook | undefined>;
   readonly sets: ReadonlyMap<string, PresentSet>;
@@ -54,7 +59,7 @@ export interface PresentTable {
 
 export interface PresentSet {
   readonly kind: 'set' | 'map';
-  /** Of the key, e.g. `ipv4_addr . inet_service`. */
+  /** The type of the key, such as `ipv4_addr . inet_service`. */
   readonly keyType: string;
   readonly timeoutSeconds: number | undefined;
 }

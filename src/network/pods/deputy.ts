@@ -1,13 +1,14 @@
 /**
- * Every node has the cluster's DNS addresses for itself. While a node's agent is away it gives them up, and the way to them leads to the next node, as a
- * pod's packets get there. The route is always there: an address of the node's own comes first. Pure.
+ * Fallback routes for the cluster DNS. Every node has the DNS addresses locally, but releases them while its agent is
+ * down. Queries then follow a route to the next ready node, over the pod network. The route is permanent, because local
+ * addresses take precedence over it. Pure.
  */
 import { isIPv6 } from 'node:net';
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { isIPv6Range } from '../range.ts';
 import type { Route } from './plan.ts';
 
-/** `others`: in the ring's order from this node on, each with the routes to its pods. */
+/** `others` are the other nodes in ring order, starting after this one, each with the routes to its pods. */
 export function deputyRoutes(
   dns: readonly string[],
   others: readonly { readonly node: Node; readonly routes: readonly Route[] }[],

@@ -1,6 +1,6 @@
 /**
- * What leaves the cluster leaves with the node's address: others know no way back to a pod's. Within the cluster everybody sees who really
- * speaks. Pure.
+ * Masquerades pod traffic that leaves the cluster, because outside hosts have no route back to pod addresses. Traffic
+ * within the cluster keeps its source address. Pure.
  */
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { mergeRanges } from '../firewall/merge-ranges.ts';
@@ -21,11 +21,12 @@ const families = [
   { name: 'ip6', type: 'ipv6_addr', set: 'cluster6', multicast: 'ff00::/8', isOf: isIPv6Range },
 ] as const;
 
-/** `ranges`: of this node's pods. */
+/** `ranges` are this node's pod CIDRs. */
 export function masquerade(ranges: readonly string[], nodes: Iterable<Node>): Table {
   const all = [...nodes];
   const wide = new Set(all.flatMap(podRanges));
-  // Merged, or each node's address would be compared with each node's range. Merging omits ranges with host bits.
+  // Merge the ranges to avoid comparing every node's address with every node's range. Merging omits ranges with host
+  // bits, so add those back.
   const covered = [...mergeRanges([...wide]), ...[...wide].filter((range) => mergeRanges([range]).length === 0)];
   const addresses = all
     .flatMap(internalAddresses)

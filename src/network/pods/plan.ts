@@ -1,9 +1,10 @@
 /**
- * The pod network of one node: addresses for its own pods through CNI, and for each other node a way to its pods: a plain route where the other
- * is a neighbour on a shared link, a VXLAN tunnel otherwise. With encryption, every route leads to the WireGuard device. Pure.
+ * Plans one node's pod network: CNI addresses for its own pods, and a route to each other node's pods. The route is
+ * direct if the nodes share a link, and otherwise uses a VXLAN tunnel. With encryption, all routes use the WireGuard
+ * device. Pure.
  *
- * The tunnel is one device without a peer of its own: each route says where its packets are sent (`encap`), and each node's end has the first
- * address of its range and a MAC address made of its name, so that nothing has to be learned.
+ * The tunnel is a single device without a fixed peer: each route names its remote end (`encap`). Each node's end has
+ * the first address of its range and a MAC address derived from its name, so no address learning is needed.
  */
 import { createHash } from 'node:crypto';
 import { isIPv6 } from 'node:net';
@@ -12,20 +13,23 @@ import { isIPv6Range, rangeContains } from '../range.ts';
 import { devicePrefix, wireguardOverheadBytes } from '../wireguard/names.ts';
 import { deputyRoutes } from './deputy.ts';
 
-/** Marks our routes (`ip route ... proto 84`), so that others' are never touched. */
+/** Marks Trimast's routes (`ip route ... proto 84`), so that other routes are never touched. */
 export const routeProtocol = 84;
 export const tunnelName = 'trimast-vx';
 export const tunnelPort = 4789;
 const tunnelId = 84;
-/** In place of a gateway: packets end here. */
+/** The gateway value of a blackhole route. */
 export const nowhere = 'blackhole';
-/** Of IP, UDP, VXLAN and the inner Ethernet header. */
+/** The tunnel overhead in bytes: the IP, UDP, VXLAN and inner Ethernet headers. */
 const overhead = { ipv4: 50, ipv6: 70 } as const;
-/** What IPv6 demands of every link. */
+/** The minimum MTU that IPv6 requires. */
 const minMtu = 1_280;
 const defaultMtu = 1_500;
 
-/** `auto`: a tunnel only to nodes that are no neighbours. `always`: for networks that drop addresses which they do not know. */
+/**
+ * `auto` tunnels only to nodes that share no link with this one. `always` is for networks that drop packets with
+ * unknown addresses.
+ */
 export type Overlay = 'auto' | 'always' | 'never';
 
 export interface Link {
@@ -46,12 +50,12 @@ export interface PodNetworkInput {
   readonly wireguardDevice?: string | undefined;
 }
 
-/** One line of `ip route`, as far as it is ours to say. */
+/** The fields of an `ip route` entry that Trimast manages. */
 export interface Route {
   readonly destination: string;
-  /** Or {@link nowhere}. */
+  /** The next hop, or {@link nowhere}. */
   readonly gateway: string;
-  /** The other node, when packets go through the tunnel. */
+  /** The address of the remote node, if packets go through the tunnel. */
   readonly tunnelTo?: string;
   /** The WireGuard device. The kernel's route then has no gateway: `gateway` only names the far end. */
   readonly device?: string;
@@ -65,14 +69,14 @@ export interface Neighbour {
 export interface Tunnel {
   readonly mac: string;
   readonly mtu: number;
-  /** `10.244.1.0/32`: the source of what this node itself sends through the tunnel. */
+  /** The source addresses of this node's own traffic through the tunnel, such as `10.244.1.0/32`. */
   readonly addresses: readonly string[];
 }
 
 export interface PodNetworkPlan {
-  /** This node's ranges, IPv4 first or last as the cluster has them. */
+  /** This node's pod CIDRs, in the cluster's IP family order. */
   readonly ranges: readonly string[];
-  /** Of pods' links. */
+  /** The MTU of pod interfaces. */
   readonly mtu: number;
   readonly routes: readonly Route[];
   readonly neighbours: readonly Neighbour[];
@@ -81,7 +85,7 @@ export interface PodNetworkPlan {
   readonly problems: readonly string[];
 }
 
-/** Undefined: this node has no range yet. */
+/** Returns undefined if this node has no pod CIDR yet. */
 export function planPodNetwork(input: PodNetworkInput): PodNetworkPlan | undefined {
   const nodes = [...input.nodes].sort((a, b) => compare(nameOf(a), nameOf(b)));
   const own = nodes.find((node) => nameOf(node) === input.nodeName);
@@ -92,7 +96,7 @@ export function planPodNetwork(input: PodNetworkInput): PodNetworkPlan | undefin
   const problems: string[] = [];
   const underlays = new Set<'ipv4' | 'ipv6'>();
   const others: { node: Node; routes: Route[] }[] = [];
-  // A ring: each node's deputy is another one.
+  // Iterate in ring order, so that each node falls back to a different node for DNS.
   const place = nodes.indexOf(own!);
   for (const node of [...nodes.slice(place + 1), ...nodes.slice(0, place)]) {
     const first = routes.length;
@@ -120,11 +124,13 @@ export function planPodNetwork(input: PodNetworkInput): PodNetworkPlan | undefin
     others.push({ node, routes: routes.slice(first) });
   }
   routes.push(...deputyRoutes(input.dns ?? [], others));
-  // Packets to a pod that has gone would leave by the default route. Dropped, a connection that is being made can still go to another pod.
+  // Blackhole this node's ranges, or packets to a deleted pod would leave by the default route. If they are dropped, a
+  // connection attempt can still be retried to another pod.
   for (const destination of ranges) routes.push({ destination, gateway: nowhere });
   const linkMtu = Math.min(...ownLinks(own!, input.links).map(({ mtu }) => mtu), 65_535);
   const base = linkMtu === 65_535 ? defaultMtu : linkMtu;
-  // A link's pods keep the MTU that they were made with: with room for a tunnel from the first one on where there may be one.
+  // Subtract the tunnel overhead as soon as any route uses the tunnel. Existing pods keep the MTU that they were
+  // created with.
   const spare = underlays.size === 0 ? 0 : Math.max(...[...underlays].map((family) => overhead[family]));
   const mtu = Math.max(minMtu, base - (input.wireguardDevice === undefined ? spare : wireguardOverheadBytes));
   const tunnel =
@@ -138,7 +144,10 @@ export function planPodNetwork(input: PodNetworkInput): PodNetworkPlan | undefin
   return { ranges, mtu, routes, neighbours, tunnel, problems };
 }
 
-/** What containerd's CNI needs: a point-to-point link per pod, addresses from the node's ranges, host ports. */
+/**
+ * Returns the CNI configuration for containerd: a point-to-point link per pod, addresses from the node's ranges, and
+ * host ports.
+ */
 export function cniConfig(ranges: readonly string[], mtu: number, ipamDir: string): string {
   const routes = ranges.map((range) => ({ dst: isIPv6Range(range) ? '::/0' : '0.0.0.0/0' }));
   const config = {
@@ -165,7 +174,7 @@ export function internalAddresses(node: Node): string[] {
   return (node.status?.addresses ?? []).filter(({ type }) => type === 'InternalIP').map(({ address }) => address);
 }
 
-/** Locally administered, the same for a node wherever it is computed. */
+/** Derives a locally administered MAC address from the node name, so that every node computes the same one. */
 export function macOf(nodeName: string): string {
   const bytes = createHash('sha256').update(nodeName).digest().subarray(0, 5);
   return ['02', ...[...bytes].map((byte) => byte.toString(16).padStart(2, '0'))].join(':');
@@ -185,7 +194,7 @@ export function routeArguments(
   return [destination, ...encap, 'via', gateway, 'dev', tunnelName, 'onlink', ...from, 'proto', String(routeProtocol)];
 }
 
-/** Reads what `ip route show proto 84` prints (its JSON has one key twice). */
+/** Parses the text output of `ip route show proto 84`. Its JSON output is unusable, because it has a duplicate key. */
 export function parseRoutes(text: string): Route[] {
   return text
     .split('\n')

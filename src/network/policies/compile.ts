@@ -1,4 +1,4 @@
-/** A NetworkPolicy as requirements, ready to be matched and written as rules. Pure. */
+/** Compiles a NetworkPolicy into a form that can be matched against pods and rendered as rules. Pure. */
 import type { NetworkPolicy, NetworkPolicyPeer, NetworkPolicyPort } from '../../api/generated/types/networking-v1.ts';
 import { fromLabelSelector, type LabelRequirements, matchesLabels } from '../../api/meta/label-selector.ts';
 
@@ -8,17 +8,17 @@ export interface Policy {
   /** `namespace/name`. */
   readonly key: string;
   readonly namespace: string;
-  /** Undefined: selects nothing. */
+  /** The pod selector. Undefined selects no pods. */
   readonly pods: LabelRequirements | undefined;
-  /** Undefined: says nothing of this direction. Empty: allows nothing. */
+  /** Undefined if the policy does not apply to this direction. An empty list allows nothing. */
   readonly ingress: readonly PolicyRule[] | undefined;
   readonly egress: readonly PolicyRule[] | undefined;
 }
 
 export interface PolicyRule {
-  /** Undefined: anybody. */
+  /** Undefined matches all peers. */
   readonly peers: readonly Peer[] | undefined;
-  /** Undefined: every port of every protocol. */
+  /** Undefined matches all ports and protocols. */
   readonly ports: readonly PortMatch[] | undefined;
 }
 
@@ -26,9 +26,9 @@ export type Peer =
   | { readonly kind: 'block'; readonly range: string; readonly except: readonly string[] }
   | { readonly kind: 'pods'; readonly selection: Selection };
 
-/** Pods anywhere in the cluster. */
+/** A selection of pods across the cluster. */
 export interface Selection {
-  /** The same for equal selections. */
+  /** Equal selections have equal keys. */
   readonly key: string;
   /** One namespace by its name, or namespaces by their labels. */
   readonly namespace: string | LabelRequirements;
@@ -36,12 +36,12 @@ export interface Selection {
 }
 
 export interface PortMatch {
-  /** In lower case. */
+  /** The protocol in lowercase. */
   readonly protocol: string;
-  /** Undefined, with no name either: all of the protocol. */
+  /** The first port of the range. If it and `name` are undefined, all ports of the protocol match. */
   readonly first?: number;
   readonly last?: number;
-  /** A port's name, which each pod may have under another number. */
+  /** A named port, whose number may differ per pod. */
   readonly name?: string;
 }
 
@@ -52,7 +52,7 @@ export interface PolicyPod {
   readonly labels: Readonly<Record<string, string>>;
   readonly addresses: readonly string[];
   readonly node: string;
-  /** Pods on the host's network are the host to everybody. */
+  /** Policies treat a hostNetwork pod as its node. */
   readonly hostNetwork: boolean;
   readonly ports: readonly { readonly name: string; readonly protocol: string; readonly port: number }[];
 }

@@ -1,4 +1,7 @@
-/** How many packets the policies of a node dropped, from the table as `nft -j` lists it. Counters begin anew with the rules that have them. Pure. */
+/**
+ * Counts the packets that this node's policies dropped, from the `nft -j` listing. Counters reset when their rules are
+ * recreated. Pure.
+ */
 import type { Direction } from './compile.ts';
 
 interface Listed {
@@ -9,7 +12,7 @@ interface Expression {
   readonly counter?: { readonly packets: number } | null;
 }
 
-/** The chains in which packets end that nothing allowed. */
+/** Returns the name of the chain that drops and counts packets that no policy allowed. */
 export function dropChain(direction: Direction): string {
   return `dropped-${direction}`;
 }

@@ -1,6 +1,6 @@
 /**
- * Keeps this node's policy rules as the view says. Rules of the run before stay until the masters have been heard once: what is on disk may
- * lack the newest pods, and theirs must not be without rules meanwhile.
+ * Keeps this node's policy rules in sync with the view. The previous process's rules stay until the first sync with a
+ * master, because the view cached on disk may lack the newest pods, which must not lose their rules.
  */
 import type { NetworkPolicy } from '../../api/generated/types/networking-v1.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -13,7 +13,7 @@ import type { PolicyPod } from './compile.ts';
 import { droppedPackets } from './drops.ts';
 import { PolicyPlanner, policyTableName } from './planner.ts';
 
-/** After that long without a master, what is on disk counts: after a reboot there are no rules to keep. */
+/** After this long without a master, the cached view is applied, because no rules survive a reboot. */
 const firstSyncMs = 10_000;
 /** How long a new pod waits for the policies to be known. */
 const protectMs = 30_000;
@@ -22,11 +22,11 @@ export interface PolicyEnforcerOptions {
   readonly nodeName: string;
   readonly view: NetworkView;
   readonly nftables: Nftables;
-  /** Where this node's DNS answers. */
+  /** The addresses of this node's DNS server. */
   readonly dns: readonly string[];
-  /** The masters have told everything once. */
+  /** Resolves after the first full sync with a master. */
   readonly live: Promise<void>;
-  /** A change has reached the kernel. */
+  /** Called with the latency of each change that reaches the kernel. */
   onSync?(ms: number): void;
   readonly onProblem?: OnProblem;
   readonly clock: Clock;
@@ -76,27 +76,31 @@ export class PolicyEnforcer {
     return this.#planner.policyCount;
   }
 
-  /** Packets dropped, by direction; nothing while there are no policies. */
+  /** Returns the dropped packets by direction, or an empty map if there are no policies. */
   async drops(): Promise<Map<string, number>> {
     if (this.policyCount === 0) return new Map();
     const json = await this.#options.nftables.list('inet', policyTableName);
     return json === undefined ? new Map() : droppedPackets(json, ['ingress', 'egress']);
   }
 
-  /** Resolves once the rules for a pod that has just got its addresses are in the kernel. @throws Error when the policies are not known for too long */
+  /**
+   * Resolves once the rules for a pod that just received its addresses are in the kernel.
+   *
+   * @throws Error if the policies are still unknown after `protectMs`
+   */
   async protect(pod: PolicyPod): Promise<void> {
     await this.#known();
     this.#planner.addEarly(pod);
     await this.#sync();
   }
 
-  /** The pod is gone from this node. */
+  /** Removes the rules that {@link protect} added for a pod that has left this node. */
   release(uid: string): void {
     this.#planner.removeEarly(uid);
     if (this.#begun && this.#options.view.complete) this.#log(this.#sync());
   }
 
-  /** The rules stay. */
+  /** Stops syncing. The rules remain in the kernel. */
   stop(): void {
     for (const stop of this.#stops) stop();
   }

@@ -1,11 +1,10 @@
 /**
- * From NetworkPolicies, pods and namespaces to this node's table of rules. What a pod may send is decided where it runs, and what it may be sent
- * likewise, so that a packet between nodes passes two nodes' rules. Follows changes: a pod that comes costs one look at each selection.
- * No I/O.
+ * Builds this node's policy table from NetworkPolicies, pods and namespaces. The sender's node enforces egress and the
+ * receiver's node enforces ingress. Updates are incremental: a new pod is matched once against each selection. No I/O.
  *
- * A packet: established connections pass; a pod that is selected by a policy for the direction goes to the chain of exactly the policies that
- * select it, which jumps to each policy's own chain, where what is allowed is accepted, and ends in a drop. What a node itself sends to its
- * own pods (probes) passes no hook that is looked at here.
+ * Established connections pass. A packet of a selected pod goes to the chain for the set of policies that select it.
+ * That chain jumps to each policy's own chain, which accepts the allowed traffic, and ends in a drop. Traffic from a
+ * node to its own pods, such as probes, passes none of these hooks.
  */
 import { isIPv6 } from 'node:net';
 import type { Namespace, Pod } from '../../api/generated/types/core-v1.ts';
@@ -32,7 +31,7 @@ export const policyTableName = 'trimast-policy';
 interface Members {
   readonly selection: Selection;
   readonly pods: Map<string, PolicyPod>;
-  /** Undefined: to be made anew. */
+  /** The cached IPv4 and IPv6 sets; undefined if they must be rebuilt. */
   sets: readonly [NftSet, NftSet] | undefined;
 }
 
@@ -40,7 +39,7 @@ interface CompiledPolicy {
   readonly object: NetworkPolicy;
   readonly policy: Policy;
   readonly chains: ReadonlyMap<string, Chain>;
-  /** Why it has no chains. */
+  /** Why the policy's rules could not be generated. */
   readonly failure?: string;
 }
 
@@ -59,26 +58,29 @@ const dispatch = {
   ingress: ['ip daddr vmap @ingress-4', 'ip6 daddr vmap @ingress-6'],
   egress: ['ip saddr vmap @egress-4', 'ip6 saddr vmap @egress-6'],
 };
-/** They come from another node while this one's agent is away; connections to the DNS are not tracked. */
+/**
+ * Accepts DNS responses, which come from another node while this node's agent is down. Conntrack does not track DNS
+ * traffic.
+ */
 const dnsAnswers = (address: string) =>
   `${isIPv6(address) ? 'ip6' : 'ip'} saddr ${address} meta l4proto { tcp, udp } th sport 53 accept`;
 const filter = (hook: 'forward' | 'input', priority: number, rules: readonly string[]): Chain => ({
   hook: { type: 'filter', hook, priority },
   rules,
 });
-/** Two chains look at what is forwarded: what the first accepts still has to pass the second. */
+/** Forwarded packets pass two base chains, so a packet accepted for egress is still checked for ingress. */
 const baseChains = (dns: readonly string[]): readonly [string, Chain][] => [
   ['forward-egress', filter('forward', 0, [established, ...toItself, ...dispatch.egress])],
   ['forward-ingress', filter('forward', 1, [established, ...dns.map(dnsAnswers), ...toItself, ...dispatch.ingress])],
   ['input-egress', filter('input', 0, [established, neighbours, ...dispatch.egress])],
-  // One for all pods, so that the count outlives the rules of each.
+  // All pods share one drop chain per direction, so that its counter outlives their rules.
   ...directions.map((direction): [string, Chain] => [dropChain(direction), { rules: ['counter drop'] }]),
 ];
 
 export class PolicyPlanner {
   readonly #nodeName: string;
   readonly #pods = new Map<string, PolicyPod>();
-  /** Pods that this node knows before the masters tell of them, by key. */
+  /** Local pods that the masters have not reported yet, by key. */
   readonly #early = new Map<string, PolicyPod>();
   readonly #policies = new Map<string, CompiledPolicy>();
   readonly #namespaces = new Map<string, Readonly<Record<string, string>>>();
@@ -89,7 +91,8 @@ export class PolicyPlanner {
 
   constructor(nodeName: string, dns: readonly string[] = []) {
     this.#nodeName = nodeName;
-    // Policies allow DNS by the labels of the pods that usually answer. Here every node answers itself.
+    // Policies allow DNS by selecting the kube-dns pods. Each agent serves DNS itself, so add a synthetic pod with
+    // those labels.
     if (dns.length > 0) this.#pods.set(dnsPod(dns).key, dnsPod(dns));
     this.#baseChains = baseChains(dns);
   }
@@ -98,7 +101,7 @@ export class PolicyPlanner {
     return this.#policies.size;
   }
 
-  /** Of the policies that the last plan has closed. */
+  /** The problems of the policies whose rules the last plan could not load. */
   get problems(): Iterable<Problem> {
     return this.#problems.values();
   }
@@ -112,13 +115,13 @@ export class PolicyPlanner {
     if (changes.some(({ resource }) => resource === 'networkpolicies')) this.#renewSelections();
   }
 
-  /** A pod of this node has got its addresses; masters hear of it only now. */
+  /** Adds a local pod that just received its addresses, before the masters report it. */
   addEarly(pod: PolicyPod): void {
     this.#early.set(pod.key, pod);
     this.#put(pod.key, pod);
   }
 
-  /** The pod is gone from this node. */
+  /** Removes a pod that {@link addEarly} added and that has left this node. */
   removeEarly(uid: string): void {
     for (const [key, pod] of this.#early) {
       if (pod.uid !== uid) continue;
@@ -138,7 +141,7 @@ export class PolicyPlanner {
     });
   }
 
-  /** The policies that select a pod of this node. */
+  /** Returns the policies that select a local pod, for the search for refused rules. */
   trial(): Trial<NetworkPolicy> {
     const owners = new Map<string, NetworkPolicy>();
     const whole = this.#table(({ object, policy, chains }, direction) => {
@@ -157,7 +160,7 @@ export class PolicyPlanner {
   }
 
   #table(chainOf: (policy: CompiledPolicy, direction: Direction) => Chain): Table {
-    // Without policies packets pay nothing.
+    // Without policies the table has no hooks, so it adds no per-packet cost.
     if (this.#policies.size === 0) return { family: 'inet', name: policyTableName, chains: new Map(), sets: new Map() };
     const chains = new Map<string, Chain>(this.#baseChains);
     const verdicts = { ingress: new Map<string, string>(), egress: new Map<string, string>() };
@@ -216,7 +219,7 @@ export class PolicyPlanner {
     return chain;
   }
 
-  /** Only sets that some rule of this node names. */
+  /** Adds only the sets that this node's rules reference. */
   #addReferences(chains: ReadonlyMap<string, Chain>, sets: Map<string, NftSet>): void {
     const named = namedSets(chains);
     if (named.size === 0) return;
@@ -232,7 +235,7 @@ export class PolicyPlanner {
     }
   }
 
-  /** Every port name that a policy mentions, also one that no pod has. */
+  /** Returns a set for every port name that a policy mentions, even if no pod has that port. */
   #namedPorts(): Map<string, Map<string, string>> {
     const all = new Map<string, Map<string, string>>();
     for (const { policy } of this.#policies.values())
@@ -264,7 +267,7 @@ export class PolicyPlanner {
       }
       this.#policies.set(key, { object, policy, chains });
     } catch (error) {
-      // Without rules, its selections are not followed either.
+      // Keep the policy as deny-all, which also stops tracking its selections.
       const isolating = { ...policy, ingress: policy.ingress && [], egress: policy.egress && [] };
       this.#policies.set(key, { object, policy: isolating, chains: new Map(), failure: (error as Error).message });
     }

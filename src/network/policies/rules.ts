@@ -1,4 +1,7 @@
-/** One policy's rules as `nft` writes them: each ends in `accept`; what none accepts goes on to the next policy. Pure. */
+/**
+ * Renders one policy's rules in `nft` syntax. Each rule ends in `accept`, and unmatched packets continue to the next
+ * policy. Pure.
+ */
 import { createHash } from 'node:crypto';
 import { intervalsOf, printedIntervals, subtract, union } from '../intervals.ts';
 import type { Direction, Peer, PolicyRule, PortMatch } from './compile.ts';
@@ -17,7 +20,10 @@ const families = [
   { family: 'ip6', suffix: '6', version: 'IPv6' },
 ] as const;
 
-/** Limits for one direction of one policy. Peers multiply with ports, and the kernel's time grows with the square of the sets. */
+/**
+ * Limits for one direction of one policy. The rule count is peers times ports, and the kernel's load time is quadratic
+ * in the number of sets.
+ */
 const maxRules = 50_000;
 const maxSets = 10_000;
 const maxRuleBytes = 16 * 2 ** 20;
@@ -48,12 +54,12 @@ export function rulesOf(rules: readonly PolicyRule[], direction: Direction): str
   return [...lines];
 }
 
-/** Of the pods that a selection has, `4` and `6` per family. */
+/** Returns the name of the set of a selection's pods, without the `-4` or `-6` suffix. */
 export function selectionSet(key: string): string {
   return `pods-${shortHash(key)}`;
 }
 
-/** Of all pods with a port of this name: address, protocol, number. */
+/** Returns the name of the set that holds the address, protocol and number of every pod port with this name. */
 export function namedPortSet(name: string, protocol: string): string {
   return `port-${shortHash(`${name}/${protocol}`)}`;
 }
@@ -99,7 +105,7 @@ function portMatches(ports: readonly PortMatch[]): Match[] {
   return matches;
 }
 
-/** Ranges that touch or overlap become one: a set refuses them. */
+/** Merges ranges that touch or overlap, which an nftables set would reject. */
 function merged(ranges: readonly [number, number][]): [number, number][] {
   const result: [number, number][] = [];
   for (const [first, last] of [...ranges].sort(([a], [b]) => a - b)) {

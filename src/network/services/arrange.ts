@@ -1,6 +1,6 @@
 /**
- * Places for endpoints in a numbered list: who stays keeps his number, so that one endpoint more or less changes a few elements in the kernel
- * whatever the length of the list. Pure.
+ * Assigns endpoints to consecutive slots. Existing endpoints keep their slot where possible, so adding or removing one
+ * changes only a few kernel elements, however long the list is. Pure.
  */
 export function arrange(before: readonly string[], wanted: readonly string[]): readonly string[] {
   const missing = new Set(wanted);

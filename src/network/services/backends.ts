@@ -1,4 +1,7 @@
-/** Which endpoints a Service's port has for traffic from this node, by upstream's rules (policies, topology, terminating endpoints). Pure. */
+/**
+ * Selects the endpoints of a Service port for traffic from this node, by kube-proxy's rules for traffic policies,
+ * topology and terminating endpoints. Pure.
+ */
 import type { Service, ServicePort } from '../../api/generated/types/core-v1.ts';
 import type { Endpoint, EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
 import { printedAddress } from '../intervals.ts';
@@ -7,7 +10,7 @@ import { printedAddress } from '../intervals.ts';
 export interface Place {
   readonly node: string;
   readonly zone: string | undefined;
-  /** Nodes that have most likely just died: their endpoints count only where there are no others. */
+  /** Nodes suspected to be down. Their endpoints are used only if there are no others. */
   readonly suspects?: ReadonlySet<string> | undefined;
 }
 
@@ -31,9 +34,12 @@ export interface Backends {
   readonly cluster: readonly Backend[];
   /** For traffic that stays on the node. */
   readonly local: readonly Backend[];
-  /** There is somebody somewhere: without local ones traffic is dropped, not refused. */
+  /**
+   * Whether any node has a usable endpoint. If so, local-only traffic without a local endpoint is dropped instead of
+   * rejected.
+   */
   readonly anywhere: boolean;
-  /** Ready ones on this node: what a health check asks for. */
+  /** The number of ready endpoints on this node, as reported to health checks. */
   readonly localReady: number;
 }
 
@@ -44,7 +50,7 @@ export function backendsOf(
   family: 'IPv4' | 'IPv6',
   place: Place,
 ): Backends {
-  // The endpoints controller copies a Service's labels, and such a copy does not withdraw a slice.
+  // The EndpointSlice controller copies a Service's labels, and a copied headless label must not exclude the slice.
   const proxied = isMarkedHeadless(service) ? slices : [...slices].filter((slice) => !isMarkedHeadless(slice));
   const all = candidates(port, proxied, family, place);
   const ready = trusted(all.filter((one) => one.ready));
@@ -81,7 +87,7 @@ function candidates(
         const candidate = candidateOf(endpoint, number, place);
         if (!candidate) continue;
         const key = `${candidate.address} ${number}`;
-        // A pod may be in two slices for a moment: the better news counts.
+        // A pod can briefly be in two slices. Prefer the ready entry.
         if (!found.get(key)?.ready) found.set(key, candidate);
       }
     }
@@ -111,7 +117,7 @@ function trusted(among: readonly Candidate[]): readonly Candidate[] {
   return those.length > 0 ? those : among;
 }
 
-/** Hints count only if every endpoint has them and one of them is meant for us. */
+/** Uses topology hints only if every endpoint has them and at least one names this node or zone. */
 function preferClose(ready: readonly Candidate[], service: Service, { node, zone }: Place): readonly Candidate[] {
   if (ready.length === 0 || !takesHints(service)) return ready;
   if (ready.every(({ nodes }) => nodes !== undefined && nodes.length > 0)) {

@@ -1,6 +1,7 @@
 /**
- * Forgets UDP flows that the kernel would go on sending to endpoints that are gone: UDP knows no end of a connection, and the rules are asked
- * for a flow's first packet only. One look at the kernel's table for any number of Services; most of the time there is nothing to forget.
+ * Deletes the conntrack entries of UDP flows to removed endpoints. The kernel applies NAT rules only to a flow's first
+ * packet, and UDP flows have no end, so they would keep going there. One listing of the table serves all Services, and
+ * usually finds nothing.
  */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
@@ -10,12 +11,14 @@ import type { StaleFlows } from './planner.ts';
 const run = promisify(execFile);
 const timeoutMs = 10_000;
 const maxOutputBytes = 64 * 2 ** 20;
-/** More ends than this in one look: all flows to their fronts go, those to living endpoints among them. */
+/**
+ * Above this many stale endpoints, all flows to their Service addresses are deleted, including those to live endpoints.
+ */
 const maxEnds = 50;
 
 const listed = /^udp .*? dst=(\S+) sport=\d+ dport=(\d+) .*?src=(\S+) dst=\S+ sport=(\d+)/;
 
-/** The arguments of `conntrack` that forget what is stale of the flows that `conntrack -L` printed. Pure. */
+/** Returns the `conntrack` arguments that delete the stale flows in a `conntrack -L` listing. Pure. */
 export function conntrackCommands(listing: string, flows: readonly StaleFlows[]): string[][] {
   const byFront = new Map(
     flows.map(({ kind, front, kept, wasEmpty }) => {
@@ -29,7 +32,8 @@ export function conntrackCommands(listing: string, flows: readonly StaleFlows[])
     const [, address, port, end, endPort] = listed.exec(line) ?? [];
     const front = byFront.get(`${address} ${port}`) ?? byFront.get(port ?? '');
     if (!address || !port || !end || !endPort || !front || front.kept.has(`${end} . ${endPort}`)) continue;
-    // Somebody else's port of the same number, unless it may be ours from before there was an endpoint.
+    // A flow without NAT belongs to another service on the same port, unless it began while this node port had no
+    // endpoints.
     if (front.isNodePort && end === address && endPort === port && !front.wasEmpty) continue;
     const family = address.includes(':') ? 'ipv6' : 'ipv4';
     const args = ['-D', '-f', family, '-p', 'udp', '--orig-dst', address, '--orig-port-dst', port];
@@ -43,7 +47,7 @@ export function conntrackCommands(listing: string, flows: readonly StaleFlows[])
 
 let reportedMissing = false;
 
-/** Never throws: a flow that stays is forgotten by the kernel some time later. */
+/** Never throws. An entry that is not deleted expires in the kernel later. */
 export async function forgetStaleFlows(flows: readonly StaleFlows[], logger: Logger): Promise<void> {
   for (const family of new Set(flows.map((flow) => flow.family))) {
     const listing = await conntrack(['-L', '-f', family, '-p', 'udp'], logger);
@@ -57,7 +61,7 @@ async function conntrack(args: readonly string[], logger: Logger): Promise<strin
     return (await run('conntrack', args, { timeout: timeoutMs, maxBuffer: maxOutputBytes })).stdout;
   } catch (error) {
     const { code, stderr = '' } = error as { code?: string | number; stderr?: string };
-    // It exits with 1 when there was nothing to forget.
+    // conntrack exits with 1 if there was nothing to delete.
     if (code === 1 && stderr.includes('0 flow entries')) return '';
     if (code !== 'ENOENT')
       logger.warn({ args, reason: stderr.trim() || String(error) }, 'stale UDP flows not forgotten');
@@ -69,7 +73,9 @@ async function conntrack(args: readonly string[], logger: Logger): Promise<strin
   }
 }
 
-/** One look at a time, each for all that has come by then: rules never wait for it. */
+/**
+ * Runs one cleanup at a time in the background, batching the flows reported meanwhile. Rule updates never wait for it.
+ */
 export class UdpFlows {
   readonly #forget: typeof forgetStaleFlows;
   readonly #logger: Logger;
@@ -81,7 +87,7 @@ export class UdpFlows {
     this.#forget = forget;
   }
 
-  /** The kernel has the rules for what comes. */
+  /** Queues stale flows. Call it after the kernel has the new rules. */
   changed(flows: readonly StaleFlows[]): void {
     for (const flow of flows) {
       const key = `${flow.family} ${flow.front}`;

@@ -1,9 +1,10 @@
 /**
- * What one Service adds to the tables of a node. Pure.
+ * Computes what one Service adds to a node's tables. Pure.
  *
- * Most Services add elements only: `service-ips` says which of a few shared chains a front's packets go to, by the number of its endpoints, and that
- * chain draws a number and looks the endpoint up under (front, number) in `endpoints-tcp`. So a table has as many chains for 10,000 Services
- * as for one, and one endpoint's change is a few elements. Services with session affinity or source ranges get chains of their own.
+ * Most Services add only set elements. `service-ips` maps a front (address, protocol and port) to a shared chain,
+ * chosen by its number of endpoints. That chain picks a random index and looks up (front, index) in a map such as
+ * `endpoints-tcp`. The number of chains is therefore independent of the number of Services, and an endpoint change
+ * touches only a few elements. Services with session affinity or source ranges get their own chains.
  */
 import { createHash } from 'node:crypto';
 import type { Service } from '../../api/generated/types/core-v1.ts';
@@ -18,15 +19,15 @@ import { type Front, frontsOf, type IpFamily, isProxied } from './fronts.ts';
 import { endpointMap, localOffset, markForMasquerade, type Protocol, sharedChainName, words } from './rules.ts';
 
 export interface Contribution {
-  /** By set: elements of this Service. */
+  /** This Service's elements, by set name. */
   readonly elements: ReadonlyMap<string, ReadonlyMap<string, string>>;
   readonly chains: ReadonlyMap<string, Chain>;
   readonly sets: ReadonlyMap<string, NftSet>;
   /** Names of the shared chains that its elements go to. */
   readonly shared: ReadonlySet<string>;
-  /** How its endpoints are numbered; the next plan keeps to it. */
+  /** The slot order of its endpoints, which the next plan preserves. */
   readonly order: ReadonlyMap<string, readonly string[]>;
-  /** Fronts of UDP and what is behind them: flows to others are stale. */
+  /** Its UDP fronts with their backends. Flows to any other backend are stale. */
   readonly udp: readonly { readonly front: Front; readonly backends: readonly string[] }[];
 }
 
@@ -35,12 +36,14 @@ export interface Subject {
   readonly slices: readonly EndpointSlice[];
   readonly family: IpFamily;
   readonly place: Place;
-  /** Fronts that an older Service has. */
+  /** The fronts that an older Service already claims. */
   readonly lost: ReadonlySet<string>;
   readonly before: Contribution | undefined;
-  /** Addresses of Services at which the node itself answers. */
+  /** The Service addresses that this node's DNS server handles directly. */
   readonly ownDns: ReadonlySet<string>;
-  /** How many sets of its own the Service may have: the kernel looks for a set among all of a table. */
+  /**
+   * The maximum number of sets that the Service may own. The kernel looks up a set by scanning all sets of the table.
+   */
   readonly maxSets: number;
   /** Its ports that this node serves on its own addresses. */
   readonly onNode?: Grant | undefined;
@@ -77,14 +80,14 @@ class Builder {
   readonly #elements = new Map<string, Map<string, string>>();
   readonly #chains = new Map<string, Chain>();
   readonly #sets = new Map<string, NftSet>();
-  /** By the balancer's address: its ports share one chain. */
+  /** Firewall chain names by load balancer address. All ports of an address share one chain. */
   readonly #firewalls = new Map<string, string>();
   readonly #shared = new Set<string>();
   readonly #order = new Map<string, readonly string[]>();
   readonly #udp: { front: Front; backends: readonly string[] }[] = [];
 
   readonly #remembersClients: boolean;
-  /** Rules that return for the clients that the load balancer admits. Undefined: it admits all. */
+  /** The `return` rules for clients in the source ranges. Undefined if all clients are admitted. */
   readonly #admitted: readonly string[] | undefined;
   /** The Service has source ranges, but only of the other family. */
   readonly #isOfOtherFamily: boolean;
@@ -98,7 +101,8 @@ class Builder {
     this.#admitted = ranges.length > 0 || invalid !== undefined ? rules : undefined;
     this.#isOfOtherFamily = ranges.length > 0 && own.length === 0;
     const endpoints = slices.reduce((sum, slice) => sum + (slice.endpoints?.length ?? 0), 0);
-    // Beyond that a client's endpoint is computed from its address: it stays the same until their number changes.
+    // Above the limit, affinity uses a hash of the client's address, which is stable until the number of endpoints
+    // changes.
     this.#remembersClients = (service.spec?.ports?.length ?? 0) * endpoints <= maxSets;
   }
 
@@ -161,7 +165,7 @@ class Builder {
       this.#add(refused, front.key, 'goto reject-it');
       return;
     }
-    // Traffic that may leave the node needs the cluster's; inside with the policy Local nothing may.
+    // With the internal policy Local and no local endpoint, traffic is dropped rather than sent to another node.
     const usesLocal = policy === 'Local';
     if (isInside && usesLocal && local.length === 0) {
       this.#add(refused, front.key, 'drop');
@@ -188,7 +192,8 @@ class Builder {
       this.#chains.set(firewall, { rules: [...this.#admitted, 'drop'] });
       rules.push(`jump ${firewall}`);
     }
-    // The virtual address follows the leader, not the endpoints. Forwarding loses the client's address, but not the request.
+    // The virtual address follows the leader, not the endpoints, so forward its traffic to other nodes. That loses the
+    // client's address but serves the request.
     const virtual = onNode?.virtualAddress;
     if (usesLocal && backends.localReady === 0 && virtual !== undefined && ofFamily(virtual))
       rules.push(`${ip} daddr ${virtual} goto ${this.#target(front, false, cluster, local, 'virtual')}`);
@@ -198,7 +203,7 @@ class Builder {
     this.#add('service-nodeports', front.key, `goto ${name}`);
   }
 
-  /** The chain that picks an endpoint. `variant` tells apart two chains of one front. */
+  /** Returns the chain that picks an endpoint. `variant` distinguishes two chains of one front. */
   #target(
     front: Front,
     usesLocal: boolean,
@@ -224,7 +229,7 @@ class Builder {
   }
 
   #number(set: string, front: Front, backends: readonly string[], from: number): void {
-    // Without the protocol, which the map is for.
+    // The key omits the protocol, because each protocol has its own map.
     const key = front.key.replace(/(?:^| \. )(?:tcp|udp|sctp) \. /, (found) => (found.startsWith(' ') ? ' . ' : ''));
     for (const [i, backend] of backends.entries()) this.#add(set, `${key} . ${from + i}`, backend);
   }
@@ -236,12 +241,12 @@ class Builder {
     const name = this.#firewalls.get(address) ?? `firewall-${this.#id(front.key)}`;
     this.#firewalls.set(address, name);
     const { ip } = words(this.#subject.family);
-    // The balancer's own address: a pod of the node that comes back to itself through it.
+    // Also admit the balancer's own address, the source of local traffic that loops back through it.
     this.#chains.set(name, { rules: [`${ip} saddr ${address} return`, ...this.#admitted, 'drop'] });
     this.#add('firewall-ips', front.key, `goto ${name}`);
   }
 
-  /** Clients return to the endpoint that they had, for as long as the Service says. */
+  /** Builds the ClientIP affinity chain, which sends a client to its previous endpoint until the Service's timeout. */
   #affinityFront(
     front: Front,
     usesLocal: boolean,
@@ -302,7 +307,7 @@ class Builder {
     return name;
   }
 
-  /** A short name that differs for everything that differs; deterministic. */
+  /** Returns a short deterministic ID, hashed from the Service and the arguments. */
   #id(of: Front['port'] | string, more = ''): string {
     const { namespace, name } = this.#subject.service.metadata ?? {};
     const what = typeof of === 'string' ? of : `${of.protocol ?? 'TCP'}/${of.port}`;

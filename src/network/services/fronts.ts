@@ -1,4 +1,4 @@
-/** Where a Service can be reached from a node: its addresses and node ports. Pure. */
+/** Lists a Service's fronts: the addresses, ports and node ports at which a node accepts its traffic. Pure. */
 import { isIPv6 } from 'node:net';
 import type { Service, ServicePort } from '../../api/generated/types/core-v1.ts';
 import { printedAddress } from '../intervals.ts';
@@ -7,14 +7,14 @@ export type FrontKind = 'cluster' | 'external' | 'balancer' | 'nodePort';
 
 export interface Front {
   readonly kind: FrontKind;
-  /** `10.96.0.10 . udp . 53`, or `udp . 30053` of a node port: as nft writes it. */
+  /** The key in nft syntax: `10.96.0.10 . udp . 53`, or `udp . 30053` for a node port. */
   readonly key: string;
   readonly port: ServicePort;
 }
 
 export type IpFamily = 'IPv4' | 'IPv6';
 
-/** Not served through addresses: headless, ExternalName, or somebody else's proxy has it. */
+/** False for headless and ExternalName Services, and for those assigned to another proxy. */
 export function isProxied({ spec, metadata }: Service): boolean {
   if (!spec || spec.type === 'ExternalName' || !spec.clusterIP || spec.clusterIP === 'None') return false;
   return metadata?.labels?.['service.kubernetes.io/service-proxy-name'] === undefined;
@@ -38,7 +38,7 @@ export function frontsOf({ spec, status }: Service, family: IpFamily): Front[] {
         port,
       }));
     const fronts = [...at('cluster', clusterIps), ...at('external', externalIps), ...at('balancer', ingress)];
-    // A node port is on nodes of the families that the Service has.
+    // A node port is served only for the IP families that the Service has.
     if (port.nodePort && clusterIps.length > 0) {
       fronts.push({ kind: 'nodePort', key: `${protocol} . ${port.nodePort}`, port });
     }

@@ -1,7 +1,7 @@
 /**
- * Forgets connections that are still being made to endpoints which nobody is sent to any more. The kernel decides once per flow where it goes, and keeps
- * to that for two minutes: however often the client asks again, and also for a new connection that happens to get the port of one that failed.
- * Forgotten, the next packet goes where the rules say now. Connections that stand are not touched.
+ * Deletes the conntrack entries of half-open connections to removed endpoints. The kernel picks a flow's destination
+ * once and keeps it for two minutes, for retransmissions and also for a new connection that reuses the source port.
+ * Once the entry is deleted, the next packet follows the current rules. Established connections are not affected.
  */
 import { execFile } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -11,13 +11,13 @@ import type { Logger } from '../../lib/logger.ts';
 const run = promisify(execFile);
 const timeoutMs = 10_000;
 const maxOutputBytes = 64 * 2 ** 20;
-/** More endpoints than this that do not answer: whoever is still being connected begins anew. */
+/** Above this many former endpoints, all half-open entries are deleted with one command. */
 const maxCommands = 50;
 
-/** What `conntrack` calls a connection of which only the client's first packet has been seen. */
+/** The conntrack state of a connection that has seen only the client's first packet. */
 const firstStates = { tcp: 'SYN_SENT', sctp: 'CLOSED' } as const;
 
-/** All that Services send connections of one kind to. */
+/** The addresses of all Service endpoints of one family and protocol. */
 export interface Endpoints {
   readonly family: 'ipv4' | 'ipv6';
   readonly protocol: keyof typeof firstStates;
@@ -26,7 +26,7 @@ export interface Endpoints {
 
 const listed = /^(?:tcp|sctp) .*? src=\S+ dst=(\S+) .*? src=(\S+) dst=/;
 
-/** Of what `conntrack -L` prints: those that packets to another address are sent to, without being one of the endpoints. Pure. */
+/** Returns the DNAT targets in a `conntrack -L` listing that are not current endpoints. Pure. */
 export function formerEndpoints(listing: string, { addresses }: Endpoints): string[] {
   const found = new Set<string>();
   for (const line of listing.split('\n')) {
@@ -36,7 +36,7 @@ export function formerEndpoints(listing: string, { addresses }: Endpoints): stri
   return [...found];
 }
 
-/** Never throws: what stays is forgotten by the kernel after two minutes. */
+/** Never throws. An entry that is not deleted expires after two minutes. */
 export async function forgetHalfOpen(endpoints: readonly Endpoints[], logger: Logger): Promise<void> {
   for (const each of endpoints) {
     const { family, protocol } = each;
@@ -52,19 +52,22 @@ async function conntrack(args: string[], logger: Logger): Promise<string> {
     return (await run('conntrack', args, { timeout: timeoutMs, maxBuffer: maxOutputBytes })).stdout;
   } catch (error) {
     const { code, stderr = '' } = error as { code?: string | number; stderr?: string };
-    // It exits with 1 when there was nothing to forget. That it is not installed is said where UDP flows are forgotten.
+    // conntrack exits with 1 if there was nothing to delete. The UDP cleanup reports a missing program.
     if (code !== 'ENOENT' && !(code === 1 && stderr.includes('0 flow entries')))
       logger.warn({ args, reason: stderr.trim() || String(error) }, 'connections to former endpoints not forgotten');
     return '';
   }
 }
 
-/** An endpoint that is there has answered by then, also one that is leaving. */
+/** The delay before a cleanup, in which a live endpoint, even a terminating one, completes its handshakes. */
 const answerMs = 200;
-/** The kernel's table may be long: looking at it takes at most a fifth of the time. */
+/**
+ * The pause after a cleanup, as a multiple of its duration. Scanning a large table then takes at most a fifth of the
+ * time.
+ */
 const restFactor = 4;
 
-/** One look at a time, each at what counts by then. */
+/** Runs one cleanup at a time, each against the then current endpoints. */
 export class HalfOpenFlows {
   readonly #endpoints: () => readonly Endpoints[];
   readonly #forget: typeof forgetHalfOpen;
@@ -78,7 +81,7 @@ export class HalfOpenFlows {
     this.#forget = forget;
   }
 
-  /** Endpoints have gone; the kernel knows. */
+  /** Schedules a cleanup. Call it after endpoints were removed from the kernel's rules. */
   lost(): void {
     this.#isDue = true;
     if (!this.#isLooking) void this.#look();

@@ -1,4 +1,7 @@
-/** Answers load balancers on health-check node ports: 200 where this node has ready endpoints of the Service, else 503. */
+/**
+ * Serves the health check node ports for load balancers: 200 if this node has ready endpoints of the Service, otherwise
+ * 503.
+ */
 import type { Server } from 'node:http';
 import { createServer } from '../../lib/http/node-http.ts';
 import type { Logger } from '../../lib/logger.ts';

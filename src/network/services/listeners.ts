@@ -14,7 +14,7 @@ export interface Listener {
 const tcpListen = '0A';
 const udpUnconnected = '07';
 
-/** `protocols`: of `TCP`, `UDP` and `SCTP`. @throws Error if a table exists but cannot be read */
+/** `protocols` is a subset of `TCP`, `UDP` and `SCTP`. @throws Error if a table exists but cannot be read */
 export async function readListeners(protocols: ReadonlySet<string>, directory = '/proc/net'): Promise<Listener[]> {
   const found: Listener[] = [];
   for (const table of ['tcp', 'tcp6', 'udp', 'udp6']) {
@@ -34,7 +34,7 @@ export async function readListeners(protocols: ReadonlySet<string>, directory = 
   return found;
 }
 
-/** Without the header. A kernel without IPv6 or SCTP lacks those tables. */
+/** Yields the rows after the header, or nothing if the table is missing, as on a kernel without IPv6 or SCTP. */
 async function* rows(file: string): AsyncGenerator<string[]> {
   const input = createReadStream(file, { highWaterMark: 4096 });
   try {

@@ -19,7 +19,7 @@ import type { NetworkChange, NetworkView } from '../view.ts';
 import { type Listener, readListeners } from './listeners.ts';
 
 const pollMs = 2_000;
-/** A program that restarts does not lose its port meanwhile. */
+/** How long a port stays reserved after its listener disappears, so that a restarting program keeps it. */
 const holdMs = 10_000;
 
 export interface NodeBalancerOptions {
@@ -29,7 +29,7 @@ export interface NodeBalancerOptions {
   readonly ownDns: readonly string[];
   readonly clock: Clock;
   readonly logger: Logger;
-  /** The host's listeners have changed: {@link NodeBalancer.decide} would answer differently. */
+  /** Called when the host's listeners changed the result of {@link NodeBalancer.decide}. */
   onChange(): void;
   readonly readListeners?: typeof readListeners | undefined;
 }
@@ -43,7 +43,7 @@ export interface NodeBalancerDecision {
 export class NodeBalancer {
   readonly #options: NodeBalancerOptions;
   readonly #grants = new Map<string, Grant>();
-  /** Of this node's pods, by pod key. */
+  /** The hostPorts of this node's pods, by pod key. */
   readonly #hostPorts = new Map<string, readonly string[]>();
   /** By granted port: when a program last listened there. A port without an entry has not been checked. */
   #listenedMs = new Map<string, number>();
@@ -68,7 +68,7 @@ export class NodeBalancer {
     return this.#granted().some((port) => !this.#listenedMs.has(port));
   }
 
-  /** Never rejects. If the tables cannot be read, the last result stands and no further port is served. */
+  /** Never rejects. If the socket tables cannot be read, the last result remains and no new port is served. */
   async check(): Promise<void> {
     const { clock, logger, ownDns, readListeners: read = readListeners } = this.#options;
     const ports = this.#granted();

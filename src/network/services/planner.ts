@@ -1,6 +1,6 @@
 /**
- * The tables of a node from its view of the cluster. Keeps what each Service contributes, so that a change costs as much as the Services that
- * it touches. No effects: what comes in decides what comes out.
+ * Builds a node's Service tables from its view of the cluster. It caches each Service's contribution, so a change costs
+ * only as much as the Services that it affects. No I/O.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Service } from '../../api/generated/types/core-v1.ts';
@@ -31,14 +31,17 @@ export interface StaleFlows {
   readonly kind: FrontKind;
   readonly front: string;
   readonly kept: readonly string[];
-  /** There was no endpoint before, or nobody knows: flows that were let through without one are stale as well. */
+  /**
+   * The front had no endpoints before, or its previous state is unknown. Flows that passed without NAT are then stale
+   * too.
+   */
   readonly wasEmpty: boolean;
 }
 
 export interface Plan {
   readonly tables: readonly Table[];
   readonly staleFlows: readonly StaleFlows[];
-  /** Some endpoint gets no new connections any more; or it is the first plan, and nobody knows. */
+  /** Whether an endpoint was removed. Also true for the first plan, whose previous state is unknown. */
   readonly hasLost: boolean;
 }
 
@@ -48,7 +51,7 @@ export interface HealthCheck {
   readonly localEndpoints: number;
 }
 
-/** With 5,000 the kernel takes two seconds for the table, and ten times as many take a hundred times as long. */
+/** The kernel takes two seconds to load a table with 5,000 sets, and the time grows quadratically. */
 const maxOwnSets = 4_000;
 
 const families = ['IPv4', 'IPv6'] as const;
@@ -64,15 +67,15 @@ export class ServicePlanner {
   readonly #families = families.map((family) => new FamilyPlanner(family));
   readonly #slices = new Map<string, Set<string>>();
   readonly #dirty = new Set<string>();
-  /** Services whose balancers ask for a node's endpoints. */
+  /** The Services that have a health check node port. */
   readonly #checked = new Set<string>();
-  /** Nodes of which it has changed whether they are suspect. */
+  /** The nodes whose suspect status has changed. */
   readonly #reconsidered = new Set<string>();
   readonly #problems = new Map<string, readonly Problem[]>();
   #place: PlannerPlace = { node: '', zone: undefined, podRanges: [] };
   #onNode: ReadonlyMap<string, Grant> = new Map();
 
-  /** `ownDns`: addresses of Services at which the node itself answers; they are left alone. */
+  /** `ownDns` are Service addresses that this node's DNS server handles. They get no rules. */
   constructor(ownDns: Iterable<string> = []) {
     this.#ownDns = new Set(ownDns);
   }
@@ -90,7 +93,7 @@ export class ServicePlanner {
     this.#dirty.add(now);
   }
 
-  /** Where this node is and which addresses its pods have. */
+  /** Updates this node's name, zone and pod ranges. */
   moved(place: PlannerPlace, services: Iterable<string>): void {
     const { node, zone, suspects } = this.#place;
     if (place.node !== node || place.zone !== zone) for (const key of services) this.#dirty.add(key);
@@ -104,19 +107,19 @@ export class ServicePlanner {
     this.#onNode = served;
   }
 
-  /** Which nodes have most likely just died. */
+  /** Sets the nodes that are suspected to be down. */
   suspected(suspects: ReadonlySet<string>): void {
     for (const node of suspects.symmetricDifference(this.#place.suspects ?? new Set<string>()))
       this.#reconsidered.add(node);
     this.#place = { ...this.#place, suspects };
   }
 
-  /** As of the last plan. */
+  /** The problems found by the last plan. */
   get problems(): Iterable<Problem> {
     return [...this.#problems.values()].flat();
   }
 
-  /** `refusalOf`: why the kernel refuses a Service's rules, if it does. It is asked for changed Services. */
+  /** `refusalOf` returns why the kernel refuses a Service's rules, if it does. It is called for changed Services. */
   plan(input: PlannerInput, refusalOf: (service: Service) => string | undefined = () => undefined): Plan {
     const staleFlows: StaleFlows[] = [];
     this.#reconsider(input);
@@ -165,7 +168,7 @@ export class ServicePlanner {
     return { service, slices, onNode: this.#onNode.get(key), oversize, refusal };
   }
 
-  /** What connections are sent to, by the last plan. */
+  /** Returns the endpoint addresses of the last plan. */
   endpoints(): Endpoints[] {
     return this.#families.flatMap((family) => family.endpoints());
   }
@@ -181,7 +184,7 @@ export class ServicePlanner {
     nodes.clear();
   }
 
-  /** Ports at which balancers ask whether this node has endpoints of a Service, as of the last plan. */
+  /** Returns the number of ready local endpoints for each health check node port. */
   healthChecks(input: PlannerInput): Map<number, HealthCheck> {
     const checks = new Map<number, HealthCheck>();
     for (const key of this.#checked) {
@@ -205,7 +208,10 @@ type Subject = {
   readonly service: Service | undefined;
   readonly slices: readonly EndpointSlice[];
   readonly onNode: Grant | undefined;
-  /** Either closes the Service. A refused one keeps its fronts, so that no other Service gets its traffic. */
+  /**
+   * If `oversize` or `refusal` is set, the Service forwards nothing. A refused Service keeps its fronts, so that no
+   * other Service gets its traffic.
+   */
   readonly oversize: string | undefined;
   readonly refusal: string | undefined;
 };
@@ -214,11 +220,11 @@ class FamilyPlanner {
   readonly #family: IpFamily;
   readonly #tables: TablePlanner;
   readonly #contributions = new Map<string, Contribution>();
-  /** Who claims a front, oldest first: two Services may name the same external address. */
+  /** The Services that claim each front, oldest first. Two Services may name the same external address. */
   readonly #claims = new Map<string, { key: string; since: string }[]>();
   readonly #fronts = new Map<string, readonly string[]>();
   #isUsed: boolean;
-  /** Of all Services that remember their clients. */
+  /** The total number of session affinity sets of all Services. */
   #ownSets = 0;
   #hasLost = true;
 
@@ -264,7 +270,7 @@ class FamilyPlanner {
     return stale;
   }
 
-  /** Whether endpoints have gone since this was asked last. */
+  /** Returns whether endpoints were removed since the last call. */
   takeLost(): boolean {
     const lost = this.#hasLost && this.#isUsed;
     if (this.#isUsed) this.#hasLost = false;
@@ -289,7 +295,7 @@ class FamilyPlanner {
     return this.#tables.table(own);
   }
 
-  /** Returns the others whose claims count now, or do not count any more. */
+  /** Updates a Service's claims on fronts. Returns the other Services that may have gained or lost a front. */
   #claim(key: string, service: Service | undefined): string[] {
     const fronts = service && isProxied(service) ? frontsOf(service, this.#family).map((front) => front.key) : [];
     const touched: string[] = [];
@@ -315,7 +321,7 @@ class FamilyPlanner {
   }
 }
 
-/** Parts with equal content stay the same object, which whoever compares tables looks at first. */
+/** Reuses the previous object for parts with equal content, so that the table diff can skip them by reference. */
 function unchangedParts(next: Contribution, before: Contribution | undefined): Contribution {
   if (!before) return next;
   const elements = new Map(next.elements);
