@@ -7,7 +7,7 @@ const address = '192.0.2.1';
 const given = (holder: string, revision: number) => new Map([[address, { address, holder, revision }]]);
 
 describe('AddressBook', () => {
-  it('holds what masters gave, without any word for as long as that lasts', () => {
+  it('holds the addresses that the masters assigned', () => {
     const book = new AddressBook('a');
     expect(book.held()).toEqual([]);
     expect(book.give(given('a', 5))).toEqual(new Map());
@@ -15,7 +15,7 @@ describe('AddressBook', () => {
     expect(book.held()).toEqual([address]);
   });
 
-  it('lets go by a newer generation only, and of equal ones the lower name wins', () => {
+  it('releases an address only for a newer claim, and the lower node name wins a tie', () => {
     const book = new AddressBook('b');
     book.give(given('b', 5));
     book.tell([{ address, holder: 'c', revision: 4 }], 0);
@@ -29,7 +29,7 @@ describe('AddressBook', () => {
     expect([other.held(), other.newest(address)?.holder]).toEqual([[], 'c']);
   });
 
-  it('is given an address by masters only, and says from whom it came', () => {
+  it('accepts an address only from the masters, and reports its previous holder', () => {
     const book = new AddressBook('a');
     book.give(given('b', 5));
     book.tell([{ address, holder: 'a', revision: 6 }], 0);
@@ -38,7 +38,7 @@ describe('AddressBook', () => {
     expect(book.held()).toEqual([address]);
   });
 
-  it('believes masters that know better, or know of nothing for long', () => {
+  it("drops a peer's claim once a master's revision covers it or does not confirm it for 10 s", () => {
     const book = new AddressBook('a');
     book.give(given('a', 5));
     book.tell([{ address, holder: 'b', revision: 9 }], 0);
@@ -52,7 +52,7 @@ describe('AddressBook', () => {
     expect(book.held()).toEqual([address]);
   });
 
-  it('yields until it takes back or masters move the address', () => {
+  it('keeps an address yielded until it is reclaimed or the masters reassign it', () => {
     const book = new AddressBook('a');
     book.give(given('a', 5));
     book.yield(address);
@@ -65,7 +65,7 @@ describe('AddressBook', () => {
   });
 
   it.each(Array.from({ length: 200 }, (_, seed) => seed))(
-    'has one holder whenever nodes have talked (seed %i)',
+    'at most one of two nodes holds an address after they exchange claims (seed %i)',
     (seed) => {
       const prng = new Prng(seed);
       const below = (count: number) => prng.uint32() % count;

@@ -3,7 +3,7 @@ import { announcement, probe, readClaim } from './link-frames.ts';
 
 const mac = '02:00:00:00:00:0a';
 
-it('an announcement is a claim, of either family', () => {
+it('an IPv4 or IPv6 announcement is read as a claim', () => {
   expect(readClaim(announcement('192.0.2.1', mac))).toEqual({ address: '192.0.2.1', mac });
   expect(readClaim(announcement('2001:db8::1', mac))).toEqual({ address: '2001:db8::1', mac });
 });
@@ -13,7 +13,7 @@ it('a probe claims nothing', () => {
   expect(readClaim(probe('2001:db8::1', mac))).toBeUndefined();
 });
 
-it('has the bytes that the standards want', () => {
+it('frames match the wire format of the RFCs', () => {
   expect(announcement('192.0.2.1', mac).toString('hex')).toBe(
     `ffffffffffff02000000000a08060001080006040001${'02000000000a'}c0000201${'0'.repeat(12)}c0000201`,
   );
@@ -26,7 +26,7 @@ it('has the bytes that the standards want', () => {
   expect(sum).toBe(0xffff);
 });
 
-it('takes no frame for a claim that is cut short, of another protocol or from behind a router', () => {
+it('ignores frames that are truncated, routed or of another protocol', () => {
   const whole = announcement('2001:db8::1', mac);
   for (let length = 0; length < 78; length++) expect(readClaim(whole.subarray(0, length))).toBeUndefined();
   const routed = Buffer.from(whole);

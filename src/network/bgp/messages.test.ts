@@ -21,8 +21,8 @@ const open: Open = {
 const body = (message: Buffer) => message.toString('hex', 19);
 const path = { nextHop: '192.0.2.7', asn: 64_512, isInternal: false, hasFourByteAsn: true };
 
-describe('messages', () => {
-  it('are read as they were written, however they arrive', () => {
+describe('BGP messages', () => {
+  it('decode correctly however the stream is split', () => {
     const bytes = Buffer.concat([encodeOpen({ ...open, hasRestarted: true }), keepalive, encodeNotification(6, 2)]);
     const expected = [
       { type: 'open', open },
@@ -37,7 +37,7 @@ describe('messages', () => {
     }
   });
 
-  it('of a router without extensions speak of IPv4', () => {
+  it('an OPEN without capabilities implies IPv4', () => {
     const old = Buffer.from(`${'ff'.repeat(16)}001d0104fc01005ac000020100`, 'hex');
     expect(decodeMessages(old).messages).toEqual([
       {
@@ -47,7 +47,7 @@ describe('messages', () => {
     ]);
   });
 
-  it('that make no sense are refused with a code', () => {
+  it('that are malformed are rejected with the right error code', () => {
     const broken = (change: (bytes: Buffer) => void) => {
       const bytes = encodeOpen(open);
       change(bytes);
@@ -61,8 +61,8 @@ describe('messages', () => {
   });
 });
 
-describe('updates', () => {
-  it('announce single addresses, with the way to them', () => {
+describe('UPDATE messages', () => {
+  it('announce and withdraw host routes with their path attributes', () => {
     const [message, ...more] = encodeAnnouncements(['198.51.100.1', '198.51.100.2'], path);
     expect(more).toEqual([]);
     // ORIGIN, AS_PATH and NEXT_HOP, then two prefixes of 32 bits.
@@ -81,14 +81,14 @@ describe('updates', () => {
     expect(body(encodeEndOfRoutes('IPv4'))).toBe('00000000');
   });
 
-  it('name large numbers twice where the router knows only small ones, and none within one system', () => {
+  it('add AS4_PATH for a router without four-byte ASNs, and have an empty AS_PATH for iBGP', () => {
     const large = { ...path, asn: 4_200_000_000, hasFourByteAsn: false };
     expect(body(encodeAnnouncements(['198.51.100.1'], large)[0]!)).toMatch(/5002000402015ba0.*d01100060201fa56ea00/);
     const internal = { ...path, isInternal: true };
     expect(body(encodeAnnouncements(['198.51.100.1'], internal)[0]!)).toMatch(/50020000.*5005000400000064/);
   });
 
-  it('of IPv6 carry their routes in an attribute', () => {
+  it('carry IPv6 routes in multiprotocol attributes', () => {
     const nextHop = '2001:db8::7';
     const [message] = encodeAnnouncements(['2001:db8:1::1'], { ...path, nextHop });
     const reachable = `00020110${'20010db8'}${'0'.repeat(22)}070080${'20010db80001'}${'0'.repeat(18)}01`;
@@ -97,7 +97,7 @@ describe('updates', () => {
     expect(body(encodeEndOfRoutes('IPv6'))).toBe('00000007900f0003000201');
   });
 
-  it('are as many as they need to stay below the limit', () => {
+  it('are split to stay within the message size limit', () => {
     for (const prefix of ['198.51.', '2001:db8::']) {
       const addresses = Array.from(
         { length: 2_000 },

@@ -58,7 +58,7 @@ function start() {
   return { session, clock, states, connections };
 }
 
-it('announces once both sides have agreed, then what changes, and stays in touch', async () => {
+it('announces routes once the session is established, then sends only changes and keepalives', async () => {
   const { session, clock, states, connections } = start();
   const [connection] = connections;
   session.announce(['198.51.100.1']);
@@ -77,7 +77,7 @@ it('announces once both sides have agreed, then what changes, and stays in touch
   expect(await connection!.heard()).toEqual(['6/3']);
 });
 
-it('ends with a router that is silent, and tries again with growing pauses', async () => {
+it('closes the session when the hold timer expires, and reconnects with backoff', async () => {
   const { clock, states, connections } = start();
   await connections[0]!.heard();
   await connections[0]!.write(Buffer.concat([encodeOpen(router), keepalive]));
@@ -102,7 +102,7 @@ it.each<[string, Partial<Open>, string, string]>([
   expect([await connections[0]!.heard(), states]).toEqual([[code], [{ isUp: false, problem }]]);
 });
 
-it('says why a router refuses', async () => {
+it("explains a router's NOTIFICATION", async () => {
   const { states, connections } = start();
   await connections[0]!.write(encodeNotification(2, 2));
   expect(states[0]!.problem).toContain('it expects another autonomous system');

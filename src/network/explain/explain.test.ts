@@ -81,7 +81,7 @@ describe('explain', () => {
     expect(text('10.96.0.9:http', 'b/client')).toBe(text('service/web:80', 'b/client'));
   });
 
-  it('names the policies that drop it, and the rule that lets it pass', () => {
+  it('names the policies that drop a packet, or the rule that allows it', () => {
     expect(text('pod/web:8080', 'b/client', [deny])).toMatchInlineSnapshot(`
       "from pod b/client (10.1.1.7) on node n2
       to pod a/web (10.1.0.5) on node n1, over the network to 192.0.2.1
@@ -96,7 +96,7 @@ describe('explain', () => {
     expect(text('pod/web:8081', undefined, [allow(8081)])).toMatch(/DROPPED/);
   });
 
-  it('says why nobody answers', () => {
+  it('explains why a target is unreachable', () => {
     expect(text('service/web:81', 'b/client')).toContain('no port 81 for tcp');
     expect(
       text('service/gone', 'b/client', [put('services', 'a/gone', { spec: { clusterIP: '10.96.0.8' } })]),
@@ -106,7 +106,7 @@ describe('explain', () => {
     expect(() => text('nothing')).toThrow('there is no pod with an address and no Service "a/nothing"');
   });
 
-  it('knows that policies allow the DNS by its labels', () => {
+  it('matches egress policies against the labels of kube-dns', () => {
     const out = (k8sApp: string) =>
       policy('b/out', {
         podSelector: {},
@@ -137,7 +137,7 @@ describe('explain with host firewalls', () => {
     expect(behind(closedAt(['input']))).toEqual({ lines: expect.any(Array), reaches: true });
   });
 
-  it('promises nothing where it cannot know', () => {
+  it('marks the result uncertain if a firewall is unknown or may drop the packet', () => {
     expect(behind(closedAt(['forward'], true)).isUncertain).toBe(true);
     expect(behind(closedAt(['input']), '10.96.0.10:53').isUncertain).toBe(true);
     expect(behind('no answer').isUncertain).toBe(true);

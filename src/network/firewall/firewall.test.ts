@@ -19,7 +19,7 @@ describe('planFilterTable', () => {
     expect(plan('-P FORWARD ACCEPT', '-A FORWARD -s 192.0.2.1/32 -j DROP')).toEqual([]);
   });
 
-  it("comes after Docker's rules, and then changes nothing", () => {
+  it("appends after Docker's rules, and is idempotent", () => {
     const docker = ['-P FORWARD DROP', '-N DOCKER-USER', '-A FORWARD -j DOCKER-USER', '-A DOCKER-USER -j RETURN'];
     expect(plan(...docker)).toEqual(ours);
     expect(plan(...docker, ...ours)).toEqual([]);
@@ -32,7 +32,7 @@ describe('planFilterTable', () => {
     );
   });
 
-  it('moves in front of a chain that has begun to drop everything', () => {
+  it('moves its jump in front of a chain that drops everything', () => {
     const lines = ['-P FORWARD ACCEPT', '-N last', '-A last -j DROP', '-A FORWARD -j last', ...ours];
     expect(describeFilterTable(table(...lines), 'iptables')?.closed).toEqual(['forward']);
     expect(plan(...lines)).toEqual(['-D FORWARD -j TRIMAST-FORWARD', '-I FORWARD 1 -j TRIMAST-FORWARD']);

@@ -22,7 +22,7 @@ describe('withParts', () => {
     expect(keys.sort((a, b) => a - b)).toEqual(Array.from({ length: 1_000 }, (_, i) => i));
   });
 
-  it('makes values whose difference is what was changed, and leaves the one before as it was', () => {
+  it('the diff contains only the changed elements, and the previous value is not mutated', () => {
     const next = withParts(
       many,
       new Map([
@@ -38,7 +38,7 @@ describe('withParts', () => {
     expect(changes(table(next), table(many))).toHaveLength(2);
   });
 
-  it('is the same value where nothing changes', () => {
+  it('returns the same object if nothing changes', () => {
     expect(withParts(many, new Map([['nobody', undefined]]))).toBe(many);
     expect(withParts(many, new Map())).toBe(many);
   });

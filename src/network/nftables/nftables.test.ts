@@ -43,7 +43,7 @@ describe('changes', () => {
     ]);
   });
 
-  it('declares what is new before anything refers to it, and empties what refers to something before that goes', () => {
+  it('declares new objects before referencing them, and removes references before deleting objects', () => {
     const from = table({ old: { rules: ['ip saddr @s drop'] } }, { m: verdicts({ x: 'goto old' }), s: affinity });
     const to = table({ new: { rules: ['drop'] } }, { m: verdicts({ x: 'goto new' }) });
     expect(changes(from, to)).toEqual([
@@ -57,7 +57,7 @@ describe('changes', () => {
     ]);
   });
 
-  it('replaces the table, but keeps what packets put into it, when a hook changed', () => {
+  it('recreates a chain whose hook changed, but keeps dynamic sets', () => {
     const from = table({ a: { hook: prerouting, rules: ['drop'] } }, { s: affinity });
     const to = table({ a: { hook: { ...prerouting, priority: -90 }, rules: ['drop'] } }, { s: affinity });
     expect(changes(from, to)).toEqual([
@@ -73,7 +73,7 @@ describe('changes', () => {
 describe('replace', () => {
   const wanted = table({ a: { rules: ['drop'] } }, { m: verdicts({ x: 'goto a' }), s: affinity });
 
-  it('makes the table anew where nothing is known of it', () => {
+  it('recreates the table if its current state is unknown', () => {
     expect(replace(wanted, undefined).slice(0, 4)).toEqual([
       'add table ip t',
       'delete table ip t',
@@ -82,7 +82,7 @@ describe('replace', () => {
     ]);
   });
 
-  it('takes over what a program before it has left', () => {
+  it('takes over a table left by a previous process', () => {
     const present = parsePresent(
       JSON.stringify({
         nftables: [
@@ -107,7 +107,7 @@ describe('replace', () => {
 });
 
 describe('ForeignChanges', () => {
-  it('tells whose tables another program changed', () => {
+  it('reports the tables that another program changed', () => {
     const foreign = new ForeignChanges('trimast-nft');
     const findings = [
       'add rule ip t n10 counter packets 0 bytes 0',
@@ -160,7 +160,7 @@ describe('Nftables', () => {
     nft.start();
   });
 
-  it('applies the first state as a whole, then only what differs, and leaves out states that came too late', async () => {
+  it('applies the first state in full, then only diffs, and skips superseded states', async () => {
     await nft.set(table({ a: { rules: ['drop'] } }));
     expect(scripts[0]?.slice(0, 3)).toEqual(['add table ip t', 'delete table ip t', 'add table ip t']);
     const overtaken = nft.set(table({ a: { rules: ['accept'] } }));
@@ -168,7 +168,7 @@ describe('Nftables', () => {
     expect(scripts.slice(1)).toEqual([['flush chain ip t a', 'add rule ip t a return']]);
   });
 
-  it('makes everything anew at once when a difference is refused', async () => {
+  it('replaces the whole table immediately when a diff is rejected', async () => {
     await nft.set(table({ a: { rules: ['drop'] } }));
     fail = new Error('No such file or directory');
     await nft.set(table({ a: { rules: ['accept'] } }));
@@ -176,7 +176,7 @@ describe('Nftables', () => {
     expect(scripts[1]).toContain('delete table ip t');
   });
 
-  it('tries again after a pause what is refused as a whole', async () => {
+  it('retries a rejected full table after a delay', async () => {
     fail = new Error('syntax error');
     const done = nft.set(table({ a: { rules: ['drop'] } }));
     await turns();
@@ -203,7 +203,7 @@ describe('Nftables', () => {
     expect(refusals).toBe(1);
   });
 
-  it('puts right what another program changed, says so, and does not fight without a pause', async () => {
+  it('repairs and reports changes by another program, with a pause between repairs', async () => {
     await nft.set(table({ a: { rules: ['drop'] } }));
     line('delete table ip t');
     line('# new generation 3 by process 7 (nft)');
@@ -219,7 +219,7 @@ describe('Nftables', () => {
     expect(scripts).toHaveLength(3);
   });
 
-  it('leaves alone what it changed itself', async () => {
+  it('ignores its own changes', async () => {
     await nft.set(table({ a: { rules: ['drop'] } }));
     line('add chain ip t a');
     line('# new generation 2 by process 7 (trimast-nft)');
@@ -227,7 +227,7 @@ describe('Nftables', () => {
     expect(scripts).toHaveLength(1);
   });
 
-  it('notices that a table is gone even if nobody said so', async () => {
+  it('detects a missing table by polling, without a monitor event', async () => {
     await nft.set(table({ a: { rules: ['drop'] } }));
     clock.advance(60_000);
     await turns();

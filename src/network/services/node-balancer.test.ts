@@ -72,7 +72,7 @@ beforeEach(async () => {
 });
 afterEach(() => proxy.stop());
 
-test('a program of the host keeps its port, also over a restart, and gets it back', async () => {
+test('a host program keeps its port across its restart, and regains it when it listens again', async () => {
   const sshd = [{ port: 'TCP/22', address: '::' }];
   listeners = sshd;
   await publish();
@@ -118,7 +118,7 @@ test('with the policy Local and no endpoint here, only the virtual address is fo
   expect(rules).not.toContain('192.0.2.100');
 });
 
-test('source ranges of another address family admit nobody', async () => {
+test('source ranges of only the other address family admit no clients', async () => {
   await publish({ loadBalancerSourceRanges: ['2001:db8::/32'] });
   expect(rules).toMatch(/chain firewall-[0-9a-f]{16} \{\s+drop\s/);
 });
