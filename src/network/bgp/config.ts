@@ -34,11 +34,11 @@ export function bgpProblem({ asn, peers }: BgpConfig): { field: string; problem:
   for (const [i, peer] of peers.entries()) {
     const { address, port = defaultPort, holdSeconds = defaultHoldSeconds } = peer;
     const at = (field: string) => `peers[${i}].${field}`;
-    if (isIP(address) === 0) return { field: at('address'), problem: `is "${address}", which is no IP address` };
+    if (isIP(address) === 0) return { field: at('address'), problem: `is "${address}", which is not an IP address` };
     if (!isAsn(peer.asn)) return { field: at('asn'), problem: asnProblem(peer.asn) };
-    if (holdSeconds < 3) return { field: at('holdSeconds'), problem: `is ${holdSeconds}, but must be 3 at least` };
+    if (holdSeconds < 3) return { field: at('holdSeconds'), problem: `is ${holdSeconds}, but must be at least 3` };
     const place = `${address} ${port}`;
-    if (places.has(place)) return { field: at('address'), problem: `is "${address}", which another peer has already` };
+    if (places.has(place)) return { field: at('address'), problem: `is "${address}", which another peer already uses` };
     places.add(place);
   }
   return undefined;

@@ -109,8 +109,10 @@ export function decodeMessages(bytes: Buffer): { messages: Message[]; rest: Buff
   let rest = bytes;
   while (rest.length >= headerBytes) {
     const length = rest.readUInt16BE(16);
-    if (rest.subarray(0, 16).some((byte) => byte !== 0xff)) throw new BgpError(1, 1, 'this is no BGP');
-    if (length < headerBytes || length > maxMessageBytes) throw new BgpError(1, 2, `a message has ${length} bytes`);
+    if (rest.subarray(0, 16).some((byte) => byte !== 0xff))
+      throw new BgpError(1, 1, 'the peer sent data that is not BGP');
+    if (length < headerBytes || length > maxMessageBytes)
+      throw new BgpError(1, 2, `a message has an invalid length of ${length} bytes`);
     if (rest.length < length) break;
     messages.push(decode(rest[18]!, rest.subarray(headerBytes, length)));
     rest = rest.subarray(length);
@@ -123,7 +125,7 @@ function decode(type: number, body: Buffer): Message {
     case types.open:
       return { type: 'open', open: decodeOpen(body) };
     case types.notification:
-      if (body.length < 2) throw new BgpError(1, 2, 'a notification is cut short');
+      if (body.length < 2) throw new BgpError(1, 2, 'a NOTIFICATION message is truncated');
       return { type: 'notification', code: body[0]!, subcode: body[1]!, text: shutdownText(body) };
     case types.keepalive:
       return { type: 'keepalive' };
@@ -132,12 +134,12 @@ function decode(type: number, body: Buffer): Message {
     case types.refresh:
       return { type: 'refresh' };
     default:
-      throw new BgpError(1, 3, `a message is of type ${type}, which nobody knows`);
+      throw new BgpError(1, 3, `a message has the unknown type ${type}`);
   }
 }
 
 function decodeOpen(body: Buffer): Open {
-  if (body.length < 10 || body.length < 10 + body[9]!) throw new BgpError(1, 2, 'an OPEN is cut short');
+  if (body.length < 10 || body.length < 10 + body[9]!) throw new BgpError(1, 2, 'an OPEN message is truncated');
   if (body[0] !== 4) throw new BgpError(2, 1, `the router speaks BGP ${body[0]}, not 4`);
   let asn = body.readUInt16BE(1);
   let hasFourByteAsn = false;
@@ -172,7 +174,8 @@ function typed(bytes: Buffer): [type: number, value: Buffer][] {
   const found: [number, Buffer][] = [];
   for (let at = 0; at < bytes.length; ) {
     const end = at + 2 + (bytes[at + 1] ?? 0);
-    if (at + 2 > bytes.length || end > bytes.length) throw new BgpError(2, 0, 'an option of an OPEN is cut short');
+    if (at + 2 > bytes.length || end > bytes.length)
+      throw new BgpError(2, 0, 'an option of an OPEN message is truncated');
     found.push([bytes[at]!, bytes.subarray(at + 2, end)]);
     at = end;
   }

@@ -136,11 +136,11 @@ export class BgpSession {
       return;
     }
     if (message.type === 'open') {
-      if (this.#router) throw new BgpError(5, 0, 'the router opens the session twice');
+      if (this.#router) throw new BgpError(5, 0, 'the router sent a second OPEN message');
       this.#router = this.#checked(message.open);
       this.#socket?.write(keepalive);
       this.#keepAlive();
-    } else if (!this.#router) throw new BgpError(5, 0, 'the router does not begin with an OPEN');
+    } else if (!this.#router) throw new BgpError(5, 0, "the router's first message was not an OPEN");
     this.#hold();
     if (message.type === 'keepalive' && !this.#isUp) this.#begin();
     if (message.type === 'refresh') this.#refresh();
@@ -161,9 +161,9 @@ export class BgpSession {
     if (open.asn !== peer.asn)
       throw new BgpError(2, 2, `the router is of the autonomous system ${open.asn}, not ${peer.asn}`);
     if (open.routerId === '0.0.0.0' || (open.routerId === routerId && open.asn === this.#options.asn))
-      throw new BgpError(2, 3, `the router's identifier is ${open.routerId}, which cannot be`);
+      throw new BgpError(2, 3, `the router's identifier ${open.routerId} is invalid or equals this node's`);
     if (open.holdSeconds === 1 || open.holdSeconds === 2)
-      throw new BgpError(2, 6, `the router wants to hear from this node every ${open.holdSeconds} s`);
+      throw new BgpError(2, 6, `the router proposes a hold time of ${open.holdSeconds} s, but the minimum is 3 s`);
     return open;
   }
 

@@ -156,7 +156,7 @@ export class Nftables {
       if (repairing) {
         kept.repairing = kept.disturbances !== disturbances;
         kept.notBeforeMs = clock.monotonicMs() + repairPauseMs;
-        logger.warn({ table: name }, 'rules were changed by somebody else and have been put right');
+        logger.warn({ table: name }, 'another program changed the rules; they have been restored');
         this.#options.onRepaired?.(name);
       }
       for (const resolve of waiting) resolve();
@@ -192,7 +192,7 @@ export class Nftables {
         else if (finding) void this.#check();
       },
       (reason) => {
-        logger.warn({ reason }, 'the watch for changes of the rules ended and begins anew');
+        logger.warn({ reason }, 'nft monitor exited and will be restarted');
         this.#stops.splice(this.#stops.indexOf(stop), 1);
         this.#later(monitorPauseMs, () => {
           this.#monitor();

@@ -138,7 +138,7 @@ export class PolicyEnforcer {
       });
       const cancel = clock.setTimer(protectMs, () => {
         end();
-        reject(new Error('no master has told this node of the network policies yet'));
+        reject(new Error('this node has not received the network policies from a master yet'));
       });
     });
   }

@@ -64,7 +64,10 @@ async function conntrack(args: readonly string[], logger: Logger): Promise<strin
     // conntrack exits with 1 if there was nothing to delete.
     if (code === 1 && stderr.includes('0 flow entries')) return '';
     if (code !== 'ENOENT')
-      logger.warn({ args, reason: stderr.trim() || String(error) }, 'stale UDP flows not forgotten');
+      logger.warn(
+        { args, reason: stderr.trim() || String(error) },
+        'failed to delete the conntrack entries of stale UDP flows',
+      );
     else if (!reportedMissing) {
       logger.warn('the program "conntrack" is not installed: stale UDP flows of Services stay');
       reportedMissing = true;

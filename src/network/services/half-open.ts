@@ -54,7 +54,10 @@ async function conntrack(args: string[], logger: Logger): Promise<string> {
     const { code, stderr = '' } = error as { code?: string | number; stderr?: string };
     // conntrack exits with 1 if there was nothing to delete. The UDP cleanup reports a missing program.
     if (code !== 'ENOENT' && !(code === 1 && stderr.includes('0 flow entries')))
-      logger.warn({ args, reason: stderr.trim() || String(error) }, 'connections to former endpoints not forgotten');
+      logger.warn(
+        { args, reason: stderr.trim() || String(error) },
+        'failed to delete the conntrack entries of connections to removed endpoints',
+      );
     return '';
   }
 }

@@ -47,7 +47,7 @@ export class HealthCheckServers {
     });
     server.maxConnections = maxConnections;
     server.on('error', (error) => {
-      this.#logger.warn({ port, reason: error.message }, 'no health checks on this node port');
+      this.#logger.warn({ port, reason: error.message }, 'cannot serve health checks on this node port');
       if (this.#servers.get(port) === server) this.#servers.delete(port);
     });
     this.#servers.set(port, server);
