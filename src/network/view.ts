@@ -1,7 +1,10 @@
 /**
- * The cluster's network as this node knows it: Services, EndpointSlices, policies, namespaces, nodes, and pods that have an address. One place
- * for the service proxy, the names and the policies. Invariants: but for a full set (the cluster may have been restored) an object never
- * goes back to an older state; subscribers see each message of a master as one change, after the view has taken all of it in.
+ * This node's view of the cluster network: Services, EndpointSlices, policies, namespaces, nodes, and pods that have an
+ * address. The service proxy, DNS and policy enforcement share it.
+ *
+ * Invariants:
+ * - An object never reverts to an older state, except in a full set, because the cluster may have been restored.
+ * - Subscribers see each message from a master as one batch, after the view has applied all of it.
  */
 import type { Namespace, Node, Pod, Service } from '../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../api/generated/types/discovery-v1.ts';
@@ -21,7 +24,7 @@ export interface NetworkObjects {
 
 export type NetworkResource = keyof NetworkObjects;
 
-/** `old` and `object`: before and after; undefined: not there. */
+/** `old` and `object` are the states before and after the change; undefined if the object is absent. */
 export type NetworkChange = {
   readonly [R in NetworkResource]: {
     readonly resource: R;
@@ -32,10 +35,12 @@ export type NetworkChange = {
   };
 }[NetworkResource];
 
-/** `complete`: a whole set has been taken in; before that, what is missing may just not have been told yet. */
+/**
+ * `complete` is true once a full set has been applied. Until then, a missing object may simply not have arrived yet.
+ */
 export type NetworkListener = (changes: readonly NetworkChange[], complete: boolean) => void;
 
-/** One object as a master, or the file of what was known, tells it. */
+/** One object update from a master or from the saved view. An undefined `object` is a deletion. */
 export interface ToldObject {
   readonly resource: string;
   readonly key: string;
@@ -71,7 +76,7 @@ export class NetworkView {
   #suspects: ReadonlySet<string> = new Set();
   #revision = 0n;
   #complete = false;
-  /** Per resource, what the full set under way has named so far. */
+  /** The keys received so far in the current full set, by resource. */
   #seen: Record<NetworkResource, Set<string>> | undefined;
 
   constructor() {
@@ -84,7 +89,7 @@ export class NetworkView {
     this.pods = this.#maps.pods;
   }
 
-  /** Up to which everything is known; 0 before the first full set. */
+  /** The revision up to which the view is complete; 0 before the first full set. */
   get revision(): bigint {
     return this.#revision;
   }
@@ -93,7 +98,10 @@ export class NetworkView {
     return this.#complete;
   }
 
-  /** What is there already is told as one change, at once, unless there is nothing. Returns how to end it. */
+  /**
+   * Subscribes to changes, and immediately delivers any existing objects as one batch. Returns the function that
+   * unsubscribes.
+   */
   subscribe(listener: NetworkListener): () => void {
     this.#listeners.add(listener);
     const present = networkResources.flatMap((resource) =>
@@ -103,13 +111,13 @@ export class NetworkView {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Routers that know the way to addresses of load balancers; undefined: there are none. */
+  /** The BGP routers to which load balancer addresses are announced, if any. */
   bgp: BgpConfig | undefined;
 
-  /** As the last master that had the setting sent it. */
+  /** The encryption settings from the last master that sent them. */
   encryption: EncryptionSettings | undefined;
 
-  /** Nodes that new connections should avoid: a hint, never kept. */
+  /** Nodes that new connections should avoid. This is only a hint and is not persisted. */
   get suspects(): ReadonlySet<string> {
     return this.#suspects;
   }
@@ -120,18 +128,20 @@ export class NetworkView {
     for (const listener of this.#suspectListeners) listener();
   }
 
-  /** Calls back when {@link suspects} has changed. Returns how to end it. */
+  /** Calls `listener` when {@link suspects} changes. Returns the function that unsubscribes. */
   onSuspects(listener: () => void): () => void {
     this.#suspectListeners.add(listener);
     return () => this.#suspectListeners.delete(listener);
   }
 
-  /** A stream begins. `full`: what it does not name until the first revision is gone. */
+  /** Starts a stream. With `full`, objects that it does not list before its first revision are deleted. */
   begin(full: boolean): void {
     this.#seen = full ? perResource(() => new Set<string>()) : undefined;
   }
 
-  /** Takes in one message; `revision` 0: more of the same follows. Resources that this version does not know are left out. */
+  /**
+   * Applies one message. `revision` 0 means that more messages of the same batch follow. Unknown resources are ignored.
+   */
   apply(told: readonly ToldObject[], revision: bigint): void {
     const changes: NetworkChange[] = [];
     for (const { resource, key, object } of told) {

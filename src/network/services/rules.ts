@@ -1,11 +1,14 @@
-/** The chains that all Services of a table share, and the words of each family. Pure. */
+/** The chains that all Services of a table share, and the nft keywords of each IP family. Pure. */
 import type { Chain } from '../nftables/index.ts';
 import type { IpFamily } from './fronts.ts';
 
-/** A bit of the packet mark (upstream's as well): the packet must leave with this node's address, or its answer would not come back here. */
+/**
+ * The packet mark bit that requests masquerading, so that replies return through this node. kube-proxy uses the same
+ * bit.
+ */
 export const masqueradeBit = '0x4000';
 export const markForMasquerade = `meta mark set meta mark or ${masqueradeBit}`;
-/** Numbers of a front's local endpoints begin here, below are those of all. */
+/** The first index of a front's local endpoints. Lower indexes hold its cluster-wide endpoints. */
 export const localOffset = 1 << 16;
 
 export function words(family: IpFamily) {
@@ -18,7 +21,7 @@ type Entrance = 'inside' | 'outside' | 'nodeport';
 export const protocols = ['tcp', 'udp', 'sctp'] as const;
 export type Protocol = (typeof protocols)[number];
 
-/** Everything about the chain is in its name. `usesLocal`: traffic from outside of the cluster stays on the node. */
+/** Returns a name that fully determines the chain's rules. `usesLocal` means that the traffic policy is Local. */
 export function sharedChainName(
   entrance: Entrance,
   protocol: Protocol,
@@ -29,7 +32,7 @@ export function sharedChainName(
   return `${entrance}-${protocol}-${cluster}${usesLocal ? `-local-${local}` : ''}${byClient ? `-${byClient}` : ''}`;
 }
 
-/** @throws Error for a name that {@link sharedChainName} did not make */
+/** Builds the chain for a name. @throws Error if the name is not from {@link sharedChainName} */
 export function sharedChain(name: string, family: IpFamily): Chain {
   const match = /^(inside|outside|nodeport)-(tcp|udp|sctp)-(\d+)(?:-local-(\d+))?(-by-client)?$/.exec(name);
   if (!match) throw new Error(`not a shared chain: ${name}`);
@@ -46,7 +49,7 @@ export function sharedChain(name: string, family: IpFamily): Chain {
   if (entrance === 'inside')
     return {
       rules: [
-        // Hosts and strangers: the answer has to pass here again.
+        // Masquerade sources other than local pods, so that replies pass through this node.
         `${ip} saddr != @own-pods ${markForMasquerade}`,
         local === undefined ? toAny : dnat(where, local, localOffset),
       ],
@@ -54,7 +57,7 @@ export function sharedChain(name: string, family: IpFamily): Chain {
   if (local === undefined) return { rules: [markForMasquerade, toAny] };
   return {
     rules: [
-      // Pods and the node itself are inside of the cluster, whatever the address that they use.
+      // Local pods and the node itself count as internal clients, whichever address they connect to.
       `${ip} saddr @own-pods ${toAny}`,
       `fib saddr type local ${markForMasquerade} ${toAny}`,
       local > 0 ? dnat(where, local, localOffset) : 'drop',
@@ -62,12 +65,12 @@ export function sharedChain(name: string, family: IpFamily): Chain {
   };
 }
 
-/** Where a front's endpoints are looked up. */
+/** Returns the name of the map in which a front's endpoints are looked up. */
 export function endpointMap(isNodePort: boolean, protocol: Protocol): string {
   return `${isNodePort ? 'nodeport-' : ''}endpoints-${protocol}`;
 }
 
-/** What stands in an {@link endpointMap}: front and number, to endpoint. */
+/** Returns the type of an {@link endpointMap}, which maps a front and an index to an endpoint. */
 export function endpointMapType(isNodePort: boolean, protocol: Protocol, family: IpFamily): string {
   const { ip } = words(family);
   return `typeof ${lookupKey(isNodePort, protocol, family)} . numgen random mod 1 : ${ip} daddr . ${protocol} dport`;
@@ -81,11 +84,14 @@ interface Where {
   readonly entrance: Entrance;
   readonly protocol: Protocol;
   readonly family: IpFamily;
-  /** The same for every connection of one client. */
+  /** Whether to choose by a hash of the client's address instead of randomly. */
   readonly byClient: boolean;
 }
 
-/** Draws one of `count` endpoints. A map serves one protocol: `nft` 1.0 cannot read back ports of any protocol. */
+/**
+ * Returns the rule that picks one of `count` endpoints. Each protocol has its own map, because `nft` 1.0 cannot list
+ * protocol-independent ports.
+ */
 function dnat({ entrance, protocol, family, byClient }: Where, count: number, offset: number): string {
   const isNodePort = entrance === 'nodeport';
   const by = byClient ? `jhash ${words(family).ip} saddr` : 'numgen random';

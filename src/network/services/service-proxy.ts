@@ -1,6 +1,7 @@
 /**
- * Follows the view of the cluster and keeps the kernel's tables, the health checks and the UDP flows as the planner says. While one state goes
- * into the kernel, changes gather for the next. Before the first complete view nothing is touched: rules of an earlier agent go on.
+ * The service proxy. It follows the view and updates the kernel's tables, the health checks and the UDP flows from the
+ * planner's output. Changes that arrive during a sync are batched for the next one. Until the view is complete, the
+ * previous agent's rules stay untouched.
  */
 import { performance } from 'node:perf_hooks';
 import type { Node, Service } from '../../api/generated/types/core-v1.ts';
@@ -25,20 +26,20 @@ export interface ServiceProxyOptions {
   readonly view: NetworkView;
   readonly nftables: Pick<Nftables, 'set'> & Partial<Pick<Nftables, 'check'>>;
   /**
-   * Resolves when the view may go into the kernel. What an earlier agent left there is newer than what it left in its file, so that a view
-   * from the file alone should wait for a master. Absent: at once.
+   * Resolves when the view may be applied; immediately if absent. The previous agent's rules are newer than its saved
+   * view, so a view loaded from disk should wait for a master.
    */
   readonly ready?: Promise<void>;
-  /** Addresses at which the node itself answers for names. */
+  /** The addresses that this node's DNS server handles directly. */
   readonly ownDns?: readonly string[];
   readonly logger: Logger;
-  /** Changes have reached the kernel. */
+  /** Called with the duration of each successful sync. */
   onSync?(ms: number): void;
   /** Which ports of LoadBalancer Services the kernel now serves on the node's addresses. Called after every sync. */
   onPorts?(report: PortReport): void;
   readonly onProblem?: OnProblem;
   readonly clock?: Clock;
-  /** Tests: what is done about stale flows. */
+  /** Overrides the cleanup of stale flows, for tests. */
   readonly forget?: typeof forgetStaleFlows;
   readonly forgetHalfOpen?: typeof forgetHalfOpen;
   readonly readListeners?: typeof readListeners;
@@ -61,7 +62,7 @@ export class ServiceProxy {
   readonly #reporter: ProblemReporter;
   readonly #unsubscribe: () => void;
   readonly #unsubscribeSuspects: () => void;
-  /** What to forget once the kernel has the rules. It outlasts a refused plan. */
+  /** The flows to delete once the kernel has the new rules. They are kept across a refused plan. */
   readonly #staleFlows = new Map<string, StaleFlows>();
   #hasLost = false;
   #complete = false;
@@ -110,17 +111,17 @@ export class ServiceProxy {
     this.#unsubscribe = options.view.subscribe((changes, complete) => this.#take(changes, complete));
   }
 
-  /** Milliseconds from a change in the view to the kernel. */
+  /** The number of syncs, and their last and longest duration in milliseconds. */
   get figures(): SyncFigures {
     return this.#figures;
   }
 
-  /** Resolves once the kernel has everything that the view had told, or has refused it with no Service at fault. */
+  /** Resolves once the kernel has applied all changes from the view, or has refused them with no Service at fault. */
   async settled(): Promise<void> {
     while (this.#running || this.#refusals.searching) await (this.#running ?? this.#refusals.searching);
   }
 
-  /** The rules stay. */
+  /** Stops syncing. The rules remain in the kernel. */
   stop(): void {
     this.#stopped = true;
     this.#unsubscribe();
@@ -161,7 +162,8 @@ export class ServiceProxy {
 
   async #sync(): Promise<void> {
     const { view, logger } = this.#options;
-    // Before the plan, so that a restarted agent neither drops a served port nor takes one from the host.
+    // Check the host's listeners before planning, so that a restarted agent neither drops a served port nor takes one
+    // from the host.
     if (this.#balancer.needsCheck) await this.#balancer.check();
     if (this.#stopped) return;
     const beganMs = performance.now();
@@ -189,7 +191,10 @@ export class ServiceProxy {
     this.#staleFlows.clear();
   }
 
-  /** False if the kernel refuses the table. The next plan does not wait for it; if it loads after all, a sync follows. */
+  /**
+   * Resolves to false if the kernel refuses the table, so that the next plan does not wait for it. If a retry loads it
+   * later, another sync follows.
+   */
   #load(table: Table): Promise<boolean> {
     return new Promise((resolve, reject) => {
       let wasRefused = false;

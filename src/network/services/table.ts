@@ -1,4 +1,4 @@
-/** A node's table of one family, from what each Service contributes. Pure. */
+/** Assembles a node's table for one IP family from the Services' contributions. Pure. */
 import { type Chain, type ElementPart, type NftSet, noParts, type Table, withParts } from '../nftables/index.ts';
 import type { Contribution } from './contribution.ts';
 import type { IpFamily } from './fronts.ts';
@@ -6,16 +6,16 @@ import { endpointMap, endpointMapType, masqueradeBit, protocols, sharedChain, wo
 
 export const tableName = 'trimast-services';
 
-/** Before the destination is changed: where packets still have the address of the Service. */
+/** The priority before DNAT, where packets still have the Service's address. */
 const beforeNat = -110;
 const destinationNat = -100;
-/** After it: what still has the address of a Service has no endpoint. */
+/** The priority after DNAT. A packet that still has a Service's address has no endpoint. */
 const afterNat = -90;
 const sourceNat = 100;
 
 const noElements: ElementPart = new Map();
 
-/** Follows what Services contribute; a table costs as much as what has changed since the last one. */
+/** Builds the table incrementally, so its cost depends only on what changed since the last one. */
 export class TablePlanner {
   readonly #family: IpFamily;
   readonly #base: ReadonlyMap<string, Chain>;
@@ -23,9 +23,9 @@ export class TablePlanner {
   readonly #sets = new Map<string, NftSet>();
   readonly #changes = new Map<string, Map<string, ElementPart | undefined>>();
   readonly #hairpins = new Map<string, number>();
-  /** How many Services use a shared chain. */
+  /** The shared chains, each with the number of Services that use it. */
   readonly #shared = new Map<string, { readonly chain: Chain; users: number }>();
-  /** Those with chains or sets of their own. */
+  /** The contributions that have their own chains or sets. */
   readonly #special = new Map<string, Contribution>();
   #ownPods: { readonly text: string; readonly set: NftSet } | undefined;
 
@@ -39,11 +39,11 @@ export class TablePlanner {
     }
   }
 
-  /** What `owner` contributes from now on, and what it did before. */
+  /** Replaces the contribution of `owner`. */
   update(owner: string, before: Contribution, next: Contribution): void {
     for (const name of new Set([...before.elements.keys(), ...next.elements.keys()]))
       if (name !== 'hairpin') this.#changes.get(name)!.set(owner, next.elements.get(name));
-    // A pod may be behind two Services: it is in this set as long as one of them has it.
+    // Hairpin entries are reference-counted, because a pod may back several Services.
     for (const key of next.elements.get('hairpin')?.keys() ?? []) this.#countHairpin(key, 1);
     for (const key of before.elements.get('hairpin')?.keys() ?? []) this.#countHairpin(key, -1);
     for (const name of next.shared) this.#countShared(name, 1);

@@ -80,7 +80,9 @@ const serverPort = 8080;
 const server = createSocket('udp4').bind(serverPort);
 await once(server, 'listening');
 
-/** A second packet that no rule stops follows the first, so no timeout decides. */
+/**
+ * Returns whether a probe packet arrives. A second packet that no rule blocks marks the end, so no timeout is needed.
+ */
 async function arrives(from: string, to: string, port = serverPort): Promise<boolean> {
   let hasArrived = false;
   const ended = Promise.withResolvers<void>();
@@ -144,7 +146,7 @@ const scenarios: Record<string, (...numbers: number[]) => Promise<void>> = {
   },
 
   async 'refused-policy'() {
-    // Validation would refuse this port. It stands for whatever a kernel refuses.
+    // Validation would reject this port. Here it stands in for any rule that the kernel refuses.
     put('networkpolicies', policyOf('a', 'bad', [{ ports: [{ protocol: 'UDP', port: 1, endPort: 70_000 }] }]));
     put('networkpolicies', policyOf('b', 'one-host', [{ to: [{ ipBlock: { cidr: '192.0.2.1/32' } }] }]));
     await start(podOf('a', '10.1.0.1'));

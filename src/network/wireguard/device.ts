@@ -33,15 +33,15 @@ export async function configureDevice(name: string, wanted: WantedDevice): Promi
 }
 
 /**
- * Removes devices and routing rules, whichever agent made them. `wireguard-go` exits when its device is deleted.
- * `namespaceFile`: a network namespace other than this process's.
+ * Removes the devices and routing rules of any agent. `wireguard-go` exits when its device is deleted. `namespaceFile`
+ * selects another network namespace.
  */
 export async function removeDevices(namespaceFile?: string): Promise<void> {
   const ip = (...args: string[]) =>
     namespaceFile === undefined ? runTool('ip', args) : runTool('nsenter', [`--net=${namespaceFile}`, 'ip', ...args]);
   const links = JSON.parse(await ip('-json', 'link', 'show')) as { ifname: string }[];
   for (const { ifname } of links) if (ifname.startsWith(devicePrefix)) await ip('link', 'delete', ifname);
-  // The rules end with a namespace.
+  // Routing rules disappear with their namespace.
   if (namespaceFile !== undefined) return;
   for (const family of ['-4', '-6']) {
     // This fails on a kernel without policy routing or IPv6, which has no rules either.
@@ -50,7 +50,10 @@ export async function removeDevices(namespaceFile?: string): Promise<void> {
   }
 }
 
-/** Why this host could not encrypt pod traffic, if so. It needs root and changes nothing but loading the module. */
+/**
+ * Returns why this host cannot encrypt pod traffic, or undefined. Needs root, and changes nothing except loading the
+ * kernel module.
+ */
 export async function wireguardProblem(): Promise<string | undefined> {
   const works = (program: string, ...args: string[]) =>
     runTool(program, args).then(
@@ -69,9 +72,12 @@ async function requireWg(): Promise<void> {
   });
 }
 
-/** The program creates the device, forks and exits. In its own session, signals to the agent's group miss it. */
+/**
+ * The program creates the device, forks and exits. It runs in its own session, so signals to the agent's process group
+ * do not reach it.
+ */
 async function startUserspace(name: string): Promise<void> {
-  // With LOG_LEVEL in its environment the daemon would keep the pipe.
+  // Pass only PATH. With LOG_LEVEL set, the daemon would keep the stdout pipe open.
   const env = { PATH: process.env.PATH };
   const child = spawn('wireguard-go', [name], {
     env,

@@ -10,7 +10,7 @@ export const guardTableName = 'trimast-wireguard';
 
 const beforeConntrack = -310;
 const afterDestinationNat = -80;
-/** Masquerading would hide that a packet is a pod's. */
+/** Filter before masquerading, which would hide a pod's source address. */
 const beforeSourceNat = 90;
 const families = [
   { ip: 'ip', suffix: '4', type: 'ipv4_addr' },

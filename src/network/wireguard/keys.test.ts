@@ -10,7 +10,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(directory, { recursive: true }));
 
-/** Each call is a new agent. */
+/** Each call uses a new KeyStore, like a restarted agent. */
 const reconcile = (request: Partial<KeyRequest> = {}) =>
   new KeyStore(directory).reconcile({
     published: undefined,

@@ -23,7 +23,7 @@ export interface KeyRequest {
 }
 
 export interface PublicKeys {
-  /** Belongs to {@link KeyStore.file}. */
+  /** The public key of {@link KeyStore.file}. */
   readonly current: string;
   /** Differs from `current` during a rotation. */
   readonly toPublish: string;

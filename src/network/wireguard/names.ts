@@ -5,7 +5,7 @@ import { allPodCidrs } from '../range.ts';
 export const encryptionModes = ['wireguard', 'none'] as const;
 export type EncryptionMode = (typeof encryptionModes)[number];
 
-/** What masters tell every agent. */
+/** The settings that the masters send to every agent. */
 export interface EncryptionSettings {
   /** An {@link EncryptionMode}. A value that this version does not know counts as `wireguard`. */
   readonly mode: string;
@@ -21,10 +21,10 @@ export const devicePrefix = 'trimast-wg';
 
 /** On a Node. Node restriction lets a node write only its own. */
 export const publicKeyAnnotation = 'network.trimast.io/wireguard-public-key';
-/** On a Node, with any value: asks for a new key. The node removes it. */
+/** A Node annotation, with any value, that requests a key rotation. The node removes it. */
 export const rotateAnnotation = 'network.trimast.io/rotate-wireguard-key';
 
-/** Routes to the other nodes' own addresses. Only pod and Service traffic consults it. */
+/** The routing table for the other nodes' own addresses. Only pod and Service traffic uses it. */
 export const routeTable = 51_884;
 /** The packet mark bit of Service traffic that goes to another node's own address. */
 export const serviceMark = '0x1000';

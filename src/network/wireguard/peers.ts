@@ -77,7 +77,10 @@ export function publicKeyOf(node: Node | undefined): string | undefined {
   return key !== undefined && keyPattern.test(key) && key !== zeroKey ? key : undefined;
 }
 
-/** Addresses that never appear in clear between nodes. An external IPAM may assign ranges outside the cluster's. */
+/**
+ * Returns the ranges whose traffic must never pass between nodes unencrypted. Includes each node's ranges, because an
+ * external IPAM may assign them outside the cluster's.
+ */
 export function protectedRanges(nodes: readonly Node[], clusterRanges: readonly string[]): string[] {
   return mergeRanges([...clusterRanges, ...nodes.flatMap(podRanges)]);
 }
@@ -92,7 +95,10 @@ export function hostRange(address: string): string {
   return `${address}/${isIPv6(address) ? 128 : 32}`;
 }
 
-/** One of each family, spelled as the kernel prints it. A node cannot claim the address of a pod or Service. */
+/**
+ * Returns one address per family, in the kernel's notation. Excludes pod and Service addresses, which a node must not
+ * claim.
+ */
 function hostAddresses(node: Node, reserved: readonly string[]): string[] {
   const usable = internalAddresses(node).filter(
     (address) => isIP(address) !== 0 && !reserved.some((range) => rangeContains(range, address)),

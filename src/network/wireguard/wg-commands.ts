@@ -1,4 +1,4 @@
-/** Compares a device's state with the wanted one, and says what to pass to `wg set DEVICE`. Pure. */
+/** Computes the `wg set DEVICE` arguments that turn a device's state into the desired one. Pure. */
 import { wireguardPort } from './names.ts';
 import type { Peer } from './peers.ts';
 
