@@ -19,7 +19,7 @@ function recorded(view: NetworkView) {
   return seen;
 }
 
-it('tells each message as one change, and that a set is complete with its last', () => {
+it('reports each message as one batch, and completeness with the last one', () => {
   const view = new NetworkView();
   const seen = recorded(view);
   view.begin(true);
@@ -33,7 +33,7 @@ it('tells each message as one change, and that a set is complete with its last',
   expect(view.revision).toBe(12n);
 });
 
-it('keeps the newer state while a master that is behind resumes, and takes a full set as it is', () => {
+it('ignores older objects when resuming from a lagging master, but accepts them in a full set', () => {
   const view = new NetworkView();
   view.begin(true);
   view.apply([told('services', 'a', 5), told('services', 'b', 5)], 5n);
@@ -50,7 +50,7 @@ it('keeps the newer state while a master that is behind resumes, and takes a ful
   expect(view.revision).toBe(3n);
 });
 
-it('says that an empty cluster is complete', () => {
+it('reports an empty cluster as complete', () => {
   const view = new NetworkView();
   const seen = recorded(view);
   view.begin(true);
@@ -58,7 +58,7 @@ it('says that an empty cluster is complete', () => {
   expect(seen).toEqual([{ text: '', complete: true }]);
 });
 
-it('gives a state that another view can begin with', () => {
+it('state() returns the revision and objects', () => {
   const view = new NetworkView();
   view.begin(true);
   view.apply([told('services', 'a', 1)], 7n);

@@ -26,7 +26,7 @@ test('derives the public key of RFC 7748, section 6.1', async () => {
   expect((await reconcile()).current).toBe(base64('8520f0098930a754748b7ddcb43ef75a0dbf3a0d26381af4eba4a98eaa9b4e6a'));
 });
 
-test('replaces a damaged key with a private one, and keeps that', async () => {
+test('replaces a damaged key with a new one of mode 0600, and keeps it', async () => {
   writeFileSync(keyFile(), 'short');
   const first = await reconcile();
   expect(statSync(keyFile()).mode & 0o777).toBe(0o600);

@@ -12,7 +12,7 @@ const present = parseDump(
 const commands = (publicKey: string, ...peers: string[]) =>
   deviceCommands(present, { publicKey, keyFile: '/key', peers: peers.map(peer) }).map((words) => words.join(' '));
 
-test('a device that is as wanted is not touched, and its private key is not kept', () => {
+test('an up-to-date device needs no commands, and parsing discards its private key', () => {
   expect(commands('OWN', 'A')).toEqual([]);
   expect(JSON.stringify(present)).not.toContain('SECRET');
 });
