@@ -1,6 +1,7 @@
 /**
- * The cluster's certificate authority: its own (ECDSA P-256) or one that somebody brings, X.509 v3 (RFC 5280). Everything that listens or dials in a
- * cluster proves who it is with a certificate from here; the common name is the user and every organization a group.
+ * The cluster's X.509 v3 CA (RFC 5280), either generated (ECDSA P-256) or provided by the user. Every server and client
+ * in the cluster authenticates with a certificate from it. The common name is the user, and each organization is a
+ * group.
  */
 
 import { createPrivateKey, createPublicKey, randomBytes, webcrypto, type X509Certificate } from 'node:crypto';
@@ -29,18 +30,24 @@ export interface CertificateRequest {
   readonly dnsNames?: readonly string[];
   readonly ips?: readonly string[];
   readonly usages: readonly CertificateUsage[];
-  /** Default {@link certificateDays}, at least {@link shortestLifeMs}; parts of a day are fine. Never outlives the CA. */
+  /**
+   * The lifetime, which may be fractional. Defaults to {@link certificateDays}, must be at least
+   * {@link shortestLifeMs}, and is capped at the CA's expiry.
+   */
   readonly days?: number;
   /** When the identity was first issued (`issued-at.ts`). Default now. */
   readonly issuedMs?: number;
 }
 
-/** An authority ready to sign: parsed once, used for many certificates. */
+/** A CA that is parsed once and ready to sign. */
 export interface CertificateAuthority extends CertificateAndKey {
   readonly certificate: x509.X509Certificate;
   readonly signingKey: CryptoKey;
   readonly signingAlgorithm: SigningAlgorithm;
-  /** PEM, behind every certificate that it signs: the authorities between this one and its root, this one first, and its certificates of older authorities. */
+  /**
+   * The PEM appended to every issued certificate: the chain from this CA up to but excluding its root, and any
+   * cross-signed certificates from older CAs.
+   */
   readonly chainPem: string;
 }
 
@@ -74,9 +81,10 @@ export async function createCa(commonName: string, days = authorityDays): Promis
 }
 
 /**
- * `certificatePem` may hold several certificates: others that are trusted, too, and the way from an intermediate authority to its root. The one that belongs
- * to the key signs.
- * @throws Error when none does, or it may not sign
+ * Loads the CA whose certificate matches the key. `certificatePem` may also hold other trusted CAs and the chain from
+ * an intermediate CA to its root.
+ *
+ * @throws Error if no certificate matches the key, or the matching one is not a CA
  */
 export async function loadCa({ certificatePem, keyPem }: CertificateAndKey): Promise<CertificateAuthority> {
   const { key: signingKey, algorithm: signingAlgorithm } = await importSigningKey(keyPem);
@@ -88,12 +96,12 @@ export async function loadCa({ certificatePem, keyPem }: CertificateAndKey): Pro
   if (!own) throw new Error('none of the certificates belongs to the key');
   if (!own.ca) throw new Error(`the certificate of "${own.subject}" may not sign others: it is no authority`);
   const certificate = new x509.X509Certificate(own.raw);
-  // Older authorities that vouch for this one stand behind its key.
+  // Cross-signed certificates from older CAs are stored after the key.
   const chainPem = wayToRoot(own, all) + splitCertificates(keyPem).join('');
   return { certificate, signingKey, signingAlgorithm, chainPem, certificatePem, keyPem };
 }
 
-/** Whoever checks a certificate wants to see the whole way, up to an authority that has signed itself. */
+/** Returns the chain from `authority` up to but excluding the self-signed root. Verifiers need every intermediate. */
 function wayToRoot(authority: X509Certificate, known: readonly X509Certificate[]): string {
   const way: X509Certificate[] = [];
   for (let current = authority; !isRoot(current); ) {
@@ -112,7 +120,10 @@ function isRoot(certificate: X509Certificate): boolean {
   return certificate.subject === certificate.issuer && certificate.verify(certificate.publicKey);
 }
 
-/** With a new key. @throws RangeError for an address that is none, or a certificate for nobody */
+/**
+ * Issues a certificate with a new key. @throws RangeError for an invalid IP address, an empty common name or too short
+ * a lifetime
+ */
 export async function issueCertificate(
   ca: CertificateAuthority,
   request: CertificateRequest,
@@ -122,9 +133,11 @@ export async function issueCertificate(
 }
 
 /**
- * For a key that was made where it stays. `publicKeyPem`: SubjectPublicKeyInfo, as `createKey` (new-key.ts) gives it. The certificate as PEM, followed by the
- * authorities between it and the root. The caller has made sure who asks, and that they have the key.
- * @throws RangeError as {@link issueCertificate}; Error for what is no public key
+ * Issues a certificate for a key that the requester keeps. `publicKeyPem` is a SubjectPublicKeyInfo, as from
+ * `createKey` (new-key.ts). Returns the certificate and its intermediates as PEM. The caller must have authenticated
+ * the requester and verified its possession of the key.
+ *
+ * @throws RangeError as {@link issueCertificate} does; Error for an invalid public key
  */
 export async function issueForKey(
   ca: CertificateAuthority,
@@ -181,19 +194,22 @@ async function sign(
   return pemOf(certificate) + ca.chainPem;
 }
 
-/** The authority's own subject key identifier, however it was made (RFC 5280, 4.2.1.2; RFC 7093): OpenSSL takes no other. */
+/**
+ * Copies the CA's subject key identifier instead of recomputing it. Derivation methods differ (RFC 5280, 4.2.1.2; RFC
+ * 7093), and OpenSSL requires an exact match.
+ */
 export async function authorityKeyIdentifier({ certificate }: CertificateAuthority): Promise<x509.Extension> {
   const own = certificate.getExtension(x509.SubjectKeyIdentifierExtension);
   if (own) return new x509.AuthorityKeyIdentifierExtension(own.keyId);
   return x509.AuthorityKeyIdentifierExtension.create(certificate.publicKey);
 }
 
-/** One attribute per relative name, so that readers see every organization by itself. */
+/** Uses one attribute per RDN, so that parsers see each organization separately. */
 function distinguishedName(commonName: string, organizations: readonly string[]): x509.JsonName {
   return [...organizations.map((organization) => ({ O: [organization] })), { CN: [commonName] }];
 }
 
-/** 127 random bits: positive, and never the same twice (RFC 5280, 4.1.2.2). */
+/** Returns a random positive 127-bit serial number, which is unique in practice (RFC 5280, 4.1.2.2). */
 export function serialNumber(): string {
   const bytes = randomBytes(16);
   bytes[0] = (bytes[0]! & 0x7f) | 0x40;

@@ -1,4 +1,4 @@
-/** Signs what others ask for: PKCS #10 requests (RFC 2986), with usages and a life of the signer's choice. */
+/** Signs PKCS #10 requests (RFC 2986). The signer chooses the usages and the lifetime. */
 
 import { webcrypto } from 'node:crypto';
 import { serialIssuedAt } from '../lib/tls/issued-at.ts';
@@ -14,7 +14,7 @@ export interface ParsedCertificateRequest {
   readonly uris: readonly string[];
 }
 
-/** Clocks of machines differ. */
+/** Tolerates clock skew between machines. */
 const backdateMs = 5 * 60 * 1000;
 
 const flags = x509.KeyUsageFlags;
@@ -31,7 +31,7 @@ const keyUsages: Readonly<Record<string, number>> = {
   'encipher only': flags.encipherOnly,
   'decipher only': flags.decipherOnly,
 };
-/** Those that are purposes of ExtendedKeyUsage (RFC 5280, 4.2.1.12). */
+/** The `usages` that map to ExtendedKeyUsage OIDs (RFC 5280, 4.2.1.12). */
 const purposes: Readonly<Record<string, string>> = {
   any: '2.5.29.37.0',
   'server auth': '1.3.6.1.5.5.7.3.1',
@@ -48,7 +48,7 @@ const purposes: Readonly<Record<string, string>> = {
   'netscape sgc': '2.16.840.1.113730.4.1',
 };
 
-/** @throws Error for what is no request */
+/** @throws Error if the PEM is not a certificate request */
 export function parseCertificateRequest(pem: string): ParsedCertificateRequest {
   const request = new x509.Pkcs10CertificateRequest(pem);
   const field = (name: string) => request.subjectName.getField(name);
@@ -64,7 +64,11 @@ export function parseCertificateRequest(pem: string): ParsedCertificateRequest {
   };
 }
 
-/** Subject and alternative names are the request's. `pem` of the certificate, and of the authorities between it and the root. @throws Error when the request's own signature is wrong */
+/**
+ * Signs a request with its subject and alternative names. Returns the certificate and its intermediates as PEM.
+ *
+ * @throws Error if the request's signature is invalid
+ */
 export async function signCertificateRequest(
   ca: CertificateAuthority,
   pem: string,

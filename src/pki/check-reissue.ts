@@ -1,4 +1,7 @@
-/** Users share a directory with the cluster's own keys. A file name must not hand out or replace another identity. */
+/**
+ * User certificates share a directory with the cluster's own keys, so a file name must not expose or overwrite another
+ * identity.
+ */
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import type { CertificateRequest } from './certificate-authority.ts';
@@ -6,7 +9,10 @@ import type { CertificateFiles } from './pki-directory.ts';
 
 const dayMs = 24 * 60 * 60 * 1000;
 
-/** Why the existing files can be neither reused nor replaced for `request`. Undefined: they can, or there are none. */
+/**
+ * Returns why the existing files can be neither reused nor replaced for `request`, or undefined if they can or do not
+ * exist.
+ */
 export function reissueProblem(
   { caFile, certFile, keyFile }: CertificateFiles,
   { commonName, organizations = [], days }: CertificateRequest,

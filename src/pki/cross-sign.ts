@@ -1,12 +1,12 @@
 /**
- * A new authority, vouched for by the old one. Masters show this certificate behind their own, so that whoever still trusts only the old authority (a pod that
- * read its files at its start, a kubeconfig on a laptop) goes on trusting the masters.
+ * Cross-signs a new CA with the old one. Masters append this certificate to their chain, so that clients that trust
+ * only the old CA, such as running pods and copied kubeconfigs, still trust the masters.
  */
 
 import { authorityKeyIdentifier, type CertificateAuthority, pemOf, serialNumber } from './certificate-authority.ts';
 import { x509 } from './x509-library.ts';
 
-/** PEM. Belongs behind the key of the new authority, where `loadCa` finds it. */
+/** Returns the certificate as PEM. Append it to the new CA's key file, where `loadCa` finds it. */
 export async function crossSign(old: CertificateAuthority, next: CertificateAuthority): Promise<string> {
   const { certificate } = next;
   const earliest = (a: Date, b: Date) => (a < b ? a : b);

@@ -1,11 +1,14 @@
-/** Which certificate each member of a cluster carries. Common names and organizations are what masters authorize by. */
+/** The certificate identity of each kind of cluster member. Masters authorize by common name and organizations. */
 import { isIP } from 'node:net';
 import type { CertificateRequest } from './certificate-authority.ts';
 
-/** A master speaks to masters, to agents and to itself, and is reached under its own names and the API's in-cluster names. */
+/**
+ * A master's certificate is for both client and server use. It covers the master's own names and the API's in-cluster
+ * names.
+ */
 export function masterCertificate(options: {
   readonly name: string;
-  /** By which it is reached: IP addresses and host names. */
+  /** The IP addresses and host names at which the master is reached. */
   readonly addresses: readonly string[];
   readonly dnsNames?: readonly string[];
   readonly clusterDomain: string;
@@ -52,7 +55,10 @@ export function userCertificate(name: string, organizations: readonly string[]):
 /** For etcdctl and other clients of etcd's interface. */
 export const etcdClientCertificate: CertificateRequest = userCertificate('etcd-client', ['trimast:etcd-clients']);
 
-/** Of the front-proxy CA: what masters show to aggregated API servers. */
+/**
+ * The common name of the client certificate, issued by the front-proxy CA, that masters present to aggregated API
+ * servers.
+ */
 export const frontProxyName = 'trimast-front-proxy';
 export const frontProxyCertificate: CertificateRequest = userCertificate(frontProxyName, []);
 

@@ -15,7 +15,7 @@ export function renderKubeconfig({ files, ...options }: KubeconfigOptions): stri
   return renderKubeconfigWith(options, { ca, cert, key });
 }
 
-/** From PEM in memory. */
+/** Like {@link renderKubeconfig}, but takes the PEM data instead of file paths. */
 export function renderKubeconfigWith(
   { server, clusterName, userName }: Omit<KubeconfigOptions, 'files'>,
   pems: Readonly<Record<'ca' | 'cert' | 'key', Buffer | string>>,

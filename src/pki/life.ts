@@ -1,8 +1,8 @@
-/** How long certificates live. */
+/** Certificate lifetimes. */
 
-/** Default life of everything but authorities. */
+/** The default lifetime of all certificates except CAs. */
 export const certificateDays = 365;
-/** A shorter life leaves no time to renew it. */
+/** The minimum lifetime. A shorter one would leave no time for renewal. */
 export const shortestLifeMs = 60_000;
 
 export { backdateMs, madeAtMs } from '../lib/tls/issued-at.ts';

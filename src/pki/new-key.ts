@@ -1,13 +1,13 @@
 /**
- * A key made on the machine that will use it: only its public half leaves, with a signature that proves who has the other. Needs nothing that reads or writes
- * certificates, which would be a good part of an agent's memory.
+ * Generates a key on the machine that will use it. Only the public key leaves the machine, with a signature as proof of
+ * possession. This module avoids the X.509 library, which would add considerably to an agent's memory.
  */
 import { createPublicKey, generateKeyPairSync, sign, verify } from 'node:crypto';
 
 export interface NewKey {
   /** PKCS #8, P-256. */
   readonly keyPem: string;
-  /** SubjectPublicKeyInfo; `issueForKey` (certificate-authority.ts) makes a certificate for it. */
+  /** The SubjectPublicKeyInfo, for which `issueForKey` (certificate-authority.ts) issues a certificate. */
   readonly publicKeyPem: string;
 }
 
@@ -19,17 +19,20 @@ export function createKey(): NewKey {
   };
 }
 
-/** `purpose` says what for and for whom, so that the signature is of no use for anything else. */
+/**
+ * Signs a proof of possession. `purpose` binds it to one operation and identity, so that it cannot be reused for
+ * another.
+ */
 export function proveKey({ keyPem, publicKeyPem }: NewKey, purpose: string): Uint8Array {
   return sign('sha256', signedText(publicKeyPem, purpose), keyPem);
 }
 
-/** Whether `proof` was made with the private half of that key, for this purpose. */
+/** Whether `proof` was signed for this purpose with the matching private key. */
 export function hasKey(publicKeyPem: string, purpose: string, proof: Uint8Array): boolean {
   try {
     return verify('sha256', signedText(publicKeyPem, purpose), createPublicKey(publicKeyPem), proof);
   } catch {
-    // What is no key has signed nothing.
+    // The public key or the proof is malformed.
     return false;
   }
 }

@@ -17,7 +17,9 @@ const openssl = (...args: string[]) => execFileSync('openssl', args, { stdio: 'p
 const read = (name: string) => readFileSync(file(name), 'utf8');
 
 const authority = ['-addext', 'basicConstraints=critical,CA:TRUE', '-addext', 'keyUsage=critical,keyCertSign'];
-/** As Go makes it since 1.25: 160 bits of a SHA-256 (RFC 7093), which is not what others would compute. */
+/**
+ * An arbitrary key ID that differs from the usual SHA-1, like the truncated SHA-256 (RFC 7093) that Go uses since 1.25.
+ */
 const foreignKeyId = [
   '-addext',
   'subjectKeyIdentifier=00112233445566778899AABBCCDDEEFF00112233',
@@ -88,7 +90,7 @@ test('an intermediate signs with its whole way to the root, and says when a part
   const ca = await loadCa({ certificatePem: read('middle.crt') + read('root.crt'), keyPem });
   const { certificatePem } = await issueCertificate(ca, node);
   expect(splitCertificates(certificatePem)).toHaveLength(2);
-  // Who trusts the root alone is fine.
+  // A client that trusts only the root can verify the certificate.
   expect(verify(certificatePem, 'root.crt')).toContain('OK');
   await expect(loadCa({ certificatePem: read('middle.crt'), keyPem })).rejects.toThrow(/CN=root.*is missing/s);
 });

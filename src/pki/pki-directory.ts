@@ -1,6 +1,7 @@
 /**
- * A folder of PEM files: `ca.crt`, `ca.key`, `NAME.crt`, `NAME.key`, `service-account.key`. Keys are readable by their owner only (0600).
- * Files appear by rename, so that a reader never sees half a file; the CA and the service-account key are not replaced here.
+ * A directory of PEM files: `ca.crt`, `ca.key`, `NAME.crt`, `NAME.key`, `service-account.key`. Keys have mode 0600.
+ * Files are written by atomic rename, so readers never see a partial file. This class never replaces the CA or the
+ * service account key.
  */
 
 import { X509Certificate } from 'node:crypto';
@@ -12,7 +13,9 @@ import { replacePair, settlePair } from '../lib/tls/pair-files.ts';
 import type { CertificateAuthority, CertificateRequest } from './certificate-authority.ts';
 
 const dayMs = 24 * 60 * 60 * 1000;
-/** A certificate with less life left than this, or than a quarter of the life that it should have, is made anew at the next occasion. */
+/**
+ * `ensure` reissues a certificate whose remaining lifetime is below both this and a quarter of the requested lifetime.
+ */
 const renewBeforeMs = 30 * dayMs;
 const lockPauseMs = 100;
 
@@ -46,7 +49,7 @@ export class PkiDirectory {
     return existsSync(this.caFile);
   }
 
-  /** Makes the CA and the service-account key where they are missing. Returns true when the CA is new. */
+  /** Creates the CA and the service account key if they are missing. Returns true if the CA was created. */
   async init(clusterName: string): Promise<boolean> {
     makeDirectorySync(this.path);
     refuseEmptyFiles([this.serviceAccountKeyFile, this.caFile, join(this.path, 'ca.key')]);
@@ -57,7 +60,7 @@ export class PkiDirectory {
     return this.initAuthority(`trimast-ca-${clusterName}`);
   }
 
-  /** Makes the CA where it is missing. Returns true when it is new. */
+  /** Creates the CA if it is missing. Returns true if it was created. */
   async initAuthority(commonName: string): Promise<boolean> {
     makeDirectorySync(this.path);
     if (this.exists) return false;
@@ -69,14 +72,17 @@ export class PkiDirectory {
     return true;
   }
 
-  /** Issues `NAME.crt` and `NAME.key` where they are missing, about to expire, without a name or address that is asked for, or `force` is set. Returns true when they are new. */
+  /**
+   * Issues `NAME.crt` and `NAME.key` if they are missing, not yet valid, about to expire, or lack a requested name or
+   * address, or if `force` is set. Returns true if they were issued.
+   */
   async ensure(name: string, request: CertificateRequest, options: { force?: boolean } = {}): Promise<boolean> {
     const { certFile, keyFile } = this.files(name);
     settlePair({ certFile, keyFile });
     if (!options.force && existsSync(keyFile) && existsSync(certFile) && isGood(certFile, request)) return false;
     const { issueCertificate } = await import('./certificate-authority.ts');
     const issued = await issueCertificate(await this.#ca(), request);
-    // Somebody else may be writing it at the same moment.
+    // Retry while another process holds the pair's lock.
     while (!replacePair({ certFile, keyFile }, issued))
       await new Promise((resolve) => setTimeout(resolve, lockPauseMs));
     return true;
@@ -117,7 +123,7 @@ function isGood(certFile: string, { dnsNames = [], ips = [], days = 365 }: Certi
   }
 }
 
-/** On disk when the call returns. */
+/** Replaces the file atomically and durably. */
 export function writeAtomically(path: string, content: string, mode: number): void {
   replaceFileSync(path, content, mode);
 }

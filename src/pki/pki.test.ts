@@ -16,7 +16,10 @@ const master = masterCertificate({
   clusterDomain: 'cluster.local',
 });
 
-/** One mutual-TLS handshake: what the server made of the client, or the error either side reported. */
+/**
+ * Performs one mutual TLS handshake. Resolves with the server's view of the client, or rejects with either side's
+ * error.
+ */
 async function handshake(
   server: { cert: string; key: string; ca: string },
   client: { cert: string; key: string; ca: string },
@@ -126,7 +129,7 @@ describe('PkiDirectory', () => {
     const config = parse(
       renderKubeconfig({
         server: 'https://10.64.0.1:6443',
-        // YAML reads it as a number where it stands alone.
+        // YAML would parse this name as a number if it were unquoted.
         clusterName: '633e04',
         userName: 'kubernetes-admin',
         files: pki.files('admin'),

@@ -24,7 +24,7 @@ beforeAll(async () => {
 afterEach(() => vi.restoreAllMocks());
 
 let count = 0;
-/** Valid for an hour, from `aheadMs` from now on. */
+/** Issues a certificate that is valid for an hour, starting `aheadMs` from now. */
 async function identity(
   kind: 'master' | 'agent',
   aheadMs = 0,

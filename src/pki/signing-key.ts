@@ -1,7 +1,7 @@
 /** Private keys that can sign certificates: RSA and ECDSA, in any PEM form that OpenSSL writes without a passphrase. */
 import { createPrivateKey, type KeyObject, webcrypto } from 'node:crypto';
 
-/** What WebCrypto and the X.509 library call an algorithm. */
+/** The algorithm parameters for WebCrypto and the X.509 library. */
 export type SigningAlgorithm =
   | { readonly name: 'ECDSA'; readonly namedCurve: string; readonly hash: string }
   | { readonly name: 'RSASSA-PKCS1-v1_5'; readonly hash: string };
@@ -11,14 +11,14 @@ export interface SigningKey {
   readonly algorithm: SigningAlgorithm;
 }
 
-/** By OpenSSL's name of the curve: WebCrypto's, and a hash of the same strength. */
+/** Maps OpenSSL curve names to the WebCrypto name and a hash of matching strength. */
 const curves: Readonly<Record<string, { readonly namedCurve: string; readonly hash: string }>> = {
   prime256v1: { namedCurve: 'P-256', hash: 'SHA-256' },
   secp384r1: { namedCurve: 'P-384', hash: 'SHA-384' },
   secp521r1: { namedCurve: 'P-521', hash: 'SHA-512' },
 };
 
-/** @throws Error that says what keys can be used */
+/** @throws Error for an encrypted key or an unsupported key type */
 export async function importSigningKey(pem: string): Promise<SigningKey> {
   const key = parseKey(pem);
   const algorithm = algorithmOf(key);

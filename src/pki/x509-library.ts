@@ -1,4 +1,7 @@
-/** The X.509 library with what it needs before it. Only this module imports them: a bundler keeps the order of two imports in one place, but not across several. */
+/**
+ * Loads the X.509 library after its polyfill. Only this module imports them, because a bundler preserves import order
+ * within a module but not across modules.
+ */
 import 'reflect-metadata';
 
 export * as x509 from '@peculiar/x509';

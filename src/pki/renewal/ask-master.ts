@@ -1,4 +1,7 @@
-/** One question to a master, with the certificate that this member has now. Rare, so each has a connection of its own, and no library stays in memory for it. */
+/**
+ * Sends one request to a master, authenticated with the member's current certificate. Requests are rare, so each uses
+ * its own connection, and no client library stays in memory.
+ */
 
 import { request } from 'node:https';
 import { isCertificateError } from '../../lib/tls/certificate-problem.ts';
@@ -9,7 +12,11 @@ import type { IdentityPems } from '../../lib/tls/reloading-certificates.ts';
 const timeoutMs = 10_000;
 const maxAnswerBytes = 1 << 20;
 
-/** `address`: host:port of a master's API or gRPC listener. @throws Error with what the master says, or why it cannot be asked */
+/**
+ * `address` is the host:port of a master's API or gRPC listener.
+ *
+ * @throws Error with the master's message, or the reason why the connection failed
+ */
 export async function askMaster<T>(address: string, pems: IdentityPems, path: string, question?: object): Promise<T> {
   const colon = address.lastIndexOf(':');
   const host = address.slice(0, colon).replace(/^\[(.*)\]$/, '$1');
@@ -48,7 +55,7 @@ function send(where: { host: string; port: number } & IdentityPems, path: string
   });
 }
 
-/** Of a Kubernetes Status. */
+/** Extracts the message of a Kubernetes Status, or falls back to the start of the text. */
 function messageOf(text: string): string {
   try {
     return String((JSON.parse(text) as { message?: unknown }).message ?? '');

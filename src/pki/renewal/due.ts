@@ -1,16 +1,16 @@
-/** When a certificate is to be renewed. Pure. */
+/** Decides when a certificate is due for renewal. Pure. */
 import type { X509Certificate } from 'node:crypto';
 
-/** Of its life: a third is left for whatever goes wrong. */
+/** Renewal starts after this share of the lifetime, which leaves a third for retries. */
 const renewAfterShare = 2 / 3;
-/** Members that were made together do not all come at once. */
+/** The maximum jitter as a share of the lifetime, so that members created together do not all renew at once. */
 const spreadShare = 1 / 12;
-/** When this much of its life is left, renewing must have failed for long, and somebody has to look. */
+/** With only this share of the lifetime left, renewal has been failing for long, and an operator must be alerted. */
 const alarmShare = 1 / 6;
 
 type Validity = Pick<X509Certificate, 'validFrom' | 'validTo'>;
 
-/** `spread`: from 0 to 1, for each member its own. */
+/** `spread` is the member's jitter, from 0 to 1. */
 export function renewAtMs({ validFrom, validTo }: Validity, spread: number): number {
   const [fromMs, toMs] = [Date.parse(validFrom), Date.parse(validTo)];
   return fromMs + (toMs - fromMs) * (renewAfterShare + spreadShare * spread);

@@ -1,6 +1,7 @@
 /**
- * Keeps the certificates of a member that has no authority's key: an agent, a load balancer. It asks whichever master answers, makes its keys itself, and writes
- * the files where they were; ReloadingCertificates takes them up. When nobody renews them, the log says so while there is time.
+ * Renews the certificates of a member without the CA key, such as an agent or a load balancer. It generates new keys
+ * locally, requests certificates from any reachable master, and replaces the files in place, where
+ * ReloadingCertificates picks them up. If renewal keeps failing, it logs an error before the certificate expires.
  */
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -23,26 +24,28 @@ import {
 } from './messages.ts';
 import { readPreviousIdentity, savePreviousIdentity } from './previous-identity.ts';
 
-/** After a start: what is urgent comes first. */
+/** The delay before the first round, so that more urgent startup work runs first. */
 const firstMs = 2_000;
 const retryMs = 10_000;
-/** A changed file is in use by then, everywhere in the process: what is reported is what is so. */
+/**
+ * The time after which the whole process uses a changed file, so that the next report reflects the certificates in use.
+ */
 const takenUpMs = 3_000;
 const shortestPauseMs = 500;
 
 export interface KeeperOptions {
-  /** The first is the member itself; others are nodes that it plays, which share its `caFile`. */
+  /** The first is the member's own. The others belong to nodes that this process simulates, and share its `caFile`. */
   readonly identities: readonly TlsFiles[];
-  /** host:port of masters that may be asked, as of now. */
+  /** Returns the current host:port addresses of the masters. */
   readonly masters: () => readonly string[];
   readonly logger: Logger;
-  /** Files were changed. */
+  /** Called after a certificate or CA file changed. */
   readonly onChange?: () => void;
-  /** A certificate is due, and no master has renewed it. */
+  /** Called when a certificate is due and no master has renewed it. */
   readonly onRenewalFailure?: () => void;
 }
 
-/** Runs until what is returned is called. */
+/** Starts the renewal loop. Returns the function that stops it. */
 export function keepCertificates(options: KeeperOptions): () => void {
   const keeper = new Keeper(options);
   keeper.start();
@@ -75,7 +78,7 @@ class Keeper {
     this.#timer = setTimeout(() => void this.#round().then((ms) => this.#plan(ms)), pauseMs).unref();
   }
 
-  /** Resolves with the time until the next one. */
+  /** Runs one round. Resolves with the delay until the next. */
   async #round(): Promise<number> {
     const { identities, logger } = this.#options;
     let pauseMs = Number.POSITIVE_INFINITY;
@@ -84,7 +87,7 @@ class Keeper {
       try {
         const answer = await this.#keep(files).catch((error: unknown) => this.#recover(files, error));
         pauseMs = Math.min(pauseMs, answer.againMs);
-        // Nodes that one process plays have much in common with it: they are asked for only when something is new.
+        // Simulated nodes share the member's CA state, so skip them unless it changed or one of them is due.
         if (index === 0 && !answer.busy && !this.#anyDue(identities)) break;
       } catch (error) {
         if (this.#stopped) break;
@@ -111,7 +114,7 @@ class Keeper {
         'other authorities are trusted from now on',
       );
     const due = this.#isDue(certificate);
-    // First everybody trusts the new authority, then it signs.
+    // During a CA rotation, trust the new CA in one round and renew with it only in a later one.
     if (due || (answer.renew && !changed)) {
       await this.#renew(files, pems, certificate, master);
       changed = true;
@@ -120,7 +123,11 @@ class Keeper {
     return { againMs: changed ? takenUpMs : answer.againMs, busy: changed || answer.renew || answer.drop.length > 0 };
   }
 
-  /** Replaces a certificate that was signed under a wrong clock. @throws `failure` if that is not the problem */
+  /**
+   * Uses the previous identity to replace a certificate that was issued under a wrong clock.
+   *
+   * @throws `failure` if that is not the problem
+   */
   async #recover(files: TlsFiles, failure: unknown): Promise<{ againMs: number; busy: boolean }> {
     const certificate = new X509Certificate(readFileSync(files.certFile));
     const previous = readPreviousIdentity(files);
@@ -145,7 +152,7 @@ class Keeper {
     this.#options.logger.info({ certificate: name, until: renewed.validTo }, 'certificate renewed');
   }
 
-  /** Masters take turns; one that cannot sign is passed over. */
+  /** Tries the masters in round-robin order, starting with `first` if given, until one succeeds. */
   async #ask<T>(
     pems: IdentityPems,
     path: string,
@@ -166,7 +173,7 @@ class Keeper {
     throw failure;
   }
 
-  /** All were made one after the other, and there may be thousands: the first and the last tell enough. */
+  /** Checks only the first and last certificates. There may be thousands, and they were issued in sequence. */
   #anyDue(identities: readonly TlsFiles[]): boolean {
     return [identities[1] ?? identities[0]!, identities.at(-1)!].some((files) =>
       this.#isDue(new X509Certificate(readFileSync(files.certFile))),
@@ -177,7 +184,7 @@ class Keeper {
     return Date.now() >= renewAtMs(certificate, this.#spread);
   }
 
-  /** Once for each certificate. */
+  /** Logs an error, once per certificate, if it expires soon or has expired. */
   #alarm({ certFile }: TlsFiles, { message: reason }: Error): void {
     const certificate = new X509Certificate(readFileSync(certFile));
     if (Date.now() < alarmAtMs(certificate) || this.#alarmed === certificate.fingerprint256) return;

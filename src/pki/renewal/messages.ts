@@ -1,34 +1,34 @@
 /**
- * What members ask masters for, as JSON below `/trimast/certificates` on the API's and the gRPC port. Who asks is known by the certificate of the connection, and
- * may renew only that.
+ * The JSON messages of certificate renewal, served under `/trimast/certificates` on the API and gRPC ports. The client
+ * certificate identifies the member, which may renew only that certificate.
  */
 
-/** POST /trimast/certificates/report: a member says what it has. */
+/** The body of POST /trimast/certificates/report, in which a member reports its trusted CAs. */
 export interface MemberReport {
-  /** Fingerprints (SHA-256) of the authorities that it trusts. */
+  /** The SHA-256 fingerprints of the CAs that the member trusts. */
   readonly trusted: readonly string[];
 }
 
 export interface ReportAnswer {
-  /** Whom it should trust, and whom no more. */
+  /** The CAs that the member should trust, as PEM. `drop` lists the fingerprints of those to remove. */
   readonly trust: string;
   readonly drop: readonly string[];
-  /** Its certificate is to be renewed now, though it is not old: its authority is being replaced. */
+  /** Whether to renew the certificate now, before it is due, because its CA is being replaced. */
   readonly renew: boolean;
-  /** When to report again. */
+  /** The delay until the next report. */
   readonly againMs: number;
 }
 
 /** POST /trimast/certificates/renew */
 export interface RenewRequest {
-  /** SubjectPublicKeyInfo in PEM, of a key that the member has just made. */
+  /** The SubjectPublicKeyInfo, as PEM, of the member's new key. */
   readonly publicKey: string;
-  /** Base64, for the purpose {@link renewalPurpose}. */
+  /** The proof of possession for {@link renewalPurpose}, in base64. */
   readonly proof: string;
 }
 
 export interface RenewAnswer {
-  /** PEM, with the authorities between it and the root. */
+  /** The certificate and its intermediates, as PEM. */
   readonly certificate: string;
 }
 

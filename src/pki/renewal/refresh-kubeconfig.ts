@@ -1,4 +1,4 @@
-/** A kubeconfig with a renewed certificate embedded, otherwise as it was: people change theirs. */
+/** Updates the certificates embedded in a kubeconfig. The rest of the file is preserved, because users edit it. */
 import { existsSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { writeDurably } from '../../lib/tls/pair-files.ts';
 import type { CertificateFiles } from '../pki-directory.ts';
@@ -9,7 +9,7 @@ const fields = [
   ['client-key-data', 'keyFile'],
 ] as const;
 
-/** True when the file was changed. One that holds more than one cluster or user is left alone. */
+/** Returns true if the file was changed. A file with more than one cluster or user is not touched. */
 export function refreshKubeconfig(path: string, files: CertificateFiles): boolean {
   if (!existsSync(path)) return false;
   const before = readFileSync(path, 'utf8');
@@ -25,7 +25,8 @@ export function refreshKubeconfig(path: string, files: CertificateFiles): boolea
     writeDurably(path, text, 0o600);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EACCES') throw error;
-    // A master with an account of its own has the file but not its directory. The padding keeps it valid throughout.
+    // A master that runs under its own account can write the file but not its directory, so overwrite it in place. The
+    // padding keeps it valid until it is truncated.
     const padding = '\n'.repeat(Math.max(0, Buffer.byteLength(before) - Buffer.byteLength(text)));
     writeFileSync(path, text + padding, { flag: 'r+', flush: true });
     truncateSync(path, Buffer.byteLength(text));

@@ -80,7 +80,7 @@ describe('authorities that are trusted', () => {
     const trustNext = { trust: next.certificatePem, drop: [] };
     expect(updateAuthorities(caFile, trustNext)).toBe(true);
     expect(updateAuthorities(caFile, trustNext)).toBe(false);
-    // Somebody who has not heard of the change yet.
+    // An update from a master that does not know the new CA yet.
     expect(updateAuthorities(caFile, { trust: '', drop: [] })).toBe(false);
     const [oldName, nextName] = fingerprintsOf(readFileSync(caFile));
     expect(updateAuthorities(caFile, { ...trustNext, drop: [oldName!] })).toBe(true);

@@ -1,4 +1,7 @@
-/** What has to be asked for to get a certificate for the same identity: common name, organizations, names, addresses and purposes stay. */
+/**
+ * Builds the request that renews a certificate with the same common name, organizations, DNS names, IP addresses and
+ * usages.
+ */
 import type { X509Certificate } from 'node:crypto';
 import type { CertificateRequest, CertificateUsage } from '../certificate-authority.ts';
 
