@@ -19,7 +19,7 @@ function request(...key: string[]): string {
 }
 
 test.each([[['rsa:2048']], [['ec', '-pkeyopt', 'ec_paramgen_curve:P-384']]])(
-  'a request of openssl (%j) is read and signed as asked',
+  'parses and signs a request from openssl (%j)',
   async (key) => {
     const pem = request(...key);
     expect(parseCertificateRequest(pem)).toEqual({

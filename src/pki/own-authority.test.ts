@@ -55,8 +55,8 @@ describe.each([
   ['rsa', ['rsa:2048']],
   ['p256', ['ec', '-pkeyopt', 'ec_paramgen_curve:P-256']],
   ['p384', ['ec', '-pkeyopt', 'ec_paramgen_curve:P-384']],
-])("somebody's own authority with an %s key", (name, key) => {
-  test('signs what OpenSSL accepts, with the key identifier of the authority', async () => {
+])('a user-provided CA with an %s key', (name, key) => {
+  test("issues certificates that OpenSSL accepts, using the CA's key identifier", async () => {
     makeRoot(name, ...key);
     const ca = await loadCa({ certificatePem: read(`${name}.crt`), keyPem: read(`${name}.key`) });
     const { certificatePem } = await issueCertificate(ca, node);
@@ -68,7 +68,7 @@ describe.each([
   });
 });
 
-test('an intermediate signs with its whole way to the root, and says when a part of that is missing', async () => {
+test('an intermediate CA appends its chain, and reports a missing issuer', async () => {
   makeRoot('root', 'rsa:2048');
   openssl(
     'req',
@@ -95,7 +95,7 @@ test('an intermediate signs with its whole way to the root, and says when a part
   await expect(loadCa({ certificatePem: read('middle.crt'), keyPem })).rejects.toThrow(/CN=root.*is missing/s);
 });
 
-test('of several trusted authorities the one that belongs to the key signs', async () => {
+test('signs with the CA that matches the key when several are trusted', async () => {
   const [old, next] = [await createCa('old'), await createCa('next')];
   for (const certificatePem of [old.certificatePem + next.certificatePem, next.certificatePem + old.certificatePem]) {
     const issued = await issueCertificate(await loadCa({ certificatePem, keyPem: next.keyPem }), node);
@@ -106,7 +106,7 @@ test('of several trusted authorities the one that belongs to the key signs', asy
   );
 });
 
-test('a certificate for a key that stays where it was made', async () => {
+test('issues a certificate for a public key, and verifies proof of possession', async () => {
   const key = createKey();
   const ca = await createCa('ca');
   const certificate = new X509Certificate(await issueForKey(ca, node, key.publicKeyPem));
@@ -119,7 +119,7 @@ test('a certificate for a key that stays where it was made', async () => {
   expect(hasKey('no key', 'join worker-1', proof)).toBe(false);
 });
 
-test('a life that is over at once is refused, one of minutes is not older than it is long', async () => {
+test('rejects a zero lifetime, and limits the backdating of a short-lived certificate', async () => {
   const ca = await createCa('ca');
   await expect(issueCertificate(ca, { ...node, days: 0 })).rejects.toThrow('at least a minute');
   await expect(issueCertificate(ca, { ...node, days: Number.NaN })).rejects.toThrow('at least a minute');

@@ -73,13 +73,13 @@ describe('PkiDirectory', () => {
     expect(result.subject).toMatchObject({ CN: 'system:node:worker-1', O: 'system:nodes' });
   });
 
-  it('names every organization by itself', async () => {
+  it('encodes each organization separately', async () => {
     const result = await handshake(pair('worker-1'), pair('master-1'));
     expect(result.subject.CN).toBe('trimast:master:master-1');
     expect(result.subject.O).toEqual(['trimast:masters', 'system:masters']);
   });
 
-  it('is reached under its own name, and under no other', async () => {
+  it('a server certificate is valid only for its own names', async () => {
     await expect(handshake(pair('master-1'), pair('admin'), 'kubernetes.default.svc')).resolves.toBeDefined();
     await expect(handshake(pair('master-1'), pair('admin'), 'example.com')).rejects.toThrow(/altname|alternative/i);
   });
@@ -105,7 +105,7 @@ describe('PkiDirectory', () => {
       expect(statSync(join(pki.path, name)).mode & 0o777, name).toBe(0o600);
   });
 
-  it('changes nothing when everything is there, and renews what is about to expire', async () => {
+  it('keeps valid files, and renews a certificate that is about to expire', async () => {
     const before = pair('admin');
     expect(await new PkiDirectory(pki.path).init('test')).toBe(false);
     expect(await new PkiDirectory(pki.path).ensure('admin', adminCertificate)).toBe(false);
@@ -114,13 +114,13 @@ describe('PkiDirectory', () => {
     expect(await new PkiDirectory(pki.path).ensure('short', adminCertificate)).toBe(true);
   });
 
-  it('says what to do when there is no CA', async () => {
+  it('suggests "trimast pki init" when there is no CA', async () => {
     await expect(new PkiDirectory(join(path, 'none')).ensure('x', adminCertificate)).rejects.toThrow(
       /trimast pki init/,
     );
   });
 
-  it('makes a service-account key on P-256', () => {
+  it('creates a P-256 service account key', () => {
     const key = createPublicKey(readFileSync(pki.serviceAccountKeyFile, 'utf8'));
     expect(key.asymmetricKeyDetails?.namedCurve).toBe('prime256v1');
   });
@@ -147,7 +147,7 @@ describe('PkiDirectory', () => {
 });
 
 describe('issueCertificate', () => {
-  it('refuses an address that is none, and a certificate for nobody', async () => {
+  it('rejects an invalid IP address and an empty common name', async () => {
     const ca = await createCa('ca');
     await expect(issueCertificate(ca, { ...adminCertificate, ips: ['10.0.0.256'] })).rejects.toThrow('10.0.0.256');
     await expect(issueCertificate(ca, { ...adminCertificate, commonName: '' })).rejects.toThrow('common name');

@@ -78,7 +78,7 @@ const cases: [what: string, client: () => Promise<TlsFiles>, server: () => Promi
   ],
 ];
 
-describe('both sides say why', () => {
+describe('client and server both report why a handshake failed', () => {
   test.each(cases)('%s', async (_, client, server, reason) => {
     const { lines, logger } = listening();
     const grpcServer = new grpc.Server();
@@ -106,7 +106,7 @@ describe('both sides say why', () => {
   });
 });
 
-test('masters among each other say it, too', async () => {
+test('a failed handshake between masters is also reported', async () => {
   const { lines, logger } = listening();
   const refusals = new RefusalLog(logger);
   const server = new LeanServer({

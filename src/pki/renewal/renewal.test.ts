@@ -24,8 +24,8 @@ beforeAll(async () => {
   next = await createCa('next');
 });
 
-describe('a pair of files', () => {
-  test('changes together, and is completed after a crash between the two', async () => {
+describe('a certificate and key pair', () => {
+  test('is replaced together, and repaired after a crash between the two writes', async () => {
     const [first, second] = [await issueCertificate(old, node), await issueCertificate(old, node)];
     expect(replacePair(files, first)).toBe(true);
     expect(statSync(files.keyFile).mode & 0o777).toBe(0o600);
@@ -38,7 +38,7 @@ describe('a pair of files', () => {
     expect(readFileSync(files.certFile, 'utf8')).toBe(second.certificatePem);
   });
 
-  test('is written by one process at a time; a lock that a crash left is taken away', async () => {
+  test('is written by one process at a time, and a stale lock is removed', async () => {
     const pair = await issueCertificate(old, node);
     const lock = `${files.keyFile}.lock`;
     writeFileSync(lock, '');
@@ -57,7 +57,7 @@ test('a renewed certificate is for the same identity', async () => {
     expect(again[field]).toEqual(certificate[field]);
 });
 
-test('it is renewed after two thirds of its life, also when that is short', async () => {
+test('a certificate is due after two thirds of its lifetime, even a short one', async () => {
   for (const days of [365, 1 / 720]) {
     const certificate = new X509Certificate((await issueCertificate(old, { ...node, days })).certificatePem);
     const [fromMs, toMs] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)];
@@ -73,8 +73,8 @@ test('it is renewed after two thirds of its life, also when that is short', asyn
   }
 });
 
-describe('authorities that are trusted', () => {
-  test('come and go by name, whoever writes first', () => {
+describe('trusted CAs', () => {
+  test('are added and removed idempotently, by fingerprint', () => {
     const caFile = join(folder, 'ca.crt');
     writeFileSync(caFile, `# ours\n${old.certificatePem}`);
     const trustNext = { trust: next.certificatePem, drop: [] };
@@ -88,7 +88,7 @@ describe('authorities that are trusted', () => {
     expect(updateAuthorities(caFile, { trust: '', drop: [nextName!] })).toBe(false);
   });
 
-  test('the old one vouches for the new one behind every certificate', async () => {
+  test('issued certificates include the new CA cross-signed by the old one', async () => {
     const keyPem = next.keyPem + (await crossSign(old, next));
     const ca = await loadCa({
       certificatePem: mergeAuthorities(old.certificatePem, { trust: next.certificatePem, drop: [] }),
