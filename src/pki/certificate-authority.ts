@@ -94,7 +94,7 @@ export async function loadCa({ certificatePem, keyPem }: CertificateAndKey): Pro
     .filter((one) => one.checkPrivateKey(privateKey))
     .sort((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo));
   if (!own) throw new Error('none of the certificates belongs to the key');
-  if (!own.ca) throw new Error(`the certificate of "${own.subject}" may not sign others: it is no authority`);
+  if (!own.ca) throw new Error(`the certificate of "${own.subject}" cannot sign other certificates: it is not a CA`);
   const certificate = new x509.X509Certificate(own.raw);
   // Cross-signed certificates from older CAs are stored after the key.
   const chainPem = wayToRoot(own, all) + splitCertificates(keyPem).join('');
@@ -109,7 +109,7 @@ function wayToRoot(authority: X509Certificate, known: readonly X509Certificate[]
     const issuer = known.find((one) => current.checkIssued(one) && current.verify(one.publicKey) && !way.includes(one));
     if (!issuer)
       throw new Error(
-        `"${current.subject}" was signed by "${current.issuer}", whose certificate is missing: put it behind, up to the root`,
+        `"${current.subject}" was signed by "${current.issuer}", whose certificate is missing: append the full chain, up to the root`,
       );
     current = issuer;
   }
@@ -155,16 +155,14 @@ async function sign(
 ): Promise<string> {
   const { commonName, organizations, dnsNames = [], ips = [], usages, days = certificateDays } = request;
   if (commonName === '') throw new RangeError('issue a certificate: the common name is empty');
-  for (const ip of ips) if (isIP(ip) === 0) throw new RangeError(`issue a certificate: "${ip}" is no IP address`);
+  for (const ip of ips) if (isIP(ip) === 0) throw new RangeError(`issue a certificate: "${ip}" is not an IP address`);
   const lifeMs = days * dayMs;
   if (!(lifeMs >= shortestLifeMs))
     throw new RangeError(`issue a certificate: it would live for ${days} days, at least a minute is needed`);
   const nowMs = Date.now();
   const authorityEndsMs = ca.certificate.notAfter.getTime();
   if (authorityEndsMs <= nowMs)
-    throw new Error(
-      `the authority "${ca.certificate.subject}" has expired at ${ca.certificate.notAfter.toISOString()}`,
-    );
+    throw new Error(`the CA "${ca.certificate.subject}" has expired at ${ca.certificate.notAfter.toISOString()}`);
   const alternativeNames: x509.JsonGeneralNames = [
     ...dnsNames.map((value) => ({ type: 'dns', value }) as const),
     ...ips.map((value) => ({ type: 'ip', value }) as const),

@@ -119,7 +119,7 @@ function isGood(certFile: string, { dnsNames = [], ips = [], days = 365 }: Certi
     if (Date.parse(certificate.validTo) - Date.now() < Math.min(renewBeforeMs, (days * dayMs) / 4)) return false;
     return dnsNames.every((name) => certificate.checkHost(name)) && ips.every((ip) => certificate.checkIP(ip));
   } catch (cause) {
-    throw new Error(`read ${certFile}: it is no certificate; remove it to have it made anew`, { cause });
+    throw new Error(`read ${certFile}: it is not a valid certificate; remove it to have it reissued`, { cause });
   }
 }
 

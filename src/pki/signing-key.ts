@@ -28,7 +28,7 @@ export async function importSigningKey(pem: string): Promise<SigningKey> {
 
 function parseKey(pem: string): KeyObject {
   if (/BEGIN ENCRYPTED|Proc-Type: 4,ENCRYPTED/.test(pem))
-    throw new Error('the key has a passphrase, and nobody is there to type it: remove it with "openssl pkey"');
+    throw new Error('the key has a passphrase, which Trimast cannot prompt for: remove it with "openssl pkey"');
   return createPrivateKey(pem);
 }
 
@@ -38,6 +38,6 @@ function algorithmOf(key: KeyObject): SigningAlgorithm {
   if (curve) return { name: 'ECDSA', ...curve };
   if (type === 'rsa') return { name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256' };
   throw new Error(
-    `a key of the kind ${details?.namedCurve ?? type} signs no certificates here: use RSA, or ECDSA with P-256, P-384 or P-521`,
+    `a key of type ${details?.namedCurve ?? type} cannot sign certificates: use RSA, or ECDSA with P-256, P-384 or P-521`,
   );
 }

@@ -41,7 +41,7 @@ function send(where: { host: string; port: number } & IdentityPems, path: string
       response.setEncoding('utf8');
       response.on('data', (piece: string) => {
         text += piece;
-        if (text.length > maxAnswerBytes) call.destroy(new Error('the answer is too large'));
+        if (text.length > maxAnswerBytes) call.destroy(new Error('the response is too large'));
       });
       response.once('end', () => {
         if (response.statusCode === 200) resolve(text);

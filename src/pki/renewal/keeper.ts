@@ -93,7 +93,7 @@ class Keeper {
         if (this.#stopped) break;
         this.#alarm(files, error as Error);
         if (this.#isDue(new X509Certificate(readFileSync(files.certFile)))) this.#options.onRenewalFailure?.();
-        logger.debug({ reason: (error as Error).message }, 'no master answers about certificates');
+        logger.debug({ reason: (error as Error).message }, 'the certificate request to the masters failed');
         pauseMs = Math.min(pauseMs, retryMs);
         break;
       }
@@ -111,7 +111,7 @@ class Keeper {
     if (changed)
       this.#options.logger.info(
         { trusted: fingerprintsOf(readFileSync(files.caFile)).length },
-        'other authorities are trusted from now on',
+        'the set of trusted CAs has changed',
       );
     const due = this.#isDue(certificate);
     // During a CA rotation, trust the new CA in one round and renew with it only in a later one.
