@@ -93,8 +93,18 @@ it('closes the session when the hold timer expires, and reconnects with backoff'
 
 it.each<[string, Partial<Open>, string, string]>([
   ['of another system', { asn: 64_514 }, '2/2', 'the router is of the autonomous system 64514, not 64513'],
-  ['without an identifier', { routerId: '0.0.0.0' }, '2/3', "the router's identifier is 0.0.0.0, which cannot be"],
-  ['in a hurry', { holdSeconds: 1 }, '2/6', 'the router wants to hear from this node every 1 s'],
+  [
+    'without an identifier',
+    { routerId: '0.0.0.0' },
+    '2/3',
+    "the router's identifier 0.0.0.0 is invalid or equals this node's",
+  ],
+  [
+    'with too short a hold time',
+    { holdSeconds: 1 },
+    '2/6',
+    'the router proposes a hold time of 1 s, but the minimum is 3 s',
+  ],
 ])('refuses a router %s', async (_, change, code, problem) => {
   const { states, connections } = start();
   await connections[0]!.heard();
