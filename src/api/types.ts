@@ -1,4 +1,4 @@
-/** What every Kubernetes object has, and what names a resource. Typed kinds are in `generated/types`. */
+/** The base types for Kubernetes objects and resource names. Typed kinds are in `generated/types`. */
 import type { ListMeta, ObjectMeta } from './generated/types/meta-v1.ts';
 
 export type { ListMeta, ObjectMeta };
@@ -11,7 +11,7 @@ export interface KubernetesObject {
   [field: string]: unknown;
 }
 
-/** Structurally what a generated kind is. */
+/** The fields that all generated kinds share. */
 export interface TypedObject {
   apiVersion?: string | undefined;
   kind?: string | undefined;
@@ -35,7 +35,7 @@ export function apiVersionOf(gv: { readonly group: string; readonly version: str
   return gv.group === '' ? gv.version : `${gv.group}/${gv.version}`;
 }
 
-/** The resources that our own loops use, by short name. */
+/** The resources that Trimast's own controllers use, by short name. */
 export const resources = {
   namespaces: { group: '', version: 'v1', resource: 'namespaces' },
   nodes: { group: '', version: 'v1', resource: 'nodes' },

@@ -2,7 +2,7 @@
 import type { CustomResourceDefinition, CustomResourceDefinitionVersion } from '../generated/types/apiextensions-v1.ts';
 import type { StructuralSchema } from './schema/schema.ts';
 
-/** `things.example.com` with one version, stored and served, unless said otherwise. */
+/** Returns a definition of `things.example.com` with one version, which is stored and served by default. */
 export function definitionOf(
   schema: StructuralSchema,
   options: Partial<CustomResourceDefinitionVersion> = {},
@@ -29,7 +29,7 @@ export function versionOf(
   return { name, served: true, storage: false, schema: { openAPIV3Schema: schema as never }, ...options };
 }
 
-/** An object with these fields in its spec. */
+/** Returns the schema of an object with these properties in its spec. */
 export function specOf(properties: StructuralSchema['properties'], more: StructuralSchema = {}): StructuralSchema {
   return { type: 'object', properties: { spec: { type: 'object', properties, ...more } } };
 }

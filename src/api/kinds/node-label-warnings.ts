@@ -1,4 +1,4 @@
-/** Labels of nodes that have other names today, wherever nodes are chosen by them. */
+/** Warnings about deprecated node labels in selectors. */
 import type { NodeSelectorTerm } from '../generated/types/core-v1.ts';
 import { validLabelValue } from '../meta/names.ts';
 
@@ -10,12 +10,12 @@ const deprecated: Readonly<Record<string, string>> = {
   'beta.kubernetes.io/instance-type': 'deprecated since v1.17; use "node.kubernetes.io/instance-type" instead',
 };
 
-/** What to say of the label, or undefined. */
+/** Returns the deprecation message for a label, or undefined. */
 export function deprecatedNodeLabel(key: string): string | undefined {
   return Object.hasOwn(deprecated, key) ? deprecated[key] : undefined;
 }
 
-/** `preferred`: a term whose values nobody has validated, because it only ranks. */
+/** `preferred` also warns about invalid values, which validation allows in preferred terms. */
 export function nodeTermWarnings(term: NodeSelectorTerm, field: string, preferred = false): string[] {
   return (term.matchExpressions ?? []).flatMap(({ key, values = [] }, index) => {
     const here = `${field}.matchExpressions[${index}]`;

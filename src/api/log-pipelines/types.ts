@@ -1,4 +1,4 @@
-/** `logs.trimast.io/v1`: which logs go where, and in which form. */
+/** The types of `logs.trimast.io/v1`, which select, transform and route logs. */
 import type { LabelSelector, ObjectMeta } from '../generated/types/meta-v1.ts';
 import type { GroupVersionResource } from '../types.ts';
 
@@ -10,10 +10,10 @@ export const logPipelines = {
   resource: 'logpipelines',
 } as const satisfies GroupVersionResource;
 
-/** Pipelines of this namespace see the logs of all others. */
+/** Pipelines in this namespace can read the logs of all namespaces. */
 export const logSystemNamespace = 'kube-system';
 
-/** On a pod: `off`, or the format of its logs, whatever a pipeline says. */
+/** A pod annotation: `off`, or a log format that overrides the pipeline's. */
 export const logAnnotation = 'trimast.io/logs';
 export const logsAreOff = 'off';
 
@@ -21,46 +21,49 @@ export const logsAreOff = 'off';
 export const logFormats = ['text', 'json', 'logfmt', 'regex', 'java', 'python', 'go', 'nodejs'] as const;
 export type LogFormat = (typeof logFormats)[number];
 
-/** What a pipeline can send. Namespaces other than the system's have `pods` and `events`. */
+/** The sources that a pipeline can send. Outside the system namespace, only `pods` and `events` are allowed. */
 export const logSources = ['pods', 'node', 'audit', 'events', 'received'] as const;
 export type LogSourceName = (typeof logSources)[number];
 export const ownLogSources: readonly LogSourceName[] = ['pods', 'events'];
 
-/** Of nodes, where a pipeline names none. */
+/** The node log files that are read if a pipeline names none. */
 export const usualNodeFiles: readonly string[] = ['/var/log/syslog', '/var/log/messages'];
 
 /** Exactly one field is set. Fields of events are named by path: `request.headers.cookie`. */
 export interface LogRule {
-  /** A field that goes. */
+  /** The field to remove. */
   readonly drop?: string;
-  /** What matches is replaced, in one field or, without one, in the text and in every field. */
+  /** Replaces matches in `field`, or in the text and all fields if `field` is absent. */
   readonly mask?: { readonly pattern: string; readonly field?: string; readonly with?: string };
   readonly rename?: { readonly from: string; readonly to: string };
-  /** Events that go as a whole: their text, or the field, matches. */
+  /** Discards events whose text, or `field` if set, matches. */
   readonly discard?: { readonly pattern: string; readonly field?: string };
 }
 
 export interface LogPipelineSpec {
-  /** Absent: `pods`. */
+  /** Defaults to `pods`. */
   readonly sources?: readonly LogSourceName[];
-  /** For the source `node`, beside its journal and Trimast's own logs. Absent: {@link usualNodeFiles}. */
+  /**
+   * The files that the source `node` reads, besides the journal and Trimast's own logs. Defaults to
+   * {@link usualNodeFiles}.
+   */
   readonly nodeFiles?: readonly string[];
-  /** Absent: all pods that the pipeline may see. */
+  /** Defaults to all pods that the pipeline may read. */
   readonly pods?: {
     readonly selector?: LabelSelector;
-    /** Only in `kube-system`. */
+    /** Allowed only for pipelines in `kube-system`. */
     readonly namespaces?: readonly string[];
     readonly excludedNamespaces?: readonly string[];
     readonly containers?: readonly string[];
   };
   readonly parse?: {
     readonly format?: LogFormat;
-    /** Of `regex`: its named groups become fields. */
+    /** The pattern for the format `regex`. Its named groups become fields. */
     readonly pattern?: string;
-    /** Lines that do not match belong to the event before. */
+    /** Matches the first line of an event. Other lines are appended to the previous event. */
     readonly firstLine?: string;
   };
-  /** Of pods, to go with their events. */
+  /** The pod annotations to attach to events. */
   readonly annotations?: readonly string[];
   readonly rules?: readonly LogRule[];
   /** `type` names the protocol; the rest depends on it. */
@@ -69,11 +72,11 @@ export interface LogPipelineSpec {
 
 export interface LogPipelineOutput {
   readonly type: string;
-  /** In place of a text: a {@link SecretText}. */
+  /** Any string may be replaced by a {@link SecretText}. */
   readonly [setting: string]: unknown;
 }
 
-/** A text that is in a Secret of the pipeline's namespace. */
+/** A reference to a string in a Secret in the pipeline's namespace. */
 export interface SecretText {
   readonly secretKeyRef: { readonly name: string; readonly key: string };
 }
@@ -84,16 +87,16 @@ export interface LogPipelineProblem {
   readonly since: string;
 }
 
-/** Of `status.dropped.nodes`. A further node displaces the one that has gone longest without a drop. */
+/** The maximum length of `status.dropped.nodes`. A new node evicts the one with the oldest drop. */
 export const maxDroppingNodes = 5_000;
 
-/** The total of all nodes, and the latest drop. */
+/** The number of dropped events across all nodes, and the latest drop. */
 export interface LogPipelineDrops {
   readonly events: number;
   readonly node: string;
   readonly reason: string;
   readonly time: string;
-  /** The total of each node. */
+  /** The number of dropped events per node. */
   readonly nodes?: readonly { readonly node: string; readonly events: number }[];
 }
 

@@ -1,4 +1,4 @@
-/** What scheduler and controller both know of ResourceClaims and the pods that use them. Pure. */
+/** Helpers for ResourceClaims and their pods, shared by the scheduler and the controller. Pure. */
 import type { Pod } from '../generated/types/core-v1.ts';
 import type {
   DeviceRequest,
@@ -9,24 +9,24 @@ import type {
 } from '../generated/types/resource-v1.ts';
 import { type DeviceName, deviceId } from './device-taints.ts';
 
-/** Keeps a claim to which a scheduler has given devices, until they are taken back. */
+/** Blocks the deletion of an allocated claim until its devices are deallocated. */
 export const allocationFinalizer = 'resource.kubernetes.io/delete-protection';
 
-/** Entries of `status.reservedFor`. */
+/** The maximum length of `status.reservedFor`. */
 export const maxConsumers = 256;
 
 export interface DeviceClaimUse {
-  /** As the pod calls it. */
+  /** The claim's name in the pod spec. */
   readonly localName: string;
-  /** Of the ResourceClaim; undefined: it is yet to be made. */
+  /** The name of the ResourceClaim; undefined if it has not been created yet. */
   readonly name: string | undefined;
-  /** What it is made from, for this pod alone. */
+  /** The template from which the pod's own claim is created. */
   readonly template: string | undefined;
 }
 
 const none: readonly DeviceClaimUse[] = [];
 
-/** Without those of which the pod's status says that it needs none. */
+/** Returns the pod's claims, except those that its status marks as not needed. */
 export function deviceClaimsOf({ spec, status }: Pod): readonly DeviceClaimUse[] {
   if (!spec?.resourceClaims?.length) return none;
   return spec.resourceClaims.flatMap(({ name: localName, resourceClaimName, resourceClaimTemplateName: template }) => {

@@ -1,4 +1,4 @@
-/** Which nodes a selector means. Pure. */
+/** Matches nodes against node selectors. Pure. */
 import type { NodeSelectorRequirement, NodeSelectorTerm } from '../generated/types/core-v1.ts';
 
 export interface SelectableNode {

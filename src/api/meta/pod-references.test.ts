@@ -18,7 +18,7 @@ const sources = [
   })),
 ];
 
-/** Those that Kubernetes 1.35 allows in a mirror pod as long as they name no Secret. */
+/** The sources that Kubernetes 1.35 allows in a mirror pod, provided that they name no Secret. */
 const selfContained = `awsElasticBlockStore azureDisk cephfs cinder downwardAPI emptyDir fc flexVolume flocker
   gcePersistentDisk gitRepo hostPath image iscsi nfs photonPersistentDisk portworxVolume projected projected.downwardAPI
   quobyte rbd scaleIO storageos vsphereVolume`.split(/\s+/);

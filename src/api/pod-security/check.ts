@@ -1,4 +1,4 @@
-/** What a check of the Pod Security Standards is made of. */
+/** Types and helpers for the checks of the Pod Security Standards. */
 import type { Container, EphemeralContainer, PodSpec } from '../generated/types/core-v1.ts';
 
 export interface CheckedPod {
@@ -8,7 +8,7 @@ export interface CheckedPod {
 
 export interface Violation {
   readonly reason: string;
-  /** Empty: the reason says it all. */
+  /** Empty if the reason is sufficient. */
   readonly detail: string;
 }
 
@@ -16,15 +16,15 @@ export type CheckFunction = (pod: CheckedPod) => Violation | undefined;
 
 export interface Check {
   readonly id: string;
-  /** Since which minor of Kubernetes 1, oldest first. */
+  /** Each implementation with the Kubernetes minor version that introduced it, oldest first. */
   readonly versions: readonly (readonly [since: number, check: CheckFunction])[];
-  /** Of a restricted check: the baseline checks that it makes superfluous. */
+  /** For a restricted check, the baseline checks that it replaces. */
   readonly overrides?: readonly string[] | undefined;
 }
 
 export type AnyContainer = Container | EphemeralContainer;
 
-/** In upstream's order, which messages keep. */
+/** Returns all containers in the order in which Kubernetes lists them in messages. */
 export function containersOf({
   initContainers = [],
   containers = [],
@@ -54,7 +54,7 @@ export function theContainers(names: readonly string[]): string {
   return `${plural('container', 'containers', names.length)} ${quoted(names)}`;
 }
 
-/** Each once, in order. */
+/** Returns the distinct items, sorted. */
 export function sorted(items: Iterable<string>): string[] {
   return [...new Set(items)].sort();
 }
@@ -68,7 +68,7 @@ export function isWindows({ os }: PodSpec): boolean {
   return os?.name === 'windows';
 }
 
-/** Root inside is nobody outside. */
+/** Whether the pod runs in its own user namespace, where root is unprivileged on the host. */
 export function hasOwnUsers({ hostUsers }: PodSpec): boolean {
   return hostUsers === false;
 }

@@ -1,4 +1,4 @@
-/** What of a pod the Pod Security Standards do not allow. */
+/** Evaluates a pod against the Pod Security Standards. */
 
 import type { PodSpec } from '../generated/types/core-v1.ts';
 import type { ObjectMeta } from '../generated/types/meta-v1.ts';

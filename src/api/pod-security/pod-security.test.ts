@@ -10,7 +10,7 @@ const hardened: NonNullable<Container['securityContext']> = {
   seccompProfile: { type: 'RuntimeDefault' },
 };
 
-/** A pod that violates nothing, but for what is said. */
+/** Returns a compliant pod with the given overrides. */
 function podWith(
   spec: Partial<PodSpec>,
   context: Partial<typeof hardened> = {},

@@ -19,7 +19,7 @@ export function times(count: number): Quantity {
   return { nanos: BigInt(count) * 1_000_000_000n, format: 'decimalSI' };
 }
 
-/** The texts must be valid: decoding has seen to it. */
+/** The quantities must be valid, which decoding guarantees. */
 export function parseAmounts(list: ResourceList | undefined): Amounts {
   return mapValues(list ?? {}, (text) => parseQuantity(String(text)));
 }
@@ -32,7 +32,7 @@ function mapValues<A, B>(record: Readonly<Record<string, A>>, map: (value: A) =>
   return Object.fromEntries(Object.entries(record).map(([name, value]) => [name, map(value)]));
 }
 
-/** Every name of either; `combine` decides where both have it. */
+/** Returns the union of both lists. `combine` resolves names that are in both. */
 export function merge(a: Amounts, b: Amounts, combine: (a: Quantity, b: Quantity) => Quantity): Amounts {
   const merged: Record<string, Quantity> = { ...a };
   for (const [name, amount] of Object.entries(b)) {
@@ -50,7 +50,7 @@ export function larger(a: Amounts, b: Amounts): Amounts {
   return merge(a, b, (x, y) => (compareQuantities(x, y) < 0 ? y : x));
 }
 
-/** What `a` has more than `b`; nothing is ever negative. */
+/** Returns the amounts by which `a` exceeds `b`, omitting those where it does not. */
 export function growth(a: Amounts, b: Amounts): Amounts {
   const grown: Record<string, Quantity> = {};
   for (const [name, amount] of Object.entries(a)) {

@@ -1,6 +1,6 @@
 import type { ResourceQuota, ScopedResourceSelectorRequirement } from '../generated/types/core-v1.ts';
 
-/** `value`: of the scope's name; undefined: the object has none. */
+/** Whether the selector matches `value`, the object's value for the scope, which is undefined if it has none. */
 export function selectorTakes(
   { operator, values = [] }: ScopedResourceSelectorRequirement,
   value: string | undefined,
@@ -19,7 +19,7 @@ export function selectorTakes(
   }
 }
 
-/** Both ways in which a quota names its scopes. All must hold. */
+/** Returns the requirements of both `scopes` and `scopeSelector`. All must hold. */
 export function scopesOf({ spec }: ResourceQuota): readonly ScopedResourceSelectorRequirement[] {
   const plain = (spec?.scopes ?? []).map((scopeName) => ({ scopeName, operator: 'Exists' }));
   return [...plain, ...(spec?.scopeSelector?.matchExpressions ?? [])];

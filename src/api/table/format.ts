@@ -37,7 +37,7 @@ export function count(object: object | undefined): number {
   return Object.keys(object ?? {}).length;
 }
 
-/** Of a boolean that may be absent. */
+/** Formats an optional boolean. */
 export function printedBoolean(value: boolean | undefined): string {
   return value === undefined ? unset : value ? 'True' : 'False';
 }

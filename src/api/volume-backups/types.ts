@@ -21,7 +21,7 @@ export const skipAnnotation = `${backupGroup}/skip`;
 export const transferAnnotation = `${backupGroup}/transfer`;
 /** A restore that allows damage lists the files that it could not read here, at the top of the volume. */
 export const damageListName = 'TRIMAST-DAMAGED-FILES.txt';
-/** Begins the names of the Secrets that restores from other repositories may use. */
+/** The required name prefix of Secrets for restores from other repositories. */
 export const restoreSecretPrefix = 'volume-restore-';
 
 /** How many backups of each claim stay. A backup stays if any rule keeps it. */
@@ -42,9 +42,11 @@ export interface VolumeBackupPolicy extends TypedObject {
     /** A backup that needs more than the default pause fails. Otherwise it is repeated with a longer pause. */
     readonly limitPause?: boolean | undefined;
     readonly suspend?: boolean | undefined;
-    /** Any change of the spec has the repository checked, and created if it is missing. */
+    /**
+     * Any spec change, including one to this field, triggers a check of the repository, which is created if missing.
+     */
     readonly requestedAt?: string | undefined;
-    /** Has the cluster with this identity take the repository over. Each `requestedAt` is tried once. */
+    /** Requests that the cluster with this identity take over the repository. Each `requestedAt` is tried once. */
     readonly takeOver?: { readonly cluster: string; readonly requestedAt: string } | undefined;
   };
   readonly status?: PolicyStatus | undefined;
@@ -71,7 +73,7 @@ export interface PolicyStatus {
   /** The place and the repository that were last opened. */
   readonly to?: string | undefined;
   readonly repository?: string | undefined;
-  /** Where the backups are whose status names no repository. */
+  /** The repository of backups whose status names none. */
   readonly firstRepository?: string | undefined;
   /** The retention that was last applied. */
   readonly appliedKeep?: string | undefined;
@@ -79,24 +81,24 @@ export interface PolicyStatus {
   readonly checkedGeneration?: number | undefined;
   readonly checks?: number | undefined;
   readonly checkedAt?: string | undefined;
-  /** Stays until a check of all data finds no error. */
+  /** The damage that a check found. It remains until a check of all data finds no error. */
   readonly damage?: string | undefined;
   readonly damageSeenAt?: string | undefined;
   /** The short IDs of backups whose data has vanished. */
   readonly lostSnapshots?: readonly string[] | undefined;
-  /** Those of them without a record. They count as damage while `spec.requestedAt` equals `checkedRequest`. */
+  /** The lost backups that have no record. They count as damage while `spec.requestedAt` equals `checkedRequest`. */
   readonly missingSnapshots?: readonly string[] | undefined;
   readonly checkedRequest?: string | undefined;
   /** Names the backups of deleted or skipped claims whose data is gone while their records remain. */
   readonly removed?: string | undefined;
-  /** The agent of the last maintenance was too old for it, and how often that has happened. */
+  /** The node whose agent was too old for the last maintenance, and how often that has happened. */
   readonly outdatedNode?: string | undefined;
   readonly outdatedAnswers?: number | undefined;
 }
 
 /** The state of the backups of the claim with the same name. The backups themselves are listed in the repository. */
 export interface VolumeBackup extends TypedObject {
-  /** A new value asks for a backup, or for a trial restore, now. */
+  /** Changing a value requests an immediate backup or trial restore. */
   readonly spec?:
     | { readonly requestedAt?: string | undefined; readonly verifyRequestedAt?: string | undefined }
     | undefined;
@@ -104,7 +106,7 @@ export interface VolumeBackup extends TypedObject {
 }
 
 export interface BackupStatus {
-  /** Of the latest attempt, as are the next five fields. */
+  /** This and the next five fields describe the latest attempt. */
   readonly phase?: 'Running' | 'Succeeded' | 'Failed' | undefined;
   readonly observedRequest?: string | undefined;
   readonly volumeId?: string | undefined;
@@ -114,16 +116,16 @@ export interface BackupStatus {
   /** The term of the repository's owner at the last attempt that ended, and at the last success. */
   readonly term?: number | undefined;
   readonly successTerm?: number | undefined;
-  /** Stays from a failure until the next success. */
+  /** The error of the last failure. It remains until the next success. */
   readonly problem?: string | undefined;
   readonly failures?: number | undefined;
-  /** Of the latest success, as are the next four fields. */
+  /** This and the next four fields describe the latest success. */
   readonly lastSuccessAt?: string | undefined;
   readonly snapshot?: string | undefined;
   readonly bytes?: number | undefined;
   readonly consistency?: string | undefined;
   readonly repository?: string | undefined;
-  /** Of trial restores: the request that the last one served, the last success, and a failure since then. */
+  /** The state of trial restores: the last request served, the last success, and any failure since then. */
   readonly observedVerifyRequest?: string | undefined;
   readonly verifiedAt?: string | undefined;
   readonly verifySummary?: string | undefined;
@@ -145,9 +147,9 @@ export interface VolumeTransfer extends TypedObject {
 
 export interface RestoreSpec {
   readonly snapshot: string;
-  /** The least capacity of the new volume. */
+  /** The minimum capacity of the new volume. */
   readonly bytes: number;
-  /** Another repository than the policy's. `secret` names the Secret in kube-system that has its credentials. */
+  /** A repository other than the policy's. `secret` names the Secret in kube-system with its credentials. */
   readonly from?: (Pick<VolumeBackupPolicy['spec'], 'to' | 's3'> & { readonly secret: string }) | undefined;
   readonly allowDamaged?: boolean | undefined;
   /** Turns the claim's backups off before the restored volume appears. */

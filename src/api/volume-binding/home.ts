@@ -1,16 +1,16 @@
-/** On which node's disk a volume lies, if it lies on one. Pure. */
+/** Finds the node whose disk holds a node-local volume. Pure. */
 import type { Node, PersistentVolume } from '../generated/types/core-v1.ts';
 
 export interface Home {
   readonly node: string;
-  /** Why nobody reaches the data there now. */
+  /** Why the data is unreachable: the node was deleted (`gone`) or is not ready (`silent`). */
   readonly problem?: 'gone' | 'silent';
 }
 
-/** Labels that tell nodes apart end so, whoever's they are. */
+/** Matches label keys that identify a single node, from any driver. */
 const namesNode = /(hostname|node|nodename)$/i;
 
-/** Undefined: other nodes reach it, too. */
+/** Returns undefined if the volume is not tied to a single node. */
 export function homeOf({ spec }: PersistentVolume, nodes: readonly Node[]): Home | undefined {
   const [term, ...others] = spec?.nodeAffinity?.required?.nodeSelectorTerms ?? [];
   const expression = term?.matchExpressions?.find(

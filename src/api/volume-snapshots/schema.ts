@@ -16,16 +16,16 @@ export const record = (description: string, properties: Fields, more: JSONSchema
   ...more,
 });
 
-/** `rules`: expressions and what is said when they do not hold. */
+/** Builds CEL validation rules from pairs of an expression and its error message. */
 export const rules = (...all: readonly (readonly [rule: string, message: string])[]): JSONSchemaProps => ({
   'x-kubernetes-validations': all.map(([rule, message]) => ({ rule, message })),
 });
 
-/** A text that stays as it was first written. */
+/** An immutable string field. */
 export const fixedText = (name: string, description: string): JSONSchemaProps =>
   text(description, rules(['self == oldSelf', `${name} is immutable`]));
 
-/** Of an object with two fields: one of them is given, and stays given. */
+/** Builds the rules that exactly one of two fields is set, and that it cannot be unset. */
 export function eitherOf(a: string, b: string, named: string): JSONSchemaProps {
   const stays = (name: string) =>
     [`!has(oldSelf.${name}) || has(self.${name})`, `${name} is required once set`] as const;

@@ -1,11 +1,14 @@
 /**
- * Objects as `application/vnd.kubernetes.protobuf`: byte for byte what Kubernetes' own generated code writes. Its rules are not those of proto3:
+ * Encodes objects as `application/vnd.kubernetes.protobuf`, byte for byte like the generated code of Kubernetes. Its
+ * rules differ from proto3:
  *
- *   - fields in ascending order; every scalar and every message that is no pointer in Go is written, also when it is zero or empty
- *   - pointers, lists and maps are written when they are there; maps sorted by key, entries with both key and value; lists of numbers are not packed
- *   - a quantity is its text, a time is seconds and nanoseconds (the zero time: an empty message), free-form JSON is its text
+ *   - Fields are in ascending order. Non-pointer scalars and messages are written even if zero or empty.
+ *   - Pointers, lists and maps are written if present. Maps are sorted by key, and entries have both key and value.
+ *     Number lists are not packed.
+ *   - A quantity is a string, a time is seconds and nanoseconds (an empty message if zero), and free-form JSON is its
+ *     text.
  *
- * What is written is compiled once for each message type.
+ * The writer for each message type is compiled once.
  */
 import { assert } from '../../../lib/assert.ts';
 import type { SchemaSet } from '../../schema/schema.ts';
@@ -25,7 +28,7 @@ const writer = new ReverseWriter();
 const lengthDelimited = 2;
 const fixed64 = 1;
 
-/** The whole answer: magic, envelope, object. @throws Error for a kind without a protobuf form */
+/** Encodes a complete response: magic, envelope and object. @throws Error for a kind without a protobuf form */
 export function encodeProtobuf(schemas: SchemaSet, object: KubernetesObject): Buffer {
   const { apiVersion = '', kind = '' } = object;
   const definition = schemas.definitionOfKind(apiVersion, kind);
@@ -33,7 +36,7 @@ export function encodeProtobuf(schemas: SchemaSet, object: KubernetesObject): Bu
   return encodeAs(definition, object);
 }
 
-/** As a message type that is known; `apiVersion` and `kind` of the object go into the envelope. */
+/** Encodes the object as the given message type. Its `apiVersion` and `kind` go into the envelope. */
 export function encodeAs(definition: string, object: KubernetesObject): Buffer {
   return written(() => {
     envelopeEnd();
@@ -43,9 +46,9 @@ export function encodeAs(definition: string, object: KubernetesObject): Buffer {
   });
 }
 
-/** The message within what {@link encodeAs} gives: a view, not a copy. */
+/** Returns the object's message inside the output of {@link encodeAs}, as a view without copying. */
 export function messageWithin(answer: Uint8Array): Uint8Array {
-  // The type is shorter than 128 bytes.
+  // The type metadata is shorter than 128 bytes, so its length takes one byte.
   let at = magic.length + 2 + answer[magic.length + 1]! + 1;
   while (answer[at]! & 0x80) at++;
   return answer.subarray(at + 1, answer.length - emptyStrings);
@@ -57,8 +60,8 @@ export function encodeMessage(definition: string, object: object): Buffer {
 }
 
 /**
- * What stands before the items of a list, whose bytes together (with the tag and length of each, see {@link listItemHead}) are `itemsBytes`, and
- * what stands behind them.
+ * Returns the bytes before and after the items of a list. `itemsBytes` is the total size of the items, including each
+ * one's {@link listItemHead}.
  */
 export function encodeListEnvelope(
   list: { readonly apiVersion: string; readonly kind: string; readonly metadata: object },
@@ -82,10 +85,13 @@ export function listItemHead(bytes: number): Buffer {
   });
 }
 
-/** One frame of a watch: its length in four bytes, then a `WatchEvent` whose object is a whole answer of its own. */
+/**
+ * Returns the start of a watch frame: a four-byte length and the head of a `WatchEvent`. The object follows, with its
+ * own envelope.
+ */
 export function watchFrameHead(type: string, objectBytes: number): Buffer {
   const head = written(() => {
-    // Written backwards: RawExtension, its one field, then the event's two.
+    // Written backwards: the RawExtension's one field, then the event's two fields.
     writer.varint(objectBytes);
     writer.byte(tagOf(1));
     writer.varint(writer.mark() + objectBytes);
@@ -144,7 +150,7 @@ function messageWriter(definition: string): FieldWriter {
     const message = findMessage(definition);
     assert(message, 'no protobuf form is known', { definition });
     const fields = [...message].sort(([a], [b]) => b - a);
-    // Compiled when it is first used: types may contain themselves.
+    // Compile on first use, because types can be recursive.
     let compiled: readonly FieldWriter[] | undefined;
     write = (target, object) => {
       compiled ??= fields.map(([number, field]) => fieldWriter(number, field));
@@ -176,7 +182,7 @@ function fieldWriter(number: number, field: MessageField): FieldWriter {
       target.varint(tag);
     };
   }
-  // Bytes and free-form JSON are nil when they are absent, whatever else they are.
+  // Absent pointers and byte fields are nil in Go, and are not written.
   if (field.pointer || type === 'bytes') {
     return (target, object) => {
       const value = object[name];
@@ -215,7 +221,7 @@ function mapWriter(name: string, tag: number, type: string): FieldWriter {
 interface Compiled {
   readonly write: ValueWriter;
   readonly wireType: number;
-  /** What stands for an absent value of a field that is always written. */
+  /** The value written for an absent field that is always encoded. */
   readonly zero: unknown;
 }
 
@@ -277,7 +283,7 @@ function listValue(type: string): ValueWriter {
   };
 }
 
-/** A message whose field 1 is a text. */
+/** Writes a message whose field 1 is a string. */
 function writeText(target: ReverseWriter, value: unknown): void {
   const start = target.mark();
   target.string(String(value));

@@ -11,11 +11,11 @@ export interface MessageField {
   readonly jsonName: string;
   readonly type: FieldType;
   readonly repeated: boolean;
-  /** string to `type`. */
+  /** Whether the field is a map from string to `type`. */
   readonly map: boolean;
-  /** Its fields stand in the JSON object that holds it. */
+  /** Whether its fields are inlined into the enclosing JSON object. */
   readonly inline: boolean;
-  /** Absent and zero are different: what is on the wire counts, even a zero. */
+  /** Whether the field is a Go pointer, for which zero differs from absent. */
   readonly pointer: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** What is particular about ConfigMaps. */
+/** The ConfigMap strategy. */
 import type { ConfigMap } from '../../generated/types/core-v1.ts';
 import { fieldInvalid } from '../../meta/field-error.ts';
 import { validateImmutable, validateKeys, validateSize } from '../data/validate-data.ts';

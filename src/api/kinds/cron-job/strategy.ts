@@ -1,4 +1,4 @@
-/** What is particular about CronJobs. */
+/** The CronJob strategy. */
 
 import type { CronJob } from '../../generated/types/batch-v1.ts';
 import { setJobTemplateDefaults } from '../job/defaults.ts';

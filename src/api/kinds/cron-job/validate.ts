@@ -1,4 +1,4 @@
-/** CronJobs. */
+/** Validation of CronJobs. */
 import type { FieldError } from '../../definition.ts';
 import type { CronJob, CronJobSpec, JobSpec } from '../../generated/types/batch-v1.ts';
 import { fieldInvalid, fieldNotSupported, fieldRequired } from '../../meta/field-error.ts';
@@ -6,7 +6,7 @@ import { notNegative, requiredOneOf } from '../checks.ts';
 import { validateJobSpec } from '../job/validate.ts';
 import { scheduleProblem } from './schedule.ts';
 
-/** Jobs get the name and 11 characters more. */
+/** Leaves space for the 11-character suffix of Job names. */
 const maxNameLength = 52;
 const emptySpec: CronJobSpec = { schedule: '', jobTemplate: {} };
 
@@ -39,7 +39,7 @@ export function validateNewCronJob({ metadata, spec = emptySpec }: CronJob): Fie
   return errors;
 }
 
-/** A zone within the schedule was possible once. */
+/** A CronJob whose stored schedule contains a time zone may keep one there. */
 export function validateCronJobUpdate({ spec = emptySpec }: CronJob, old: CronJob): FieldError[] {
   const hadZone = old.spec?.schedule?.includes('TZ') ?? false;
   return [
@@ -74,7 +74,7 @@ function validateTimeZone(zone: string | undefined): FieldError[] {
   return isTimeZone(zone) ? [] : [fieldInvalid(field, zone, `unknown time zone ${zone}`)];
 }
 
-/** Offsets (`+02:00`), which ECMAScript knows, are no zones of the IANA database. */
+/** Rejects offsets such as `+02:00`, which Intl accepts but which are not IANA zones. */
 function isTimeZone(zone: string): boolean {
   if (!/^[A-Za-z._][A-Za-z._0-9+-]*(?:\/[A-Za-z._0-9+][A-Za-z._0-9+-]*)*$/.test(zone)) return false;
   try {

@@ -42,7 +42,7 @@ export const csiStorageCapacityDefinition = defineKind({
   }),
 });
 
-/** An empty name is a wrong one here. */
+/** Unlike `matches`, this rejects an empty name. */
 function nameErrors(name: string) {
   const problem = dns1123Subdomain(name);
   return problem ? [fieldInvalid('storageClassName', name, problem)] : [];

@@ -1,4 +1,4 @@
-/** What is particular about CustomResourceDefinitions. */
+/** The CustomResourceDefinition strategy. */
 import type { CustomResourceDefinition } from '../../generated/types/apiextensions-v1.ts';
 import { timestampOf } from '../../meta/timestamp.ts';
 import { firstGeneration, keepAllButStatus, keepStatus, moveGeneration, typedStrategy } from '../strategy.ts';
@@ -6,7 +6,7 @@ import { formatWarnings } from './format-warnings.ts';
 import { validateDefinitionStatus, validateDefinitionUpdate, validateNewDefinition } from './validate.ts';
 
 const webhookPort = 443;
-/** Until its objects are gone. */
+/** Blocks the deletion of a definition until its custom resources are deleted. */
 export const cleanupFinalizer = 'customresourcecleanup.apiextensions.k8s.io';
 
 export const customResourceDefinitionStrategy = typedStrategy<CustomResourceDefinition>({
@@ -31,7 +31,7 @@ export const customResourceDefinitionStrategy = typedStrategy<CustomResourceDefi
   },
   prepareForUpdate(definition, old) {
     keepStatus(definition, old);
-    // What has ever been stored stays on record until somebody has migrated it.
+    // A version stays in storedVersions until a storage migration removes it.
     const stored = storedVersion(definition);
     const versions = definition.status?.storedVersions ?? [];
     if (stored !== undefined && !versions.includes(stored)) {

@@ -1,4 +1,4 @@
-/** Defaults of Deployments. In place. */
+/** Applies the Deployment defaults in place. */
 import type { Deployment } from '../../generated/types/apps-v1.ts';
 import { setPodSpecDefaults } from '../pod/defaults.ts';
 

@@ -1,4 +1,4 @@
-/** Deployments. */
+/** Validation of Deployments. */
 import type { FieldError } from '../../definition.ts';
 import type { Deployment, DeploymentSpec } from '../../generated/types/apps-v1.ts';
 import { fieldForbidden, fieldInvalid, fieldNotSupported, fieldRequired } from '../../meta/field-error.ts';

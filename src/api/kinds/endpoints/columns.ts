@@ -1,4 +1,4 @@
-/** `kubectl get endpoints` and `endpointslices`: the first few of what may be many. */
+/** The columns of `kubectl get endpoints` and `endpointslices`, which show only the first few entries. */
 import type { Endpoints } from '../../generated/types/core-v1.ts';
 import type { EndpointSlice } from '../../generated/types/discovery-v1.ts';
 import { column } from '../../table/column.ts';

@@ -1,4 +1,4 @@
-/** `kubectl get events` prints its own; this is what other clients, and `-o wide`, see. */
+/** The table columns of Events. */
 import type { Event } from '../../generated/types/core-v1.ts';
 import { column } from '../../table/column.ts';
 import { ageOf } from '../../table/duration.ts';

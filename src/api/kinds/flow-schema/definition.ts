@@ -11,7 +11,7 @@ import { validateFlowSchema } from './validate.ts';
 const kind = { group: 'flowcontrol.apiserver.k8s.io', version: 'v1', kind: 'FlowSchema' } as const;
 const matchingPrecedence = 1000;
 
-/** As requests are matched. */
+/** Sorts in the order in which schemas are matched against requests. */
 function byPrecedence(a: FlowSchema & KubernetesObject, b: FlowSchema & KubernetesObject): number {
   return (a.spec?.matchingPrecedence ?? 0) - (b.spec?.matchingPrecedence ?? 0);
 }

@@ -1,4 +1,4 @@
-/** What is particular about HorizontalPodAutoscalers. */
+/** The HorizontalPodAutoscaler strategy. */
 import type { HorizontalPodAutoscaler, HPAScalingRules } from '../../generated/types/autoscaling-v2.ts';
 import { each, notNegativeFields } from '../checks.ts';
 import { firstGeneration, keepAllButStatus, keepStatus, moveOptionalGeneration, typedStrategy } from '../strategy.ts';

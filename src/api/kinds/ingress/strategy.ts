@@ -1,4 +1,4 @@
-/** What is particular about Ingresses. */
+/** The Ingress strategy. */
 
 import type { Ingress } from '../../generated/types/networking-v1.ts';
 import { ambiguousInIngress } from '../ambiguous-addresses.ts';

@@ -1,4 +1,4 @@
-/** Defaults of Jobs, and the selector that the server makes for one. In place. */
+/** Applies the Job defaults and generates a Job's selector, in place. */
 import type { Job, JobSpec } from '../../generated/types/batch-v1.ts';
 import { setPodSpecDefaults } from '../pod/defaults.ts';
 
@@ -22,7 +22,7 @@ export function setJobDefaults(job: Job): void {
   spec.backoffLimit ??= spec.backoffLimitPerIndex === undefined ? backoffLimit : noBackoffLimit;
   const labels = spec.template?.metadata?.labels;
   if (labels && Object.keys(job.metadata?.labels ?? {}).length === 0) {
-    // One map, as upstream: what the server adds to the template's labels appears here, too.
+    // Share the map, as Kubernetes does, so that labels added to the template also appear on the Job.
     job.metadata = { ...job.metadata, labels };
   }
   spec.completionMode ??= 'NonIndexed';
@@ -32,7 +32,7 @@ export function setJobDefaults(job: Job): void {
   setJobTemplateDefaults(spec);
 }
 
-/** Shared with the template of a CronJob, which gets no more than this. */
+/** Applies the defaults that the Job template of a CronJob also gets. */
 export function setJobTemplateDefaults(spec: JobSpec): void {
   for (const rule of spec.podFailurePolicy?.rules ?? []) {
     for (const pattern of rule.onPodConditions ?? []) pattern.status ||= 'True';
@@ -41,7 +41,7 @@ export function setJobTemplateDefaults(spec: JobSpec): void {
   if (spec.template?.spec) setPodSpecDefaults(spec.template.spec);
 }
 
-/** Jobs select their pods by their own UID, so that no two ever meet. */
+/** Generates a selector from the Job's UID, so that two Jobs never select the same pods. */
 export function generateSelector({ metadata, spec }: Job): void {
   if (!spec || spec.manualSelector) return;
   const uid = metadata?.uid ?? '';

@@ -1,4 +1,4 @@
-/** What is particular about Jobs. */
+/** The Job strategy. */
 
 import type { Job } from '../../generated/types/batch-v1.ts';
 import { templateWarnings } from '../pod/warnings.ts';
@@ -29,7 +29,7 @@ export const jobStrategy = typedStrategy<Job>({
   ],
 });
 
-/** So many indexes cannot all be kept track of. */
+/** Above both of these limits, completed indexes may be too many to track. */
 const manyCompletions = 100_000;
 const manyAtATime = 10_000;
 

@@ -1,4 +1,4 @@
-/** What is particular about Leases. */
+/** The Lease strategy. */
 import type { Lease } from '../../generated/types/coordination-v1.ts';
 import { fieldInvalid } from '../../meta/field-error.ts';
 import { notNegative } from '../checks.ts';

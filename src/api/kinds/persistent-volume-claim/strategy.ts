@@ -1,4 +1,4 @@
-/** What is particular about PersistentVolumeClaims. */
+/** The PersistentVolumeClaim strategy. */
 import type { PersistentVolumeClaim } from '../../generated/types/core-v1.ts';
 import { keepAllButStatus, keepStatus, typedStrategy } from '../strategy.ts';
 import { claimWarnings } from '../volume/warnings.ts';

@@ -1,4 +1,4 @@
-/** What is particular about PersistentVolumes. */
+/** The PersistentVolume strategy. */
 import type { PersistentVolume } from '../../generated/types/core-v1.ts';
 import { timestampOf } from '../../meta/timestamp.ts';
 import { sayNull } from '../said-null.ts';
@@ -23,7 +23,7 @@ export const persistentVolumeStrategy = typedStrategy<PersistentVolume>({
     keepAllButStatus(volume, old);
     const { status } = volume;
     if (!status) return;
-    // The server tells when a phase changed, unless the writer did.
+    // Record the time of a phase change, unless the client set it.
     const before = old.status?.lastPhaseTransitionTime;
     if (status.phase !== old.status?.phase) {
       if (!status.lastPhaseTransitionTime || status.lastPhaseTransitionTime === before) {
@@ -33,7 +33,7 @@ export const persistentVolumeStrategy = typedStrategy<PersistentVolume>({
   },
   warnings: persistentVolumeWarnings,
   validate: validatePersistentVolume,
-  // Volumes of before must stay changeable, so that they can be deleted.
+  // Checked only on create, so that stored volumes can still be updated and deleted.
   validateCreate: ({ spec }) => (spec?.iscsi ? validateIscsi(spec.iscsi, 'spec.iscsi') : []),
   validateUpdate: validatePersistentVolumeUpdate,
   validateStatusUpdate: () => [],

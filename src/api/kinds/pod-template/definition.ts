@@ -1,4 +1,4 @@
-/** core/v1 PodTemplate: a template that stands alone. */
+/** core/v1 PodTemplate: a standalone pod template. */
 import type { PodTemplate } from '../../generated/types/core-v1.ts';
 import { column, nameColumn } from '../../table/column.ts';
 import { containerImages, containerNames, formatLabels } from '../../table/format.ts';

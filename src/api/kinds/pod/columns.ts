@@ -6,7 +6,7 @@ import { type PrintedStatus, printedStatus } from './printed-status.ts';
 
 const wide = { priority: 1 };
 
-/** Of the pod that was shown last: three cells of one row ask for it. */
+/** Caches the status of the last pod, because three cells of a row use it. */
 let last: { readonly pod: Pod; readonly printed: PrintedStatus } | undefined;
 
 function printedOf(pod: Pod): PrintedStatus {

@@ -7,8 +7,9 @@ export type QosClass = 'Guaranteed' | 'Burstable' | 'BestEffort';
 const counted = ['cpu', 'memory'] as const;
 
 /**
- * Guaranteed: every container limits CPU and memory and requests exactly that. BestEffort: no container says anything about
- * either. Burstable: everything between. What a pod says of itself as a whole counts instead of its containers. Quantities must be valid.
+ * Returns Guaranteed if every container has CPU and memory limits equal to its requests, BestEffort if no container
+ * sets either resource, and otherwise Burstable. Pod-level resources take precedence over those of the containers.
+ * Quantities must be valid.
  */
 export function qosClass(pod: Pod): QosClass {
   const { initContainers = [], containers = [], resources: whole } = pod.spec ?? {};

@@ -1,4 +1,4 @@
-/** What is particular about pods. */
+/** The Pod strategy. */
 
 import type { Pod } from '../../generated/types/core-v1.ts';
 import {
@@ -25,7 +25,7 @@ const hostnameUse = "this is used in the Pod's hostname, which can result in sur
 
 export const podStrategy = typedStrategy<Pod>({
   warnings(pod, old) {
-    // Other updates of pods come from programs.
+    // On update, warn only about new ephemeral containers. Other updates usually come from controllers.
     if (old) return ephemeralContainerWarnings(pod.spec, old.spec);
     return [...nameWarnings(pod.metadata?.name, hostnameUse), ...podWarnings(pod)];
   },
@@ -44,7 +44,7 @@ export const podStrategy = typedStrategy<Pod>({
 
   prepareForUpdate(pod, old) {
     keepStatus(pod, old);
-    // Ephemeral containers have an endpoint of their own.
+    // Ephemeral containers change only through their own subresource.
     if (pod.spec && old.spec) keepField(pod.spec, old.spec, 'ephemeralContainers');
     // A client that does not know the field must not clear it.
     if (pod.spec && old.spec && !pod.spec.resources) keepField(pod.spec, old.spec, 'resources');

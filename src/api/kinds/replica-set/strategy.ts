@@ -1,4 +1,4 @@
-/** What is particular about ReplicaSets. */
+/** The ReplicaSet strategy. */
 
 import type { ReplicaSet } from '../../generated/types/apps-v1.ts';
 import { fieldInvalid, fieldRequired } from '../../meta/field-error.ts';

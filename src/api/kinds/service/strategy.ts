@@ -1,4 +1,4 @@
-/** What is particular about Services. */
+/** The Service strategy. */
 
 import type { Service } from '../../generated/types/core-v1.ts';
 import { ambiguousInService } from '../ambiguous-addresses.ts';
@@ -20,7 +20,7 @@ export const serviceStrategy = typedStrategy<Service>({
     dropUnused(service, old);
     keepGiven(service, old);
   },
-  // Kubernetes' cloud controllers hold and release a Service through its status.
+  // Allow finalizer changes, because Kubernetes cloud controllers make them through the status subresource.
   prepareForStatusUpdate(service, old) {
     const finalizers = service.metadata?.finalizers;
     keepAllButStatus(service, old);

@@ -1,4 +1,4 @@
-/** What is particular about StatefulSets. */
+/** The StatefulSet strategy. */
 
 import type { StatefulSet } from '../../generated/types/apps-v1.ts';
 import { setClaimDefaults } from '../persistent-volume-claim/defaults.ts';
