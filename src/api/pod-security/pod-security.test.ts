@@ -136,7 +136,7 @@ describe('restricted', () => {
   }
 });
 
-test('an older version knows less', () => {
+test('applies the checks of the requested version', () => {
   const probe = podWith({}, {}, { readinessProbe: { httpGet: { host: 'h', port: 1 } } });
   expect([judged('baseline', probe, 33), judged('baseline', probe, 34)]).toEqual([
     '',
@@ -149,7 +149,7 @@ test('an older version knows less', () => {
   ]);
 });
 
-test('labels: levels and versions by mode; who enforces is warned of the same; what cannot be read is told', () => {
+test('parses levels and versions from labels, defaults warn to the enforced level, and reports invalid values', () => {
   const label = (mode: string) => `pod-security.kubernetes.io/${mode}`;
   const shown = (labels: Record<string, string>) => {
     const { policy, errors } = policyOf(labels);

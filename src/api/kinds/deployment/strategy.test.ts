@@ -4,7 +4,7 @@ import { deploymentStrategy } from './strategy.ts';
 
 const context = { user: { name: 'u', groups: [] }, nowMs: 0 };
 
-test('an annotation is for the controller to copy, so it moves the generation; a label does not', () => {
+test('changing an annotation increments the generation, but changing a label does not', () => {
   const old = { metadata: { generation: 3, annotations: { a: 'b' } }, spec: { replicas: 1 } } as Deployment & object;
   const after = (metadata: object) => {
     const next = { ...structuredClone(old), metadata: { ...old.metadata, ...metadata } };

@@ -44,7 +44,7 @@ describe('defaults', () => {
     expect(findings({ terminationGracePeriodSeconds: -5 })).toEqual([]);
   });
 
-  test('fill what upstream fills, once and for all', () => {
+  test('match those of Kubernetes and are idempotent', () => {
     const pod = created();
     expect(pod.spec).toMatchObject({
       restartPolicy: 'Always',
@@ -84,7 +84,7 @@ describe('defaults', () => {
 });
 
 describe('create', () => {
-  test('a client cannot set status; phase, QoS class and generation are ours', () => {
+  test("the server sets the phase, QoS class and generation, and discards the client's status", () => {
     const pod = podOf();
     pod.status = { phase: 'Running', podIP: '1.2.3.4' };
     strategy.prepareForCreate?.(pod, context);
@@ -108,20 +108,20 @@ describe('create', () => {
     expect(pod.status?.qosClass).toBe('Burstable');
   });
 
-  test('an image volume names its image, and only a template may leave it open', () => {
+  test('an image volume needs a reference, except in a template', () => {
     const pod = podOf({ volumes: [{ name: 'model', image: {} }] });
     expect(strategy.validateCreate?.(pod).map((error) => error.field)).toEqual(['spec.volumes[0].image.reference']);
     expect(strategy.validate?.(pod)).toEqual([]);
   });
 
-  test('ephemeral containers cannot be there from the start', () => {
+  test('rejects ephemeral containers', () => {
     const pod = podOf({ ephemeralContainers: [{ name: 'debug', image: 'x' }] });
     expect(strategy.validateCreate?.(pod).map((error) => error.field)).toEqual(['spec.ephemeralContainers']);
   });
 });
 
 describe('validation', () => {
-  test('a pod with defaults is right', () => {
+  test('a defaulted pod is valid', () => {
     expect(findings({})).toEqual([]);
   });
 
@@ -215,7 +215,7 @@ describe('sysctls', () => {
     ]);
   });
 
-  test('names are there, and each once', () => {
+  test('names are required and unique', () => {
     expect(names('a.b', '', 'a.b')).toEqual([`${at(1)}: Required value`, `${at(2)}: Duplicate value: "a.b"`]);
   });
 });
@@ -229,7 +229,7 @@ describe('update', () => {
     return { pod, fields: (strategy.validateUpdate?.(pod, old) ?? []).map((error) => error.field) };
   };
 
-  test('image, deadline and more tolerations may change, and move the generation', () => {
+  test('allows changing the image and deadline and adding tolerations, and increments the generation', () => {
     const { pod, fields } = change((pod) => {
       pod.spec!.containers[0]!.image = 'nginx:2';
       pod.spec!.activeDeadlineSeconds = 5;
@@ -239,7 +239,7 @@ describe('update', () => {
     expect(pod.metadata?.generation).toBe(2);
   });
 
-  test('anything else may not', () => {
+  test('rejects other changes to the spec', () => {
     expect(change((pod) => (pod.spec!.containers[0]!.command = ['x'])).fields).toEqual(['spec']);
     expect(change((pod) => (pod.spec!.nodeName = 'n')).fields).toEqual(['spec']);
     expect(change((pod) => (pod.spec!.tolerations = [])).fields).toEqual(['spec.tolerations']);
@@ -265,7 +265,7 @@ describe('gracePeriodSeconds()', () => {
   const grace = (spec: Partial<PodSpec>, phase: string, requested?: number) =>
     strategy.gracePeriodSeconds?.({ ...created(spec), status: { phase } }, requested);
 
-  test('is what is asked for, else what the spec says, and nothing for pods that no node runs', () => {
+  test('uses the requested period, else that of the spec, and 0 for unscheduled or finished pods', () => {
     expect(grace({ nodeName: 'n' }, 'Running')).toBe(30);
     expect(grace({ nodeName: 'n' }, 'Running', 5)).toBe(5);
     expect(grace({ nodeName: 'n', terminationGracePeriodSeconds: 0 }, 'Running')).toBe(0);
@@ -274,8 +274,8 @@ describe('gracePeriodSeconds()', () => {
   });
 });
 
-describe('users of its own', () => {
-  test('go with no namespace of the machine', () => {
+describe('user namespaces (hostUsers: false)', () => {
+  test('cannot be combined with host namespaces', () => {
     const forbidden = 'Forbidden: when `hostUsers` is false';
     expect(findings({ hostUsers: false })).toEqual([]);
     expect(findings({ hostUsers: false, hostNetwork: true, hostPID: true, hostIPC: true })).toEqual([
@@ -285,7 +285,7 @@ describe('users of its own', () => {
     ]);
   });
 
-  test('are asked for where /proc is not masked', () => {
+  test('are required for an unmasked /proc', () => {
     const securityContext = { procMount: 'Unmasked' };
     expect(findings({ hostUsers: false }, { securityContext })).toEqual([]);
     expect(findings({}, { securityContext })).toEqual([
@@ -294,14 +294,14 @@ describe('users of its own', () => {
   });
 });
 
-test('one capability by its long name excludes a promise of no new privileges; by its short one it does not, as upstream', () => {
+test('allowPrivilegeEscalation: false conflicts with CAP_SYS_ADMIN but not with SYS_ADMIN, as in Kubernetes', () => {
   const add = (name: string) =>
     findings({}, { securityContext: { allowPrivilegeEscalation: false, capabilities: { add: [name] } } });
   expect(add('SYS_ADMIN')).toEqual([]);
   expect(add('CAP_SYS_ADMIN')).toEqual([expect.stringContaining('cannot set `allowPrivilegeEscalation` to false')]);
 });
 
-test('only what is read-only can be so recursively', () => {
+test('recursiveReadOnly requires a read-only mount without propagation', () => {
   const volumes = [{ name: 'v', emptyDir: {} }];
   const at = 'spec.containers[0].volumeMounts[0].recursiveReadOnly';
   const mount = (more: object) => findings({ volumes }, { volumeMounts: [{ name: 'v', mountPath: '/v', ...more }] });

@@ -90,7 +90,7 @@ describe('printedStatus()', () => {
     expect(print(status)).toBe(expected);
   });
 
-  test('deletion shows, unless the pod has ended or its node is lost', () => {
+  test('shows Terminating for a deleted pod, unless it has finished or its node is lost', () => {
     const running = { phase: 'Running', containerStatuses: [container('c0', up)] };
     expect(print(running, { deleted: true })).toBe('1/1 Terminating 0');
     expect(print({ ...running, reason: 'NodeLost' }, { deleted: true })).toBe('1/1 Unknown 0');

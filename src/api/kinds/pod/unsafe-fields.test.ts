@@ -22,7 +22,7 @@ const seccomp = (localhostProfile: string) => ({
 });
 const appArmor = (appArmorProfile: object) => ({ securityContext: { appArmorProfile } });
 
-describe('what is unsafe or cannot work', () => {
+describe('unsafe or unusable pod fields', () => {
   test.each([
     ['volumeDevices[0].name: Invalid', { volumeDevices }, withVolume({ emptyDir: {} })],
     ['volumeDevices[0].name: Invalid', { volumeDevices }, withVolume({ image: { reference: 'i' } })],
@@ -90,7 +90,7 @@ test.each([
   ['items[0].mode', {}, secretItem({ mode: 644 })],
   ['hostnames[0]', {}, { hostAliases: [{ ip: '192.0.2.1', hostnames: ['My_Host'] }] }],
   ['dnsConfig.searches[0]', {}, { dnsConfig: { searches: ['Example.ORG'] } }],
-])('%s (%#) works harmlessly, and is a warning', (message, container, spec) => {
+])('%s (%#) is accepted with a warning', (message, container, spec) => {
   const pod = podOf(container, spec);
   expect(findings('Pod', pod)).toEqual([]);
   expect(kind('Pod').strategy.warnings!(create('Pod', pod), undefined)).toContainEqual(

@@ -4,7 +4,7 @@ import { podWarnings, templateWarnings } from './warnings.ts';
 
 const container = { name: 'c', image: 'a' };
 
-test('a pod that is accepted and does not do what its author means', () => {
+test('warns about valid settings that are probably mistakes', () => {
   const spec: PodSpec = {
     nodeSelector: { 'beta.kubernetes.io/os': 'linux' },
     containers: [
@@ -26,7 +26,7 @@ test('a pod that is accepted and does not do what its author means', () => {
   ]);
 });
 
-test('ports of all containers, by number and by name', () => {
+test('warns about duplicate port numbers and names across containers', () => {
   const port = { containerPort: 80, protocol: 'TCP', name: 'web' };
   const spec: PodSpec = {
     containers: [
@@ -43,7 +43,7 @@ test('ports of all containers, by number and by name', () => {
   ]);
 });
 
-test('paths of a volume that hide each other, and nothing to say of an ordinary pod', () => {
+test('warns about overlapping volume paths, and not about an ordinary pod', () => {
   const items = [
     { key: 'a', path: 'conf' },
     { key: 'b', path: 'conf/b' },
@@ -54,7 +54,7 @@ test('paths of a volume that hide each other, and nothing to say of an ordinary 
   expect(podWarnings({ spec: { containers: [container] } })).toEqual([]);
 });
 
-test("what there is to say of a template comes in upstream's order", () => {
+test('template warnings have the same order as in Kubernetes', () => {
   const half = { memory: '512m', 'ephemeral-storage': '512m' };
   const annotations = {
     'container.apparmor.security.beta.kubernetes.io/c': 'unconfined',

@@ -35,7 +35,7 @@ test.each([
   expect(fields(status, status), 'once it is stored').toEqual([]);
 });
 
-test('the status of a device goes with its allocation', () => {
+test('deallocating a device drops its status', () => {
   const old = claim({ allocation: allocationOf(), devices: [device] });
   const [kept, released] = [structuredClone(old), claim({ devices: [device] })];
   for (const one of [kept, released]) dropDeallocatedDevices(one, old);
