@@ -19,12 +19,12 @@ export const certificateSigningRequestDefinition = defineKind({
   allColumns: [
     nameColumn,
     ageColumn,
-    column<CertificateSigningRequest>('SignerName', 'Who is to sign it.', ({ spec }) => spec?.signerName || none),
+    column<CertificateSigningRequest>('SignerName', 'The requested signer.', ({ spec }) => spec?.signerName || none),
     column<CertificateSigningRequest>('Requestor', 'Who asks.', ({ spec }) => spec?.username ?? ''),
-    column<CertificateSigningRequest>('RequestedDuration', 'For how long.', ({ spec }) =>
+    column<CertificateSigningRequest>('RequestedDuration', 'The requested lifetime of the certificate.', ({ spec }) =>
       spec?.expirationSeconds === undefined ? none : humanDuration(spec.expirationSeconds * 1000),
     ),
-    column<CertificateSigningRequest>('Condition', 'What became of it.', condition),
+    column<CertificateSigningRequest>('Condition', 'The approval and issuance state.', condition),
   ],
 });
 

@@ -24,8 +24,10 @@ export const cronJobDefinition = defineKind({
   allColumns: [
     nameColumn,
     column<CronJob>('Schedule', 'When it runs.', ({ spec }) => spec?.schedule ?? ''),
-    column<CronJob>('Timezone', 'In whose time.', ({ spec }) => spec?.timeZone ?? none),
-    column<CronJob>('Suspend', 'Whether it waits.', ({ spec }) => printedBoolean(spec?.suspend), { type: 'boolean' }),
+    column<CronJob>('Timezone', 'The time zone of the schedule.', ({ spec }) => spec?.timeZone ?? none),
+    column<CronJob>('Suspend', 'Whether the CronJob is suspended.', ({ spec }) => printedBoolean(spec?.suspend), {
+      type: 'boolean',
+    }),
     column<CronJob>('Active', 'Jobs that run now.', ({ status }) => status?.active?.length ?? 0, { type: 'integer' }),
     column<CronJob>('Last Schedule', 'Time since it last ran.', ({ status }) =>
       status?.lastScheduleTime ? ageOf(status.lastScheduleTime) : none,

@@ -19,8 +19,12 @@ export const csiStorageCapacityDefinition = defineKind({
   needsResourceVersion: true,
   allColumns: [
     nameColumn,
-    column<CSIStorageCapacity>('StorageClassName', 'Of which class.', ({ storageClassName }) => storageClassName ?? ''),
-    column<CSIStorageCapacity>('Capacity', 'How much is left.', ({ capacity }) => String(capacity ?? unset)),
+    column<CSIStorageCapacity>(
+      'StorageClassName',
+      'The name of the StorageClass.',
+      ({ storageClassName }) => storageClassName ?? '',
+    ),
+    column<CSIStorageCapacity>('Capacity', 'The available capacity.', ({ capacity }) => String(capacity ?? unset)),
   ],
   strategy: typedStrategy<CSIStorageCapacity>({
     validate: ({ nodeTopology, storageClassName, capacity }) => [

@@ -7,7 +7,7 @@ export const deploymentColumns = [
   nameColumn,
   column<Deployment>(
     'Ready',
-    'Pods that are ready, of those wanted.',
+    'Ready pods out of the desired number.',
     ({ spec, status }) => `${status?.readyReplicas ?? 0}/${spec?.replicas ?? 0}`,
   ),
   column<Deployment>('Up-to-date', 'Pods of the current template.', ({ status }) => status?.updatedReplicas ?? 0),

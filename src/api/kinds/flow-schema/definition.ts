@@ -26,10 +26,14 @@ export const flowSchemaDefinition = defineKind({
     nameColumn,
     column<FlowSchema>(
       'PriorityLevel',
-      'Where its requests wait.',
+      'The priority level of its requests.',
       ({ spec }) => spec?.priorityLevelConfiguration?.name ?? '',
     ),
-    column<FlowSchema>('MatchingPrecedence', 'Less goes first.', ({ spec }) => spec?.matchingPrecedence ?? 0),
+    column<FlowSchema>(
+      'MatchingPrecedence',
+      'Schemas with lower values are matched first.',
+      ({ spec }) => spec?.matchingPrecedence ?? 0,
+    ),
     column<FlowSchema>(
       'DistinguisherMethod',
       'How flows are told apart.',

@@ -17,10 +17,12 @@ export const ingressDefinition = defineKind({
   strategy: ingressStrategy,
   allColumns: [
     nameColumn,
-    column<Ingress>('Class', 'Who serves it.', ({ spec }) => spec?.ingressClassName ?? none),
-    column<Ingress>('Hosts', 'For which names.', hosts),
+    column<Ingress>('Class', 'The name of the IngressClass.', ({ spec }) => spec?.ingressClassName ?? none),
+    column<Ingress>('Hosts', 'The host names that it matches.', hosts),
     column<Ingress>('Address', 'Where it is reached.', address),
-    column<Ingress>('Ports', 'On which ports.', ({ spec }) => ((spec?.tls?.length ?? 0) > 0 ? '80, 443' : '80')),
+    column<Ingress>('Ports', 'The ports that it serves.', ({ spec }) =>
+      (spec?.tls?.length ?? 0) > 0 ? '80, 443' : '80',
+    ),
     ageColumn,
   ],
 });

@@ -20,7 +20,7 @@ export const jobDefinition = defineKind({
   strategy: jobStrategy,
   allColumns: [
     nameColumn,
-    column<Job>('Status', 'How far it is.', printedStatus),
+    column<Job>('Status', 'The state of the Job.', printedStatus),
     column<Job>('Completions', 'Pods that succeeded, of those needed.', completions),
     column<Job>('Duration', 'How long it took, or has taken.', duration),
     ageColumn,

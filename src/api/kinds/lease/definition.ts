@@ -13,5 +13,5 @@ export const leaseDefinition = defineKind({
   createOnUpdate: true,
   needsResourceVersion: true,
   strategy: leaseStrategy,
-  columns: [column<Lease>('Holder', 'Who holds it.', ({ spec }) => spec?.holderIdentity ?? '')],
+  columns: [column<Lease>('Holder', 'The identity of the holder.', ({ spec }) => spec?.holderIdentity ?? '')],
 });

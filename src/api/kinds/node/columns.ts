@@ -10,7 +10,7 @@ const roleLabel = 'kubernetes.io/role';
 export const nodeColumns = [
   nameColumn,
   column<Node>('Status', 'Whether the node is ready and takes new pods.', status),
-  column<Node>('Roles', 'Roles that its labels tell.', roles),
+  column<Node>('Roles', 'The roles from its labels.', roles),
   ageColumn,
   column<Node>('Version', 'Kubernetes version of its agent.', ({ status }) => status?.nodeInfo?.kubeletVersion ?? ''),
   column<Node>('Internal-IP', 'Address within the cluster.', (node) => address(node, 'InternalIP'), wide),

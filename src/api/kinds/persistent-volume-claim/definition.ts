@@ -21,7 +21,7 @@ export const persistentVolumeClaimDefinition = defineKind({
     column<PersistentVolumeClaim>('Status', 'Phase.', ({ metadata, status }) =>
       metadata?.deletionTimestamp ? 'Terminating' : (status?.phase ?? ''),
     ),
-    column<PersistentVolumeClaim>('Volume', 'What it got.', ({ spec }) => spec?.volumeName ?? ''),
+    column<PersistentVolumeClaim>('Volume', 'The bound volume.', ({ spec }) => spec?.volumeName ?? ''),
     column<PersistentVolumeClaim>('Capacity', 'Size.', ({ spec, status }) =>
       spec?.volumeName ? String(status?.capacity?.storage ?? '0') : '',
     ),

@@ -24,13 +24,13 @@ export const persistentVolumeDefinition = defineKind({
     ),
     column<PersistentVolume>(
       'Reclaim Policy',
-      'What becomes of it.',
+      'What happens to the volume when its claim is deleted.',
       ({ spec }) => spec?.persistentVolumeReclaimPolicy ?? '',
     ),
     column<PersistentVolume>('Status', 'Phase.', ({ metadata, status }) =>
       metadata?.deletionTimestamp ? 'Terminating' : (status?.phase ?? ''),
     ),
-    column<PersistentVolume>('Claim', 'Who has it.', ({ spec }) =>
+    column<PersistentVolume>('Claim', 'The bound claim.', ({ spec }) =>
       spec?.claimRef ? `${spec.claimRef.namespace ?? ''}/${spec.claimRef.name ?? ''}` : '',
     ),
     column<PersistentVolume>(

@@ -16,8 +16,8 @@ function printedOf(pod: Pod): PrintedStatus {
 
 export const podColumns = [
   nameColumn,
-  column<Pod>('Ready', 'Containers that are ready, of all.', (pod) => printedOf(pod).ready),
-  column<Pod>('Status', 'Phase, or what most deserves attention.', (pod) => printedOf(pod).status),
+  column<Pod>('Ready', 'Ready containers out of the total.', (pod) => printedOf(pod).ready),
+  column<Pod>('Status', 'The phase, or the most important reason.', (pod) => printedOf(pod).status),
   column<Pod>('Restarts', 'Restarts of containers, and when the last one was.', (pod) => printedOf(pod).restarts),
   ageColumn,
   column<Pod>(
@@ -26,14 +26,14 @@ export const podColumns = [
     ({ status }) => status?.podIPs?.[0]?.ip || status?.podIP || none,
     wide,
   ),
-  column<Pod>('Node', 'Where the pod is assigned to.', ({ spec }) => spec?.nodeName || none, wide),
+  column<Pod>('Node', 'The node that the pod is assigned to.', ({ spec }) => spec?.nodeName || none, wide),
   column<Pod>(
     'Nominated Node',
-    'Where room is being made for the pod.',
+    'The node on which pods are being preempted for this pod.',
     ({ status }) => status?.nominatedNodeName || none,
     wide,
   ),
-  column<Pod>('Readiness Gates', 'Gates that are open, of all.', readinessGates, wide),
+  column<Pod>('Readiness Gates', 'Passed readiness gates out of the total.', readinessGates, wide),
 ];
 
 function readinessGates({ spec, status }: Pod): string {

@@ -14,8 +14,8 @@ export const resourceQuotaDefinition = defineKind({
   subresources: [statusSubresource(kind)],
   strategy: resourceQuotaStrategy,
   columns: [
-    column<ResourceQuota>('Request', 'Used, of what may be requested.', (quota) => usage(quota, false)),
-    column<ResourceQuota>('Limit', 'Used, of what may be the limit.', (quota) => usage(quota, true)),
+    column<ResourceQuota>('Request', 'The usage and quota of requests.', (quota) => usage(quota, false)),
+    column<ResourceQuota>('Limit', 'The usage and quota of limits.', (quota) => usage(quota, true)),
   ],
 });
 

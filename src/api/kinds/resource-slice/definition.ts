@@ -20,8 +20,8 @@ export const resourceSliceDefinition = defineKind({
   },
   columns: [
     column<ResourceSlice>('Node', 'Where its devices are.', ({ spec }) => spec?.nodeName ?? ''),
-    column<ResourceSlice>('Driver', 'Who offers them.', ({ spec }) => spec?.driver ?? ''),
-    column<ResourceSlice>('Pool', 'To which pool they belong.', ({ spec }) => spec?.pool?.name ?? ''),
+    column<ResourceSlice>('Driver', 'The driver that offers the devices.', ({ spec }) => spec?.driver ?? ''),
+    column<ResourceSlice>('Pool', 'The pool of the devices.', ({ spec }) => spec?.pool?.name ?? ''),
   ],
   strategy: typedStrategy<ResourceSlice>({
     prepareForCreate(slice, { nowMs }) {

@@ -18,7 +18,7 @@ export const runtimeClassDefinition = defineKind({
   namespaced: false,
   createOnUpdate: true,
   needsResourceVersion: true,
-  columns: [column<RuntimeClass>('Handler', 'What its pods run in.', ({ handler }) => handler ?? '')],
+  columns: [column<RuntimeClass>('Handler', 'The runtime handler of its pods.', ({ handler }) => handler ?? '')],
   strategy: typedStrategy<RuntimeClass>({
     setDefaults({ scheduling }) {
       for (const toleration of scheduling?.tolerations ?? []) toleration.operator ||= 'Equal';

@@ -19,7 +19,7 @@ export const statefulSetDefinition = defineKind({
     nameColumn,
     column<StatefulSet>(
       'Ready',
-      'Pods that are ready, of those wanted.',
+      'Ready pods out of the desired number.',
       ({ spec, status }) => `${status?.readyReplicas ?? 0}/${spec?.replicas ?? 0}`,
     ),
     ageColumn,

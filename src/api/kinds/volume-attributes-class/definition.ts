@@ -14,7 +14,11 @@ export const volumeAttributesClassDefinition = defineKind({
   namespaced: false,
   shortNames: ['vac'],
   columns: [
-    column<VolumeAttributesClass>('DriverName', 'Whose volumes it is for.', ({ driverName }) => driverName ?? ''),
+    column<VolumeAttributesClass>(
+      'DriverName',
+      'The CSI driver that the class applies to.',
+      ({ driverName }) => driverName ?? '',
+    ),
   ],
   strategy: typedStrategy<VolumeAttributesClass>({
     validate({ driverName, parameters }) {
