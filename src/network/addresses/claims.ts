@@ -1,18 +1,21 @@
-/** Who answers for the addresses of load balancers, by the word of the masters. Pure. */
+/** Reads which node the masters have assigned to each load balancer address. Pure. */
 import type { Service } from '../../api/generated/types/core-v1.ts';
 
-/** The node that answers; agents go by it. */
+/** The Service annotation that names the node that announces its addresses. */
 export const holderAnnotation = 'trimast.io/announced-by';
 
-/** The masters have given an address to a node. */
+/** The masters' assignment of an address to a node. */
 export interface Claim {
   readonly address: string;
   readonly holder: string;
-  /** The generation: the revision of the Service that says so. Revisions only grow, whichever Service has the address. */
+  /**
+   * The revision of the Service that records the assignment. Revisions only increase, even if the address moves to
+   * another Service.
+   */
   readonly revision: number;
 }
 
-/** By address. */
+/** Returns the winning claim for each address. */
 export function claimsOf(services: Iterable<Service>): Map<string, Claim> {
   const claims = new Map<string, Claim>();
   for (const { metadata, spec, status } of services) {
@@ -29,7 +32,7 @@ export function claimsOf(services: Iterable<Service>): Map<string, Claim> {
   return claims;
 }
 
-/** The newer generation wins; of equal ones (only a restored store can have them) that of the lower name. */
+/** The higher revision wins. On a tie, which only a restored store can cause, the lower node name wins. */
 export function outranks(one: Claim, other: Claim): boolean {
   return one.revision > other.revision || (one.revision === other.revision && one.holder < other.holder);
 }

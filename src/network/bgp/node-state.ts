@@ -13,7 +13,7 @@ export function peersOf(node: Node | undefined, peers: readonly BgpPeer[]): BgpP
   return peers.filter(({ zone }) => zone === undefined || zone === node?.metadata?.labels?.[zoneLabel]);
 }
 
-/** It announces every address that it can serve. */
+/** Whether the node announces every address that it can serve. */
 export function isActive(node: Node, peers: readonly BgpPeer[]): boolean {
   const isReady = node.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') ?? false;
   return isReady && !node.spec?.unschedulable && !isExcluded(node) && peersOf(node, peers).length > 0;

@@ -1,17 +1,19 @@
-/** Which addresses of load balancers a node announces to routers. Pure. */
+/** Decides which load balancer addresses a node announces over BGP. Pure. */
 import type { Node, Service } from '../../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
 import { holderAnnotation } from '../addresses/claims.ts';
 import type { BgpPeer } from './config.ts';
 import { isActive, isExcluded } from './node-state.ts';
 
-/** In the place of a node's name: nobody answers on the link, routers know the way. No node can have this name. */
+/**
+ * The holder value for an address that is routed by BGP instead of announced on the link. It is not a valid node name.
+ */
 export const routedHolder = 'all nodes (BGP)';
 const serviceLabel = 'kubernetes.io/service-name';
 
 /**
- * Those of Services with a ready endpoint; with the external policy Local it must be on this node. So several nodes announce one address, and routers spread
- * connections over them.
+ * Returns the addresses of Services with a ready endpoint, which must be on this node with the external policy Local.
+ * Several nodes can announce one address, and routers spread connections across them.
  */
 export function routedAddresses(
   services: Iterable<Service>,

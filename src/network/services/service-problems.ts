@@ -1,11 +1,11 @@
-/** What keeps a node from serving a Service as it is written. Pure. */
+/** Finds problems that keep a node from serving a Service as specified. Pure. */
 import type { Service } from '../../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
 import { sourceRangesAnnotation, sourceRangesOf } from '../../api/kinds/service/source-ranges.ts';
 import { printedAddress } from '../intervals.ts';
 import type { Problem } from '../problems.ts';
 
-/** Addresses multiply with ports and endpoints. `nft` does not load more elements within its timeout. */
+/** The element count is addresses times ports and endpoints. `nft` cannot load more than this within its timeout. */
 const maxElements = 2_000_000;
 
 /** Why the Service is too large to plan, if it is. */
@@ -19,7 +19,7 @@ export function sizeProblem({ spec, status }: Service, slices: readonly Endpoint
   return `its addresses, ports and endpoints make more than ${maxElements} combinations; use fewer`;
 }
 
-/** `closedBecause`: why the node has none of its rules. */
+/** `closedBecause` is the reason why the node has loaded none of the Service's rules. */
 export function problemsOf(object: Service, node: string, closedBecause: string | undefined): Problem[] {
   const problems: Problem[] = [];
   if (closedBecause !== undefined) {

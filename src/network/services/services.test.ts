@@ -299,7 +299,7 @@ describe('ServicePlanner', () => {
     const world = new World().put(service('dns', { type: 'NodePort', clusterIP: '10.96.1.1', ports }));
     const udp = { ports: [{ port: 53, protocol: 'UDP' }] };
     expect(world.plan().staleFlows).toEqual([]);
-    // As `conntrack -L` prints them: to the Service, through its node port, and to others.
+    // A flow as `conntrack -L` prints it.
     const flow = (front: string, port: number, end: string, endPort = end === front ? port : 53) =>
       `udp      17 29 src=10.9.0.1 dst=${front} sport=40000 dport=${port} src=${end} dst=10.9.0.1 sport=${endPort} dport=40000 [ASSURED] mark=0 use=1`;
     const listing = [
@@ -320,7 +320,7 @@ describe('ServicePlanner', () => {
         );
         return `${front}:${port} ${end}`;
       });
-    // Who has just begun does not know what was: flows to living endpoints stay.
+    // A new planner does not know the previous state, but keeps flows to live endpoints.
     expect(forgotten([endpoint('10.1.0.1')])).toEqual([
       '10.96.1.1:53 10.1.0.2',
       '10.96.1.1:53 10.96.1.1',
@@ -381,7 +381,7 @@ describe('ServicePlanner', () => {
 });
 
 describe('connections that are being made', () => {
-  // As `conntrack -L` prints them: to a Service, to a pod itself, and through a node port.
+  // A connection as `conntrack -L` prints it.
   const flow = (front: string, endpoint: string) =>
     `tcp      6 113 SYN_SENT src=10.9.0.1 dst=${front} sport=40000 dport=80 [UNREPLIED] src=${endpoint} dst=10.9.0.1 sport=8080 dport=40000 mark=0 use=1`;
   const listing = [
