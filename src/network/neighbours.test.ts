@@ -15,14 +15,14 @@ it('each node watches a few others, and is watched by as many', () => {
   expect(new Ring(names).watched('worker-7')).toEqual(ring.watched('worker-7'));
 });
 
-it('in a small cluster everybody watches everybody else, once', () => {
+it('in a small cluster each node watches every other node once', () => {
   expect(new Ring(['a']).watched('a')).toEqual([]);
   expect(new Ring(['a', 'b']).watched('a')).toEqual(['b']);
   expect(new Ring(['a', 'b', 'c', 'd']).watched('a').sort()).toEqual(['b', 'c', 'd']);
   expect(new Ring(['a', 'b']).watchersOf('stranger')).toEqual([]);
 });
 
-it('a node is asked at its InternalIP and the port of its agent', () => {
+it("a node is probed at its InternalIP and its agent's port", () => {
   const addresses = [
     { type: 'Hostname', address: 'n' },
     { type: 'InternalIP', address: '192.0.2.1' },

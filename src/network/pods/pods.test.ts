@@ -30,12 +30,12 @@ describe('planPodNetwork', () => {
     expect(plan([node('own', ['192.0.2.1'], []), near])).toBeUndefined();
   });
 
-  it('routes to neighbours, at the full size of the link', () => {
+  it("routes directly to nodes on the same link, with the link's full MTU", () => {
     expect(commands([own, near])).toEqual(['10.1.1.0/24 via 192.0.2.2 proto 84']);
     expect(plan([own, near])).toMatchObject({ mtu: 1_500, tunnel: undefined, neighbours: [] });
   });
 
-  it('makes a tunnel to those that are none, with room for its headers', () => {
+  it('tunnels to nodes on other links, and reduces the MTU by the overhead', () => {
     expect(commands([own, near, far])).toEqual([
       '10.1.2.0/24 encap ip id 84 dst 198.51.100.3 via 10.1.2.0 dev trimast-vx onlink src 10.1.0.0 proto 84',
       '10.1.1.0/24 via 192.0.2.2 proto 84',
@@ -47,12 +47,12 @@ describe('planPodNetwork', () => {
     expect(neighbours[0]!.mac).not.toBe(tunnel!.mac);
   });
 
-  it('does as it is told: a tunnel to all, or never one', () => {
+  it('honors the overlay modes always and never', () => {
     expect(commands([own, near], 'always')[0]).toContain('encap ip id 84 dst 192.0.2.2');
     expect(commands([own, far], 'never')).toEqual(['10.1.2.0/24 via 198.51.100.3 proto 84']);
   });
 
-  it('takes each family over its own addresses, and IPv6 through an IPv4 tunnel where there is no other', () => {
+  it('routes each family over its own addresses, and tunnels IPv6 over IPv4 if a node has no IPv6 address', () => {
     const both = (name: string, addresses: string[], n: number) =>
       node(name, addresses, [`10.1.${n}.0/24`, `fd00:${n}::/64`]);
     const dual = [{ name: 'eth0', mtu: 1_500, addresses: ['192.0.2.1/24', 'fd0a::1/64'] }];
@@ -73,7 +73,7 @@ describe('planPodNetwork', () => {
     expect(routeArguments(mixed.routes[1]!, mixed).join(' ')).toContain('src fd00:0:: proto 84');
   });
 
-  it('sends questions to the next ready node for when this one does not answer', () => {
+  it('adds a fallback route for DNS to the next ready node', () => {
     const ready = (other: Node, status: string) => ({
       ...other,
       status: { ...other.status, conditions: [{ type: 'Ready', status }] },
@@ -99,7 +99,7 @@ describe('planPodNetwork', () => {
     expect(routeOf([own, near])).toEqual([]);
   });
 
-  it('says which nodes cannot be reached', () => {
+  it('reports unreachable nodes', () => {
     expect(plan([own, node('lost', [], ['10.1.9.0/24'])])!.problems).toEqual([
       'no way to 10.1.9.0/24 of node lost: it has no address',
     ]);
@@ -107,7 +107,7 @@ describe('planPodNetwork', () => {
 });
 
 describe('routes', () => {
-  it('are read as they are written', () => {
+  it('are parsed from the output of ip route', () => {
     const text = [
       '10.9.2.0/24  encap ip id 84 src 0.0.0.0 dst 192.0.2.2 ttl 0 tos 0 via 10.9.2.0 dev trimast-vx src 10.9.1.0 onlink ',
       'fd02::/64  encap ip id 84 src 0.0.0.0 dst 192.0.2.2 ttl 0 tos 0 via fd02:: dev trimast-vx metric 1024 onlink pref medium',
@@ -127,7 +127,7 @@ describe('routes', () => {
     ]);
   });
 
-  it('change where they differ', () => {
+  it('are replaced or removed only where they differ', () => {
     const route = (destination: string, gateway: string, tunnelTo?: string) => ({
       destination,
       gateway,
@@ -155,7 +155,7 @@ it('CNI: a point-to-point link per pod, an address of each family', () => {
   expect(config.plugins[1]).toMatchObject({ type: 'portmap', capabilities: { portMappings: true } });
 });
 
-it('masquerade: what leaves the cluster, and nothing else', () => {
+it('masquerades only traffic that leaves the cluster', () => {
   expect(renderTable(masquerade(['10.1.0.0/24'], [own, near, far]))).toMatchInlineSnapshot(`
     "table inet trimast-masquerade {
       set cluster4 { type ipv4_addr; flags interval;

@@ -51,7 +51,7 @@ describe('the table of a node', () => {
     expect([chains.size, sets.size]).toEqual([0, 0]);
   });
 
-  it('has, for two policies on two pods, chains per group and per policy, and sets of who may', () => {
+  it('has a chain per policy and per group of policies, and sets of allowed peers', () => {
     const made = planner(
       namespace('a', { team: 'red' }),
       namespace('b', { team: 'blue' }),
@@ -74,7 +74,7 @@ describe('the table of a node', () => {
     expect(renderTable(made.plan())).toMatchSnapshot();
   });
 
-  it('is the same object, chain by chain, where nothing changed', () => {
+  it('reuses the objects of unchanged chains', () => {
     const made = planner(web, policy('a/p', { podSelector: all, ingress: [{ from: [{ podSelector: all }] }] }));
     const first = made.plan();
     made.apply([pod('b/other', { ips: ['10.1.0.9'] })]);
@@ -133,7 +133,7 @@ describe('rules', () => {
   });
 });
 
-describe('who is meant', () => {
+describe('peer selection', () => {
   const setOf = (made: PolicyPlanner, prefix: string) =>
     [...made.plan().sets]
       .filter(([name]) => name.startsWith(prefix))
@@ -173,7 +173,7 @@ describe('who is meant', () => {
     expect(found.filter((address) => address !== '10.96.0.10' || expected.includes(address))).toEqual(expected);
   });
 
-  it('follows pods, labels and namespaces', () => {
+  it('follows changes to pods, labels and namespaces', () => {
     const made = planner(
       ...people,
       from({ namespaceSelector: { matchLabels: { n: 'b' } }, podSelector: { matchLabels: { x: '1' } } }),
@@ -186,7 +186,7 @@ describe('who is meant', () => {
     expect(setOf(made, 'pods-')).toEqual(['10.1.0.9']);
   });
 
-  it('knows pods of its own before masters do, and does not take an old one of the same name for it', () => {
+  it('tracks a local pod before the masters report it, and does not confuse it with an old pod of the same name', () => {
     const made = planner(...people, from({ podSelector: { matchLabels: { x: '1' } } }));
     const early = {
       key: 'a/x',

@@ -81,10 +81,10 @@ function addressesOf(world: World): string[] {
 const web = service('web', { clusterIP: '10.96.1.1', clusterIPs: ['10.96.1.1'] });
 const two = [endpoint('10.1.0.5'), endpoint('10.1.1.5', 'n2')];
 
-describe('nodes to avoid', () => {
+describe('suspect nodes', () => {
   const three = [...two, endpoint('10.1.2.5', 'n3')];
 
-  it('have no endpoints until they are trusted again', () => {
+  it('get no traffic until they are trusted again', () => {
     const world = new World().put(web, slice('web', three));
     expect(addressesOf(world)).toEqual(['10.1.0.5', '10.1.1.5', '10.1.2.5']);
     world.planner.suspected(new Set(['n2']));
@@ -95,7 +95,7 @@ describe('nodes to avoid', () => {
     expect(addressesOf(world)).toEqual(['10.1.0.5', '10.1.1.5', '10.1.2.5']);
   });
 
-  it('keep their endpoints where there are no others, and a node trusts itself', () => {
+  it('keep their endpoints if there are no others, and a node never avoids itself', () => {
     const away = new World().put(web, slice('web', three.slice(1)));
     away.planner.suspected(new Set(['n2', 'n3']));
     expect(addressesOf(away)).toEqual(['10.1.1.5', '10.1.2.5']);
@@ -104,7 +104,7 @@ describe('nodes to avoid', () => {
     expect(addressesOf(here)).toEqual(['10.1.0.5', '10.1.1.5']);
   });
 
-  it('do not make near endpoints of far ones: who is left near is used, else everybody', () => {
+  it('are removed before topology hints apply, so traffic falls back to other zones', () => {
     const hinted = (address: string, node: string, zone: string) =>
       endpoint(address, node, { hints: { forZones: [{ name: zone }] } });
     const near = service('web', {
@@ -120,7 +120,7 @@ describe('nodes to avoid', () => {
 });
 
 describe('ServicePlanner', () => {
-  it('has no more sets than the kernel can bear: then clients are told apart by their addresses', () => {
+  it('hashes client addresses for affinity when the set limit would be exceeded', () => {
     const ports = Array.from({ length: 1_000 }, (_, i) => ({ name: `p${i}`, port: i + 1, protocol: 'TCP' }));
     const many = service('many', { clusterIP: '10.96.1.2', sessionAffinity: 'ClientIP', ports });
     const few = service('web', { clusterIP: '10.96.1.1', sessionAffinity: 'ClientIP' });
@@ -230,7 +230,7 @@ describe('ServicePlanner', () => {
     });
   }
 
-  it('is the same however it came about, but for the numbers of endpoints', () => {
+  it('builds a table of the same size incrementally as from scratch', () => {
     const world = new World().put(
       service('other', { clusterIP: '10.96.9.9' }),
       web,
@@ -244,7 +244,7 @@ describe('ServicePlanner', () => {
     );
   });
 
-  it('changes a few elements for one endpoint, whatever else there is', () => {
+  it('changes only a few elements for one endpoint, regardless of other Services', () => {
     const world = new World();
     for (let i = 0; i < 200; i++)
       world.put(
@@ -266,7 +266,7 @@ describe('ServicePlanner', () => {
     ]);
   });
 
-  it('gives an address that two Services name to the older one, and to the other when that goes', () => {
+  it('gives a shared address to the older Service, and to the other once that is deleted', () => {
     const named = (name: string, clusterIP: string, creationTimestamp: string): Service => ({
       ...service(name, { clusterIP, externalIPs: ['192.0.2.1'] }),
       metadata: { namespace: 'ns', name, creationTimestamp },
@@ -283,7 +283,7 @@ describe('ServicePlanner', () => {
     expect(behind(world.plan().tables[0])).toBe('10.1.0.1');
   });
 
-  it('leaves alone what is headless, external, somebody else’s or answered by the node', () => {
+  it('ignores headless, ExternalName and DNS Services, and those of another proxy', () => {
     const labels = { 'service.kubernetes.io/service-proxy-name': 'other' };
     const world = new World().put(
       service('a', { clusterIP: 'None' }),
@@ -294,7 +294,7 @@ describe('ServicePlanner', () => {
     expect(world.plan().tables).toEqual([]);
   });
 
-  it('tells of UDP flows that have lost their end', () => {
+  it('reports UDP flows to removed endpoints as stale', () => {
     const ports: ServicePort[] = [{ port: 53, protocol: 'UDP', nodePort: 30053 }];
     const world = new World().put(service('dns', { type: 'NodePort', clusterIP: '10.96.1.1', ports }));
     const udp = { ports: [{ port: 53, protocol: 'UDP' }] };
@@ -362,7 +362,7 @@ describe('ServicePlanner', () => {
     });
   });
 
-  it('forgets all flows to a front where too many ends are gone', () => {
+  it('deletes all flows to a front if too many endpoints are gone', () => {
     const ends = Array.from({ length: 51 }, (_, i) => `10.1.0.${i + 1}`);
     const lines = ends.map(
       (end) => `udp 17 9 src=10.9.0.1 dst=10.96.1.1 sport=4 dport=53 src=${end} dst=10.9.0.1 sport=53`,
@@ -380,7 +380,7 @@ describe('ServicePlanner', () => {
   });
 });
 
-describe('connections that are being made', () => {
+describe('half-open connections', () => {
   // A connection as `conntrack -L` prints it.
   const flow = (front: string, endpoint: string) =>
     `tcp      6 113 SYN_SENT src=10.9.0.1 dst=${front} sport=40000 dport=80 [UNREPLIED] src=${endpoint} dst=10.9.0.1 sport=8080 dport=40000 mark=0 use=1`;
@@ -391,7 +391,7 @@ describe('connections that are being made', () => {
     flow('192.0.2.1', '10.1.1.7'),
   ].join('\n');
 
-  it('are told from others when their endpoint is one no more', () => {
+  it('are selected for deletion when their endpoint is removed', () => {
     const world = new World().put(web, slice('web', two));
     expect(world.plan().hasLost).toBe(true);
     expect(world.planner.endpoints()).toEqual([
@@ -416,7 +416,7 @@ describe('backendsOf', () => {
   };
   const leaving = { conditions: { ready: false, serving: true, terminating: true } };
 
-  it('takes terminating endpoints only where nothing else is left', () => {
+  it('uses terminating endpoints only if there are no ready ones', () => {
     expect(of([endpoint('1.1.1.1', 'n1', leaving), endpoint('1.1.1.2', 'n2')])).toEqual({
       cluster: '1.1.1.2',
       local: '1.1.1.1',
@@ -427,7 +427,7 @@ describe('backendsOf', () => {
     expect(of([endpoint('1.1.1.1', 'n2', broken)])).toMatchObject({ cluster: '', anywhere: false });
   });
 
-  it('keeps to hints if everybody has them and somebody is near', () => {
+  it('follows topology hints only if all endpoints have them and one matches this node or zone', () => {
     const hinted = (address: string, zone: string, ...nodes: string[]) =>
       endpoint(address, 'n2', {
         hints: { forZones: [{ name: zone }], ...(nodes.length > 0 && { forNodes: nodes.map((name) => ({ name })) }) },
@@ -442,7 +442,7 @@ describe('backendsOf', () => {
 });
 
 describe('arrange', () => {
-  it('moves as few as can be', () => {
+  it('moves as few endpoints as possible', () => {
     expect(arrange(['a', 'b', 'c', 'd'], ['a', 'c', 'd'])).toEqual(['a', 'd', 'c']);
     expect(arrange(['a', 'b', 'c'], ['a', 'x', 'c'])).toEqual(['a', 'x', 'c']);
     expect(arrange(['a', 'b'], ['c', 'b', 'a'])).toEqual(['a', 'b', 'c']);
@@ -453,7 +453,7 @@ describe('arrange', () => {
 });
 
 describe('ServiceProxy', () => {
-  it('touches nothing before the view is complete, then applies, and follows', async () => {
+  it('applies nothing until the view is complete, then follows its changes', async () => {
     const view = new NetworkView();
     const applied: Table[] = [];
     const forgotten: StaleFlows[] = [];
@@ -485,7 +485,7 @@ describe('ServiceProxy', () => {
     proxy.stop();
   });
 
-  it('forgets half-open connections to an endpoint that goes, once the kernel has the new rules', async () => {
+  it('deletes half-open connections to a removed endpoint after the kernel has the new rules', async () => {
     const view = new NetworkView();
     let inKernel = '';
     const looks: { rules: string; addresses: string[] }[] = [];
@@ -551,7 +551,7 @@ describe('HealthCheckServers', () => {
   const servers = new HealthCheckServers(silentLogger);
   afterEach(() => servers.stop());
 
-  it('answers by the number of local endpoints', async () => {
+  it('responds with 200 or 503 according to the number of local endpoints', async () => {
     const port = 30_000 + (process.pid % 2_000);
     const ask = async (localEndpoints: number) => {
       servers.update(new Map([[port, { namespace: 'ns', name: 'web', localEndpoints }]]));

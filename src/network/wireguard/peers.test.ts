@@ -46,7 +46,7 @@ test('a peer gets its pod ranges and addresses, and the next node also the DNS a
 });
 
 test.each(['', 'remove', `${key(2)} `, key(0), key(2).slice(1)])(
-  'the key "%s" is no key, and affects no other node',
+  'ignores the invalid key "%s" without affecting other nodes',
   (text) => {
     const { peers, problems, pods } = plan(node(2, { key: text }), node(3));
     expect(peers.map(({ publicKey }) => publicKey)).toEqual([key(3)]);
