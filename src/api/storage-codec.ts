@@ -158,7 +158,7 @@ function findManagedFields(stored: Buffer): { readonly begin: number; readonly e
   let begin = stored.indexOf(metadataStart) + metadataStart.length;
   while (stored[begin] === quote) {
     const end = endOfMember(stored, begin);
-    if (standsAt(stored, begin, managedFieldsName)) return { begin, end };
+    if (matchesAt(stored, begin, managedFieldsName)) return { begin, end };
     begin = end + 1;
   }
   return undefined;
@@ -167,7 +167,7 @@ function findManagedFields(stored: Buffer): { readonly begin: number; readonly e
 /** Returns the offset just past the value of the member whose name starts at `at`. */
 function endOfMember(json: Buffer, at: number): number {
   const begin = endOfString(json, at) + 2;
-  return (standsAt(json, at, managedFieldsName) && endOfFlatList(json, begin)) || endOfValue(json, begin);
+  return (matchesAt(json, at, managedFieldsName) && endOfFlatList(json, begin)) || endOfValue(json, begin);
 }
 
 /**
@@ -178,10 +178,10 @@ function endOfMember(json: Buffer, at: number): number {
 function endOfFlatList(json: Buffer, at: number): number | undefined {
   if (json[at] !== openingBracket) return undefined;
   const end = json.indexOf(closingBracket, at) + 1;
-  return end > 0 && standsAt(json, end, nameStart) && json.lastIndexOf(openingBracket, end) === at ? end : undefined;
+  return end > 0 && matchesAt(json, end, nameStart) && json.lastIndexOf(openingBracket, end) === at ? end : undefined;
 }
 
-function standsAt(json: Buffer, at: number, part: Buffer): boolean {
+function matchesAt(json: Buffer, at: number, part: Buffer): boolean {
   for (let index = 0; index < part.length; index++) if (json[at + index] !== part[index]) return false;
   return true;
 }
@@ -244,7 +244,7 @@ export function withMembers(
   const parts: Uint8Array[] = [];
   const metadataEnd = copyWith(stored, 0, stored.indexOf(metadataStart) + metadataStart.length, metadata, parts);
   const specBegin = metadataEnd + specStart.length;
-  if (!standsAt(stored, metadataEnd, specStart)) return undefined;
+  if (!matchesAt(stored, metadataEnd, specStart)) return undefined;
   copyWith(stored, metadataEnd, specBegin, spec, parts);
   parts.push(Buffer.from(`,"status":${canonicalJson(status)}}`));
   return Buffer.concat(parts);

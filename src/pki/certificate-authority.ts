@@ -97,12 +97,12 @@ export async function loadCa({ certificatePem, keyPem }: CertificateAndKey): Pro
   if (!own.ca) throw new Error(`the certificate of "${own.subject}" cannot sign other certificates: it is not a CA`);
   const certificate = new x509.X509Certificate(own.raw);
   // Cross-signed certificates from older CAs are stored after the key.
-  const chainPem = wayToRoot(own, all) + splitCertificates(keyPem).join('');
+  const chainPem = chainToRoot(own, all) + splitCertificates(keyPem).join('');
   return { certificate, signingKey, signingAlgorithm, chainPem, certificatePem, keyPem };
 }
 
 /** Returns the chain from `authority` up to but excluding the self-signed root. Verifiers need every intermediate. */
-function wayToRoot(authority: X509Certificate, known: readonly X509Certificate[]): string {
+function chainToRoot(authority: X509Certificate, known: readonly X509Certificate[]): string {
   const way: X509Certificate[] = [];
   for (let current = authority; !isRoot(current); ) {
     way.push(current);

@@ -9,11 +9,11 @@ export interface Conflict {
 }
 
 /** Further conflicts are counted but not listed. */
-const maxToldConflicts = 1000;
+const maxListedConflicts = 1000;
 
 /** Returns a 409 worded as in Kubernetes, because clients display it verbatim. */
 export function conflictError(conflicts: readonly Conflict[]): ApiError {
-  const told = conflicts.slice(0, maxToldConflicts);
+  const told = conflicts.slice(0, maxListedConflicts);
   const causes: StatusCause[] = told.map(({ manager, path }) => ({
     reason: 'FieldManagerConflict',
     message: `conflict with ${describe(manager)}`,

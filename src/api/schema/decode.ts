@@ -107,8 +107,8 @@ class Decoder {
         : this.#value(schema, inner, { struct, outer: place, step: `.${key}`, isField: true });
       if (isEmpty(decoded) && this.#schemas.omittedWhenEmpty(name).has(key)) {
         // Keep an empty managedFields list, which requests a reset. See `src/api/managed-fields`.
-        const isWish = key === 'managedFields' && pathOf(place) === 'metadata';
-        if (!isWish) continue;
+        const isReset = key === 'managedFields' && pathOf(place) === 'metadata';
+        if (!isReset) continue;
       }
       result[key] = decoded;
     }

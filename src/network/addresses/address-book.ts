@@ -13,15 +13,15 @@ import { type Claim, outranks } from './claims.ts';
 /** A peer's claim is dropped if a master still has not confirmed it this long after it arrived. */
 const refutedMs = 10_000;
 
-interface Told {
+interface PeerClaim {
   readonly claim: Claim;
   readonly atMs: number;
 }
 
 export class AddressBook {
   readonly #nodeName: string;
-  #given: ReadonlyMap<string, Claim> = new Map();
-  readonly #told = new Map<string, Told>();
+  #assigned: ReadonlyMap<string, Claim> = new Map();
+  readonly #peerClaims = new Map<string, PeerClaim>();
   /** Addresses given up because another host claims them on the link and no master was reachable. */
   readonly #yielded = new Set<string>();
 
@@ -31,7 +31,7 @@ export class AddressBook {
 
   /** Returns the addresses that this node holds, sorted. */
   held(): string[] {
-    return [...this.#given.keys()].filter((address) => this.isHeld(address)).sort();
+    return [...this.#assigned.keys()].filter((address) => this.isHeld(address)).sort();
   }
 
   isHeld(address: string): boolean {
@@ -40,12 +40,12 @@ export class AddressBook {
 
   /** Whether the newest claim assigns the address to this node, even if it is currently yielded. */
   isOurs(address: string): boolean {
-    return this.#given.get(address)?.holder === this.#nodeName && this.newest(address)?.holder === this.#nodeName;
+    return this.#assigned.get(address)?.holder === this.#nodeName && this.newest(address)?.holder === this.#nodeName;
   }
 
   newest(address: string): Claim | undefined {
-    const given = this.#given.get(address);
-    const told = this.#told.get(address)?.claim;
+    const given = this.#assigned.get(address);
+    const told = this.#peerClaims.get(address)?.claim;
     return told && (!given || outranks(told, given)) ? told : given;
   }
 
@@ -56,7 +56,7 @@ export class AddressBook {
       const before = this.newest(address)?.holder;
       if (holder === this.#nodeName && before !== undefined && before !== holder) former.set(address, before);
     }
-    this.#given = given;
+    this.#assigned = given;
     for (const address of this.#yielded) if (!this.isOurs(address)) this.#yielded.delete(address);
     return former;
   }
@@ -64,9 +64,9 @@ export class AddressBook {
   /** Applies claims relayed by peers. They matter only for addresses assigned to this node. */
   tell(claims: readonly Claim[], nowMs: number): void {
     for (const claim of claims) {
-      const isGiven = this.#given.get(claim.address)?.holder === this.#nodeName;
+      const isGiven = this.#assigned.get(claim.address)?.holder === this.#nodeName;
       if (isGiven && outranks(claim, this.newest(claim.address)!))
-        this.#told.set(claim.address, { claim, atMs: nowMs });
+        this.#peerClaims.set(claim.address, { claim, atMs: nowMs });
     }
   }
 
@@ -75,8 +75,8 @@ export class AddressBook {
    * that stayed unconfirmed too long.
    */
   heardMaster(revision: number, nowMs: number): void {
-    for (const [address, { claim, atMs }] of this.#told)
-      if (claim.revision <= revision || nowMs - atMs >= refutedMs) this.#told.delete(address);
+    for (const [address, { claim, atMs }] of this.#peerClaims)
+      if (claim.revision <= revision || nowMs - atMs >= refutedMs) this.#peerClaims.delete(address);
   }
 
   yield(address: string): void {

@@ -59,7 +59,7 @@ export class BgpSession {
   readonly #options: SessionOptions;
   /** The addresses to announce. The next field holds those already announced. */
   #wanted: readonly string[] = [];
-  #told = new Set<string>();
+  #announced = new Set<string>();
   #socket: Socket | undefined;
   #received: Buffer = Buffer.alloc(0);
   #router: Open | undefined;
@@ -152,7 +152,7 @@ export class BgpSession {
       this.#fail('the router keeps asking for routes and does not read them');
       return;
     }
-    this.#told.clear();
+    this.#announced.clear();
     this.#update();
   }
 
@@ -171,7 +171,7 @@ export class BgpSession {
     this.#isUp = true;
     this.#wasUp = true;
     this.#failures = 0;
-    this.#told = new Set();
+    this.#announced = new Set();
     this.#options.onState({ isUp: true });
     this.#update();
     for (const family of this.#families()) this.#socket?.write(encodeEndOfRoutes(family));
@@ -186,13 +186,13 @@ export class BgpSession {
     const wanted = new Set(this.#wanted);
     for (const family of this.#families()) {
       const isOf = (address: string) => familyOf(address) === family;
-      const gone = [...this.#told].filter((address) => isOf(address) && !wanted.has(address));
-      const added = [...wanted].filter((address) => isOf(address) && !this.#told.has(address));
+      const gone = [...this.#announced].filter((address) => isOf(address) && !wanted.has(address));
+      const added = [...wanted].filter((address) => isOf(address) && !this.#announced.has(address));
       const hasFourByteAsn = this.#router!.hasFourByteAsn;
       const path = { nextHop: nextHops.get(family)!, asn, isInternal: asn === peer.asn, hasFourByteAsn };
       for (const part of [...encodeWithdrawals(gone), ...encodeAnnouncements(added, path)]) this.#socket?.write(part);
-      for (const address of gone) this.#told.delete(address);
-      for (const address of added) this.#told.add(address);
+      for (const address of gone) this.#announced.delete(address);
+      for (const address of added) this.#announced.add(address);
     }
   }
 

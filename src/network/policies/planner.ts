@@ -110,7 +110,7 @@ export class PolicyPlanner {
     for (const change of changes) {
       if (change.resource === 'networkpolicies') this.#policyChanged(change.key, change.object);
       else if (change.resource === 'namespaces') this.#namespaceChanged(change.key, change.object);
-      else if (change.resource === 'pods') this.#podTold(change.key, change.old, change.object);
+      else if (change.resource === 'pods') this.#podChanged(change.key, change.old, change.object);
     }
     if (changes.some(({ resource }) => resource === 'networkpolicies')) this.#renewSelections();
   }
@@ -284,7 +284,7 @@ export class PolicyPlanner {
       if (this.#selections.has(key)) continue;
       const members: Members = { selection, pods: new Map(), sets: undefined };
       this.#selections.set(key, members);
-      for (const pod of this.#pods.values()) this.#judge(members, pod.key, pod);
+      for (const pod of this.#pods.values()) this.#updateMembership(members, pod.key, pod);
     }
   }
 
@@ -293,11 +293,11 @@ export class PolicyPlanner {
     else this.#namespaces.delete(name);
     for (const members of this.#selections.values()) {
       if (typeof members.selection.namespace === 'string') continue;
-      for (const pod of this.#pods.values()) if (pod.namespace === name) this.#judge(members, pod.key, pod);
+      for (const pod of this.#pods.values()) if (pod.namespace === name) this.#updateMembership(members, pod.key, pod);
     }
   }
 
-  #podTold(key: string, old: Pod | undefined, object: Pod | undefined): void {
+  #podChanged(key: string, old: Pod | undefined, object: Pod | undefined): void {
     const early = this.#early.get(key);
     if (early && (object ?? old)?.metadata?.uid !== early.uid) return;
     this.#early.delete(key);
@@ -308,10 +308,10 @@ export class PolicyPlanner {
     const pod = given && { ...given, addresses: given.addresses.flatMap((one) => printedAddress(one) ?? []) };
     if (pod) this.#pods.set(key, pod);
     else this.#pods.delete(key);
-    for (const members of this.#selections.values()) this.#judge(members, key, pod);
+    for (const members of this.#selections.values()) this.#updateMembership(members, key, pod);
   }
 
-  #judge(members: Members, key: string, pod: PolicyPod | undefined): void {
+  #updateMembership(members: Members, key: string, pod: PolicyPod | undefined): void {
     const was = members.pods.get(key);
     const is = pod && isSelected(members.selection, pod, (name) => this.#namespaces.get(name)) ? pod : undefined;
     if (is) members.pods.set(key, is);

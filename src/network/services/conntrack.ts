@@ -83,7 +83,7 @@ export class UdpFlows {
   readonly #forget: typeof forgetStaleFlows;
   readonly #logger: Logger;
   readonly #stale = new Map<string, StaleFlows>();
-  #isLooking = false;
+  #isRunning = false;
 
   constructor(logger: Logger, forget = forgetStaleFlows) {
     this.#logger = logger;
@@ -96,16 +96,16 @@ export class UdpFlows {
       const key = `${flow.family} ${flow.front}`;
       this.#stale.set(key, { ...flow, wasEmpty: flow.wasEmpty || this.#stale.get(key)?.wasEmpty === true });
     }
-    if (!this.#isLooking) void this.#look();
+    if (!this.#isRunning) void this.#cleanUp();
   }
 
-  async #look(): Promise<void> {
-    this.#isLooking = true;
+  async #cleanUp(): Promise<void> {
+    this.#isRunning = true;
     while (this.#stale.size > 0) {
       const flows = [...this.#stale.values()];
       this.#stale.clear();
       await this.#forget(flows, this.#logger);
     }
-    this.#isLooking = false;
+    this.#isRunning = false;
   }
 }

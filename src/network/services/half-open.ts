@@ -76,7 +76,7 @@ export class HalfOpenFlows {
   readonly #forget: typeof forgetHalfOpen;
   readonly #logger: Logger;
   #isDue = false;
-  #isLooking = false;
+  #isRunning = false;
 
   constructor(endpoints: () => readonly Endpoints[], logger: Logger, forget = forgetHalfOpen) {
     this.#endpoints = endpoints;
@@ -87,11 +87,11 @@ export class HalfOpenFlows {
   /** Schedules a cleanup. Call it after endpoints were removed from the kernel's rules. */
   lost(): void {
     this.#isDue = true;
-    if (!this.#isLooking) void this.#look();
+    if (!this.#isRunning) void this.#cleanUp();
   }
 
-  async #look(): Promise<void> {
-    this.#isLooking = true;
+  async #cleanUp(): Promise<void> {
+    this.#isRunning = true;
     while (this.#isDue) {
       await sleep(answerMs, undefined, { ref: false });
       this.#isDue = false;
@@ -99,6 +99,6 @@ export class HalfOpenFlows {
       await this.#forget(this.#endpoints(), this.#logger);
       await sleep(restFactor * (performance.now() - beganMs), undefined, { ref: false });
     }
-    this.#isLooking = false;
+    this.#isRunning = false;
   }
 }

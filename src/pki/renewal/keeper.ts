@@ -30,7 +30,7 @@ const retryMs = 10_000;
 /**
  * The time after which the whole process uses a changed file, so that the next report reflects the certificates in use.
  */
-const takenUpMs = 3_000;
+const reloadMs = 3_000;
 const shortestPauseMs = 500;
 
 export interface KeeperOptions {
@@ -120,7 +120,7 @@ class Keeper {
       changed = true;
     }
     if (changed) this.#options.onChange?.();
-    return { againMs: changed ? takenUpMs : answer.againMs, busy: changed || answer.renew || answer.drop.length > 0 };
+    return { againMs: changed ? reloadMs : answer.againMs, busy: changed || answer.renew || answer.drop.length > 0 };
   }
 
   /**
@@ -136,7 +136,7 @@ class Keeper {
     if (older.subject !== certificate.subject || !isValidAt(older, Date.now())) throw failure;
     await this.#renew(files, previous, certificate);
     this.#options.onChange?.();
-    return { againMs: takenUpMs, busy: true };
+    return { againMs: reloadMs, busy: true };
   }
 
   async #renew(files: TlsFiles, pems: IdentityPems, certificate: X509Certificate, master?: string): Promise<void> {

@@ -9,7 +9,7 @@ import { additionalSchema, type StructuralSchema } from '../schema/schema.ts';
 /** The limits on the estimated cost of one rule and of a whole schema. */
 const ruleCostLimit = 10_000_000;
 const schemaCostLimit = 100_000_000;
-const maxTold = 4;
+const maxReported = 4;
 const reasons = ['FieldValueDuplicate', 'FieldValueForbidden', 'FieldValueInvalid', 'FieldValueRequired'];
 
 interface Place {
@@ -81,7 +81,7 @@ class RuleChecks {
     if (rules.length === 0) return;
     const before = this.errors.length;
     for (const [index, rule] of rules.entries()) {
-      this.#words(rule, schema, `${place.path}.x-kubernetes-validations[${index}]`);
+      this.#ruleFields(rule, schema, `${place.path}.x-kubernetes-validations[${index}]`);
     }
     if (this.errors.length > before) return;
     for (const [index, compiled] of compileRules(schema, place.root).rules.entries()) {
@@ -90,7 +90,7 @@ class RuleChecks {
   }
 
   /** Validates the fields of a rule without compiling its expressions. */
-  #words(rule: ValidationRule, schema: StructuralSchema, field: string): void {
+  #ruleFields(rule: ValidationRule, schema: StructuralSchema, field: string): void {
     const { message = '', messageExpression = '', fieldPath = '', reason } = rule;
     const invalid = (name: string, value: unknown, why: string) =>
       this.errors.push(fieldInvalid(`${field}.${name}`, value, why));
@@ -111,7 +111,7 @@ class RuleChecks {
     if (fieldPath === '') return;
     if (fieldPath.trim() === '') invalid('fieldPath', fieldPath, 'must be non-empty if specified');
     if (fieldPath.includes('\n')) invalid('fieldPath', fieldPath, 'must not contain line breaks');
-    if (!leadsSomewhere(fieldPath, schema)) invalid('fieldPath', fieldPath, 'must be a valid path');
+    if (!isDeclaredPath(fieldPath, schema)) invalid('fieldPath', fieldPath, 'must be a valid path');
   }
 
   #compiled(compiled: CompiledRule, place: Place, field: string): void {
@@ -143,7 +143,7 @@ class RuleChecks {
 
   total(path: string): FieldError[] {
     if (!this.#costs || this.#total <= schemaCostLimit) return [];
-    const most = [...this.#expensive].sort((a, b) => b.cost - a.cost).slice(0, maxTold);
+    const most = [...this.#expensive].sort((a, b) => b.cost - a.cost).slice(0, maxReported);
     const why = 'contributed to estimated rule cost total exceeding cost limit for entire OpenAPIv3 schema';
     const what = 'x-kubernetes-validations estimated rule cost total for entire OpenAPIv3 schema';
     return [
@@ -182,7 +182,7 @@ function tooExpensive(what: string, cost: number, limit: number): string {
 }
 
 /** Whether the path names a field that the schema declares. */
-function leadsSomewhere(text: string, schema: StructuralSchema): boolean {
+function isDeclaredPath(text: string, schema: StructuralSchema): boolean {
   if (!text.startsWith('.') && !text.startsWith('[')) return false;
   let names: string[] | undefined;
   try {

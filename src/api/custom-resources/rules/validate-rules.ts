@@ -69,7 +69,7 @@ class RuleRun {
       if (this.#budget < 0) return;
       const { rule } = compiled;
       if (compiled.problem !== undefined) {
-        this.#tell(path, schema, `rule compile error: ${compiled.problem}`);
+        this.#report(path, schema, `rule compile error: ${compiled.problem}`);
         continue;
       }
       if (!compiled.expression || (compiled.usesOldSelf && !had && !rule.optionalOldSelf)) continue;
@@ -96,7 +96,7 @@ class RuleRun {
       const { value, cost } = expression.run(variables, { costBudget: perExpressionCostLimit });
       if (cost > this.#budget) {
         this.#budget = -1;
-        this.#tell(
+        this.#report(
           path,
           schema,
           'validation failed due to running out of cost budget, no further validation rules will be run',
@@ -110,18 +110,18 @@ class RuleRun {
       const about = rule.message?.trim() || rule.rule.trim();
       if (error instanceof CelBudgetError) {
         this.#budget = -1;
-        this.#tell(
+        this.#report(
           path,
           schema,
           `'${error.message}': no further validation rules will be run due to call cost exceeds limit for rule: ${about}`,
         );
       } else if (error.message.startsWith('no such overload')) {
-        this.#tell(
+        this.#report(
           path,
           schema,
           `'${error.message}': call arguments did not match a supported operator, function or macro signature for rule: ${about}`,
         );
-      } else this.#tell(path, schema, `${error.message} evaluating rule: ${about}`);
+      } else this.#report(path, schema, `${error.message} evaluating rule: ${about}`);
       return undefined;
     }
   }
@@ -140,7 +140,7 @@ class RuleRun {
     }
   }
 
-  #tell(path: string, schema: StructuralSchema, why: string): void {
+  #report(path: string, schema: StructuralSchema, why: string): void {
     this.errors.push(fieldInvalid(path === '' ? '<nil>' : path, schema.type ?? '', why));
   }
 }

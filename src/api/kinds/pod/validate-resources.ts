@@ -17,11 +17,11 @@ export function validateResources(resources: ResourceRequirements | undefined, f
     const limit = limits.quantities.get(name);
     const here = `${field}.requests`;
     const shown = formatQuantity(request);
-    if (limit && mayNotExceed(name) && compareQuantities(request, limit) !== 0) {
+    if (limit && forbidsOvercommit(name) && compareQuantities(request, limit) !== 0) {
       errors.push(fieldInvalid(here, shown, `must be equal to ${name} limit of ${formatQuantity(limit)}`));
     } else if (limit && compareQuantities(request, limit) > 0) {
       errors.push(fieldInvalid(here, shown, `must be less than or equal to ${name} limit of ${formatQuantity(limit)}`));
-    } else if (!limit && mayNotExceed(name)) {
+    } else if (!limit && forbidsOvercommit(name)) {
       errors.push(fieldRequired(`${field}.limits`, 'Limit must be set for non overcommitable resources'));
     }
   }
@@ -29,7 +29,7 @@ export function validateResources(resources: ResourceRequirements | undefined, f
 }
 
 /** Extended resources and huge pages cannot be overcommitted, so the request must equal the limit. */
-function mayNotExceed(name: string): boolean {
+function forbidsOvercommit(name: string): boolean {
   return !standardResources.has(name);
 }
 

@@ -19,7 +19,7 @@ const rbacGroup = 'rbac.authorization.k8s.io';
 export function roleStrategy(namespaced: boolean): Strategy {
   return typedStrategy<ClusterRole>({
     validateName: validPathSegment,
-    setDefaults: sayNoRules,
+    setDefaults: nullEmptyRules,
     validate({ rules, aggregationRule }) {
       const errors = each('rules', rules, (rule, field) => validateRule(rule, namespaced, field));
       if (!aggregationRule) return errors;
@@ -35,7 +35,7 @@ export function roleStrategy(namespaced: boolean): Strategy {
 }
 
 /** Kubernetes serializes missing rules as null. */
-function sayNoRules(role: Omit<ClusterRole, 'rules'> & { rules?: PolicyRule[] | null | undefined }): void {
+function nullEmptyRules(role: Omit<ClusterRole, 'rules'> & { rules?: PolicyRule[] | null | undefined }): void {
   if (!role.rules?.length) role.rules = null;
 }
 
