@@ -50,6 +50,6 @@ export const loadBalancerFields = {
     min: 0,
     max: largest,
     default: '5000',
-    meaning: "Closes a master's connections after this long without a response, if another master is ready.",
+    meaning: "Closes a master's connections after this long silent or unready, if another master is ready.",
   },
 } satisfies FieldsOf<LoadBalancerConfig>;

@@ -40,7 +40,7 @@ import { rejoin } from './repair/rejoin.ts';
 import { type StandIn, startStandIn } from './repair/stand-in.ts';
 
 /** A shutdown that takes longer than this is cut short: everything acknowledged is on disk already. */
-const stopTimeoutMs = 8_000;
+const stopTimeoutMs = 10_000;
 /** Between two attempts of others to reach a master that was away, and their first word. */
 const aloneMs = 1_000;
 /** Whoever asked for a restart has the answer by then. */

@@ -3,11 +3,12 @@ import { isIPv6 } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
 import { resources } from '../../api/types.ts';
+import type { ApiClient } from '../../client/types.ts';
 import { systemClock } from '../../lib/clock.ts';
 import { firstServiceAddress } from '../kubernetes-service.ts';
 import { splitAddress } from '../load-config.ts';
 import { MasterResolver } from '../resolve-masters.ts';
-import { awaitWithdrawal } from '../serving/await-withdrawal.ts';
+import { awaitWithdrawal, withdrawEndpoint } from '../serving/withdrawal.ts';
 import type { Api } from './api.ts';
 import type { Consensus } from './consensus.ts';
 import type { Members } from './members.ts';
@@ -16,8 +17,17 @@ import type { MasterContext } from './part.ts';
 /** Load balancers see within this time that this master is no longer ready. */
 const drainNoticeMs = 500;
 const resolveTimeoutMs = 500;
+const ownWithdrawalTimeoutMs = 1_000;
 /** Another master's stop or an election may leave this one without a leader for a moment. */
 const leaderlessPatienceMs = 500;
+
+/** Never rejects, and waits only briefly: if it fails, the next leader withdraws the endpoint. */
+export async function withdrawAsLeader(context: MasterContext, members: Members, client: ApiClient): Promise<void> {
+  const withdrawn = ownAddress(context, members)
+    .then((address) => withdrawEndpoint(client, address))
+    .catch((error: Error) => context.logger.info({ reason: error.message }, "the leader's endpoint was not withdrawn"));
+  await Promise.race([withdrawn, sleep(ownWithdrawalTimeoutMs, undefined, { ref: false })]);
+}
 
 export async function awaitClientsMoved(
   context: MasterContext,

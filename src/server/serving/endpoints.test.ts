@@ -8,8 +8,8 @@ import { FakeApiClient } from '../../client/testing/fake-api-client.ts';
 import { ManualClock } from '../../lib/clock.ts';
 import { silentLogger } from '../../lib/logger.ts';
 import { ensureKubernetesService, keepKubernetesService, planKubernetesService } from '../kubernetes-service.ts';
-import { awaitWithdrawal, propagationMs, withdrawalTimeoutMs } from './await-withdrawal.ts';
 import { inactiveLimitMs, judgeEndpoint, type MasterObservation } from './judge-endpoint.ts';
+import { awaitWithdrawal, propagationMs, withdrawalTimeoutMs, withdrawEndpoint } from './withdrawal.ts';
 
 const network = { podCidr: '10.128.0.0/16', nodeCidrMaskSize: 24, serviceCidr: '10.96.0.0/16', clusterDomain: 'local' };
 const key = { namespace: 'default', name: 'kubernetes' };
@@ -51,6 +51,14 @@ test('the Service never lacks a ready endpoint', async () => {
   const client = new FakeApiClient();
   await ensureKubernetesService(client, masters(false, false));
   expect(await conditions(client)).toEqual([true, true]);
+});
+
+test('a stopping leader withdraws its own endpoint, unless it is the last ready one', async () => {
+  const client = new FakeApiClient();
+  await ensureKubernetesService(client, masters(true, true));
+  await withdrawEndpoint(client, '10.0.0.2');
+  await withdrawEndpoint(client, '10.0.0.1');
+  expect(await conditions(client)).toEqual([true, false]);
 });
 
 test('a withdrawal whose write fails is retried', async () => {

@@ -22,6 +22,7 @@ import type { ReadableStore } from '../encryption.ts';
 import type { GrpcPort } from '../grpc.ts';
 import type { Https } from '../https.ts';
 import type { Members } from '../members.ts';
+import { withdrawAsLeader } from '../own-endpoint.ts';
 import type { MasterContext, Part } from '../part.ts';
 import { bootstrap } from './bootstrap.ts';
 import { startContainment } from './containment.ts';
@@ -91,6 +92,11 @@ export function startLeading(context: MasterContext, parts: LeaderParts, snapsho
     async drain() {
       leading.stop();
       if (!raft.leadership().isLeader || !consensus.hasOtherVoters()) return;
+      await withdrawAsLeader(
+        context,
+        members,
+        api.clientFor(systemUser(identities.leaderUser), raft.leadership().term),
+      );
       await raft
         .transferLeadership(undefined, { timeoutMs: handOverTimeoutMs })
         .catch((error: unknown) => logger.warn({ error: String(error) }, 'leadership was not taken over'));

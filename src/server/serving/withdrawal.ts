@@ -1,10 +1,12 @@
 /** Keeps a stopping master's API port open until the nodes no longer send pods to it. */
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
+import { resources } from '../../api/types.ts';
 import { delay } from '../../client/backoff.ts';
+import type { ApiClient } from '../../client/types.ts';
 import type { Clock } from '../../lib/clock.ts';
 
 /** A leader of an earlier version never withdraws an endpoint. */
-export const withdrawalTimeoutMs = 2_500;
+export const withdrawalTimeoutMs = 4_000;
 /** For the change to reach every node's rules. */
 export const propagationMs = 1_000;
 const pollMs = 25;
@@ -17,6 +19,20 @@ export interface WithdrawalOptions {
   /** False if nobody can write the change, as when all masters stop together. */
   readonly hasOtherLeader: () => boolean;
   readonly clock: Clock;
+}
+
+/**
+ * For a leader that is about to hand over: its successor is too busy at first to withdraw it in time. Every successor
+ * restores the endpoint later, also one of an earlier version. The last ready endpoint stays.
+ */
+export async function withdrawEndpoint(client: ApiClient, address: string | undefined): Promise<void> {
+  const key = { namespace: 'default', name: 'kubernetes' };
+  const slice = await client.get<EndpointSlice>(resources.endpointSlices, key, { resourceVersion: '0' });
+  const ready = (slice.endpoints ?? []).filter(({ conditions }) => conditions?.ready !== false);
+  const own = ready.find(({ addresses }) => addresses[0] === address);
+  if (!own || ready.length === 1) return;
+  const endpoints = slice.endpoints.map((one) => (one === own ? { ...one, conditions: { ready: false } } : one));
+  await client.update(resources.endpointSlices, { ...slice, endpoints });
 }
 
 /** Returns false if the endpoint is still ready, so that some connections from pods will fail. */
