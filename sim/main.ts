@@ -1,7 +1,10 @@
 /**
  * The simulator's command line; see docs/internals/simulator.md. Exit code 1: a seed failed, a mutant survived, or the run proves nothing.
  */
+import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
+import { huntClusterMutants, replayCluster, runCluster } from './cluster/command.ts';
+import { mutants as clusterMutants } from './cluster/mutants/index.ts';
 import { runGrid } from './grid.ts';
 import { mutants } from './mutants/index.ts';
 import { hunt, huntAll, maxMutantSeeds, runSeeds } from './runner.ts';
@@ -11,7 +14,13 @@ const usage = `usage: trimast sim [--seeds N] [--first S] [--fail-fast]   run N 
        trimast sim --replay S [--lines N]             run one seed and tell its story (the last N lines, default 60)
        trimast sim --mutants [NAME...]                hunt known mistakes, each in a copy of the product that has only it
        trimast sim --grid [--seeds N]                 failover and ten steady minutes for each disk and link latency
-       trimast sim --canary [--seeds N]               run with all checks removed: must be reported as invalid`;
+       trimast sim --canary [--seeds N]               run with all checks removed: must be reported as invalid
+       trimast sim --cluster [--seeds N] [--first S] [--fail-fast] [--minutes M] [--threads T]
+                                                      simulate the whole cluster, with M minutes of faults per seed
+       trimast sim --cluster --replay S [--lines N] [--mutants NAME]
+                                                      run one seed and print the end of its trace
+       trimast sim --cluster --mutants [NAME...] [--first S] [--max-seeds N] [--threads T]
+                                                      report the first seed that finds each known mistake`;
 const options = {
   seeds: { type: 'string' },
   first: { type: 'string' },
@@ -22,6 +31,9 @@ const options = {
   'max-seeds': { type: 'string' },
   grid: { type: 'boolean' },
   canary: { type: 'boolean' },
+  cluster: { type: 'boolean' },
+  minutes: { type: 'string' },
+  threads: { type: 'string' },
   help: { type: 'boolean', short: 'h' },
 } as const;
 /** The mistake of the self-test shows in almost every seed. */
@@ -140,12 +152,43 @@ async function huntMutants(names: readonly string[], maxSeeds: number): Promise<
   return found.length === wanted.length ? 0 : 1;
 }
 
+function refuse(problem: string): number {
+  console.error(`sim: ${problem}\n${usage}`);
+  return 2;
+}
+
+async function cluster({ values, positionals }: ReturnType<typeof readFlags>): Promise<number> {
+  const number = (
+    name: 'first' | 'seeds' | 'max-seeds' | 'lines' | 'replay' | 'threads' | 'minutes',
+    fallback: number,
+  ) => wholeNumber(name, values[name], fallback);
+  const seeds = (count: number) => Array.from({ length: count }, (_, position) => number('first', 1) + position);
+  const unknown = positionals.find((name) => !values.mutants || !clusterMutants.some((one) => one.name === name));
+  if (unknown !== undefined) return refuse(`"${unknown}" is not a mutant of the cluster, or --mutants is missing`);
+  if (values.grid || values.canary) return refuse('--grid and --canary do not apply to --cluster');
+  const named = clusterMutants.filter(({ name }) => positionals.includes(name));
+  const options = {
+    threads: Math.max(1, number('threads', availableParallelism())),
+    stormMs: values.minutes === undefined ? undefined : number('minutes', 0) * 60_000,
+  };
+  if (values.replay !== undefined) {
+    if (values.mutants && named.length !== 1) return refuse('--replay takes exactly one mutant');
+    return replayCluster(number('replay', 0), number('lines', 60), named[0], options);
+  }
+  if (!values.mutants) return runCluster(seeds(number('seeds', 100)), values['fail-fast'] ?? false, options);
+  const wanted = named.length > 0 ? named : clusterMutants;
+  return huntClusterMutants(wanted, seeds(number('max-seeds', maxMutantSeeds)), options);
+}
+
 async function main(): Promise<number> {
   const { values, positionals } = readFlags();
   if (values.help) {
     console.log(usage);
     return 0;
   }
+  if (values.cluster) return cluster({ values, positionals });
+  if (values.minutes !== undefined || values.threads !== undefined)
+    return refuse('--minutes and --threads need --cluster');
   if (values.mutants) return huntMutants(positionals, wholeNumber('max-seeds', values['max-seeds'], maxMutantSeeds));
   if (positionals.length > 0) {
     console.error(`sim: unexpected "${positionals[0]}"\n${usage}`);

@@ -37,6 +37,10 @@ class FileHandle {
     await this.writev([buffer]);
   }
 
+  async writeFile(text: string): Promise<void> {
+    await this.writev([Buffer.from(text)]);
+  }
+
   async read(
     target: Uint8Array,
     offset: number,

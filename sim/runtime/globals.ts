@@ -83,6 +83,7 @@ const simulated = {
 };
 
 let simulating = false;
+let seededRandom: (() => number) | undefined;
 let installed = false;
 
 /**
@@ -108,8 +109,9 @@ function install(): void {
   Date.now = () => (simulating ? Math.floor(lane().wallMs()) : realNow());
   const realRandom = Math.random;
   Math.random = () => {
-    if (simulating) throw new Error('randomness that no seed decides');
-    return realRandom();
+    if (!simulating) return realRandom();
+    if (!seededRandom) throw new Error('randomness that no seed decides');
+    return seededRandom();
   };
 }
 
@@ -120,8 +122,9 @@ export const drainMicrotasks: () => void = (() => {
 })();
 
 /** Must be called from a plain turn of the event loop, not from a promise's callback: only there can promises be drained. */
-export function withSimulatedGlobals<T>(withStacks: boolean, run: () => T): T {
+export function withSimulatedGlobals<T>(withStacks: boolean, run: () => T, random?: () => number): T {
   install();
+  seededRandom = random;
   const keptStacks = Error.stackTraceLimit;
   // Errors are part of the work here, and their stacks would be a good part of its cost.
   if (!withStacks) Error.stackTraceLimit = 0;

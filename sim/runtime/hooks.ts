@@ -14,25 +14,38 @@ export interface Patch {
   readonly replace: string;
 }
 
+/** A module of the simulator that product code gets in place of a real one. */
+export interface StandIn {
+  /** The files that get it, as a prefix of their path below `src`. */
+  readonly importer: string;
+  /** A path below `src`, or a `node:` module. */
+  readonly module: string;
+  readonly url: string;
+}
+
 const logDirectory = new URL('../disk/log-directory.ts', import.meta.url).href;
 const logWriter = new URL('../disk/log-writer.ts', import.meta.url).href;
 const files = new URL('../disk/files.ts', import.meta.url).href;
 const sources = new URL('../../src/', import.meta.url).href;
 
-export function installHooks(patches: readonly Patch[] = []): void {
-  const byUrl = new Map<string, Patch[]>();
-  for (const patch of patches) {
-    const url = new URL(patch.file, sources).href;
-    byUrl.set(url, [...(byUrl.get(url) ?? []), patch]);
-  }
+export const storageStandIns: readonly StandIn[] = [
+  { importer: 'raft/', module: 'raft/log-directory.ts', url: logDirectory },
+  { importer: 'raft/', module: 'raft/log-writer.ts', url: logWriter },
+  ...['raft/', 'store/'].flatMap((importer) => [
+    { importer, module: 'node:fs', url: files },
+    { importer, module: 'node:fs/promises', url: files },
+  ]),
+];
+
+export function installHooks(patches: readonly Patch[] = [], standIns = storageStandIns): void {
+  const byUrl = Map.groupBy(patches, ({ file }) => new URL(file, sources).href);
+  const byModule = Map.groupBy(standIns, ({ module }) => new URL(module, sources).href);
   registerHooks({
     resolve(specifier, context, next) {
-      const production = context.parentURL?.startsWith(sources);
-      if (production && specifier === './log-directory.ts') return { url: logDirectory, shortCircuit: true };
-      if (production && specifier === 'node:fs/promises') return { url: files, shortCircuit: true };
-      if (production && specifier === 'node:fs') return { url: files, shortCircuit: true };
-      if (production && specifier === './log-writer.ts') return { url: logWriter, shortCircuit: true };
-      return next(specifier, context);
+      const { parentURL = '' } = context;
+      const candidates = parentURL.startsWith(sources) ? byModule.get(new URL(specifier, parentURL).href) : undefined;
+      const standIn = candidates?.find(({ importer }) => parentURL.startsWith(sources + importer));
+      return standIn ? { url: standIn.url, shortCircuit: true } : next(specifier, context);
     },
     load(url, context, next) {
       const wanted = byUrl.get(url);

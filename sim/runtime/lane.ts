@@ -19,6 +19,9 @@ export interface SkewedClock {
   wallOffsetMs: number;
 }
 
+/** The wall clock at the start of every run. */
+export const startWallMs = 1_700_000_000_000;
+
 let current: Lane | undefined;
 
 /** Sums of times are inexact: what is left of a stall may be too little to move the clock. */
@@ -63,7 +66,7 @@ export class Lane {
   }
 
   wallMs(): number {
-    return 1_700_000_000_000 + this.monotonicMs() + this.#clock.wallOffsetMs;
+    return startWallMs + this.monotonicMs() + this.#clock.wallOffsetMs;
   }
 
   realMs(): number {

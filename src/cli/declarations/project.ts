@@ -11,7 +11,7 @@ export function addProjectCommands(program: Command): void {
   scriptCommand('bench', 'list the benchmarks, or run one').action(async ([name, ...args]: string[]) =>
     (await import('../commands/bench.ts')).bench(name, args),
   );
-  scriptCommand('sim', 'run the deterministic Raft simulator')
+  scriptCommand('sim', 'run the deterministic simulator of Raft, or with --cluster of the whole cluster')
     .helpOption(false)
     .action(async (args: string[]) => (await import('../commands/sim.ts')).sim(args));
   program

@@ -1,0 +1,43 @@
+import { readFileSync } from 'node:fs';
+import { afterAll, describe, expect, test } from 'vitest';
+import { applyPatches, type Patch } from '../runtime/hooks.ts';
+import { mutants } from './mutants/index.ts';
+import { patchOf } from './mutants/mutant.ts';
+import { ClusterThread } from './runner.ts';
+import { adaptations } from './runtime/hooks.ts';
+import type { RunResult } from './world.ts';
+
+const sourceOf = ({ file }: Patch) => readFileSync(new URL(`../../src/${file}`, import.meta.url), 'utf8');
+
+test.each(adaptations)('the adaptation of $file applies', (patch) => {
+  expect(applyPatches([patch], sourceOf(patch))).toContain(patch.replace);
+});
+
+test.each(mutants)('mutant $name applies', (mutant) => {
+  const patch = patchOf(mutant);
+  expect(applyPatches([patch], sourceOf(patch))).toContain(mutant.to);
+});
+
+describe('the whole cluster', { timeout: 300_000 }, () => {
+  const known = mutants.find(({ name }) => name === 'toleration-ignored')!;
+  const thread = new ClusterThread([known]);
+  afterAll(() => thread[Symbol.asyncDispose]());
+
+  test('keeps every invariant in the first seeds, and a seed replays identically with its trace', async () => {
+    const results: RunResult[] = [];
+    for (const seed of [1, 2, 3]) results.push(await thread.run({ seed }));
+    expect(results.flatMap(({ seed, failure }) => (failure ? `${seed}: ${failure}` : []))).toEqual([]);
+    const sum = (name: keyof RunResult['counts']) => results.reduce((total, { counts }) => total + counts[name], 0);
+    expect(sum('faults')).toBeGreaterThan(8);
+    expect(sum('podStarts')).toBeGreaterThan(30);
+
+    const replayed = await thread.run({ seed: 1, trace: true });
+    expect({ ...replayed, trace: [] }).toEqual(results[0]);
+    expect(replayed.trace.join('\n')).toMatch(/FAULT/);
+  });
+
+  test('a random seed finds a known bug', async () => {
+    const seeds = Array.from({ length: 50 }, (_, position) => position + 1);
+    expect((await thread.hunt(known, seeds))?.failure).toMatch(/^toleration/);
+  });
+});

@@ -1,0 +1,73 @@
+/** Injects the scenario's faults, and remembers who was impaired when. */
+import type { Host } from '../runtime/host.ts';
+import type { World } from '../world.ts';
+import { faults } from './index.ts';
+
+type Link = readonly [Host, Host];
+
+export class Nemesis {
+  readonly #world: World;
+  readonly #cuts = new Set<readonly Link[]>();
+  readonly #impairedUntilMs = new Map<Host, number>();
+  writeFailureChance = 0;
+  strikes = 0;
+  /** Every fault has ended by then. */
+  endsMs = 0;
+
+  constructor(world: World) {
+    this.#world = world;
+  }
+
+  begin(): void {
+    const { events, prng, scenario } = this.#world;
+    events.at(prng.integer(1, 2 * scenario.faultEveryMs), () => {
+      this.#strike();
+      if (this.#world.isStormy) this.begin();
+    });
+  }
+
+  /** Mistakes hide where a fault meets work in progress. */
+  userActs(): void {
+    const { events, prng, scenario } = this.#world;
+    if (prng.chance(scenario.coincidence)) events.at(prng.pick([0, 0, 15, 50]), () => this.#strike());
+  }
+
+  /** Runs `end` when a fault that begins now is over. `victims` are impaired until then. */
+  lasts(durationMs: number, victims: readonly Host[], end: () => void = () => undefined): void {
+    const { events } = this.#world;
+    const untilMs = events.nowMs + durationMs;
+    this.endsMs = Math.max(this.endsMs, untilMs);
+    for (const host of victims)
+      this.#impairedUntilMs.set(host, Math.max(untilMs, this.#impairedUntilMs.get(host) ?? 0));
+    events.at(durationMs, end);
+  }
+
+  cut(durationMs: number, victims: readonly Host[], links: readonly Link[]): void {
+    this.#cuts.add(links);
+    this.#applyCuts();
+    this.lasts(durationMs, victims, () => {
+      this.#cuts.delete(links);
+      this.#applyCuts();
+    });
+  }
+
+  /** Whether no fault has touched the host for this long. */
+  isHealthy(host: Host, forMs = 0): boolean {
+    const untilMs = this.#impairedUntilMs.get(host) ?? Number.NEGATIVE_INFINITY;
+    return host.lane !== undefined && untilMs + forMs <= this.#world.events.nowMs;
+  }
+
+  #applyCuts(): void {
+    const { network } = this.#world;
+    network.healLinks();
+    for (const links of this.#cuts) for (const [one, other] of links) network.cutBoth(one.id, other.id);
+  }
+
+  #strike(): void {
+    const world = this.#world;
+    const done = world.isStormy ? faults[world.prng.pick(world.scenario.faults)]!(world) : undefined;
+    if (done === undefined) return;
+    this.strikes++;
+    world.note(() => `FAULT ${done}`);
+  }
+}

@@ -1,0 +1,36 @@
+/** An eviction never takes an application below its PodDisruptionBudget. */
+import type { Pod } from '../../../src/api/generated/types/core-v1.ts';
+import type { PodDisruptionBudget } from '../../../src/api/generated/types/policy-v1.ts';
+import { resources } from '../../../src/api/types.ts';
+import { describe, isActive, isReady, pathOf } from '../objects.ts';
+import type { World } from '../world.ts';
+
+/** As in Kubernetes, a budget is computed from a cache. It may not know yet of a pod that failed this recently. */
+const unnoticedMs = 30_000;
+
+const isHealthy = (pod: Pod | undefined) => pod !== undefined && isActive(pod) && isReady(pod);
+/** Budgets are named after the application that they select. */
+const applicationOf = ({ metadata }: Pod) => `${metadata?.namespace}/${metadata?.labels?.app}`;
+
+export function checkBudgets(world: World): void {
+  const { history, events } = world;
+  /** Healthy pods that were lost otherwise than by an eviction under a budget. */
+  const failures: { readonly application: string; readonly atMs: number }[] = [];
+
+  history.on<Pod>(resources.pods, ({ before, after }) => {
+    if (!before || !isHealthy(before) || isHealthy(after)) return;
+    const application = applicationOf(before);
+    const budget = history.get<PodDisruptionBudget>(resources.podDisruptionBudgets, application);
+    const isEvicted = after?.status?.conditions?.some(({ reason }) => reason === 'EvictionByEvictionAPI');
+    if (!budget || !isEvicted) return void failures.push({ application, atMs: events.nowMs });
+    const healthy = history.pods.filter((pod) => applicationOf(pod) === application && isHealthy(pod)).length;
+    const unnoticed = failures.filter(
+      (one) => one.application === application && events.nowMs - one.atMs < unnoticedMs,
+    );
+    if (healthy + unnoticed.length < Number(budget.spec?.minAvailable))
+      world.violation(
+        'disruption budget',
+        `${describe(before)} is evicted, leaving ${healthy} of the ${budget.spec?.minAvailable} that ${pathOf(budget)} needs`,
+      );
+  });
+}

@@ -1,0 +1,48 @@
+/** Facts about API objects. They are written anew here, so that a mistake in the product cannot hide itself. */
+import type { Node, Pod } from '../../src/api/generated/types/core-v1.ts';
+import type { TypedObject } from '../../src/api/types.ts';
+import type { Change } from './history.ts';
+
+export const pathOf = ({ metadata }: TypedObject): string =>
+  metadata?.namespace ? `${metadata.namespace}/${metadata.name}` : `${metadata?.name}`;
+
+export const uidOf = ({ metadata }: TypedObject): string => metadata!.uid!;
+
+export const describe = (object: TypedObject): string =>
+  `${object.kind} ${pathOf(object)} (${object.metadata?.uid?.slice(0, 4)})`;
+
+export const isDeleting = ({ metadata }: TypedObject): boolean => metadata?.deletionTimestamp !== undefined;
+
+export const hasFinalizer = ({ metadata }: TypedObject, finalizer: string): boolean =>
+  metadata?.finalizers?.includes(finalizer) === true;
+
+export const isFinished = ({ status }: Pod): boolean => status?.phase === 'Succeeded' || status?.phase === 'Failed';
+
+export const isActive = (pod: Pod): boolean => !isDeleting(pod) && !isFinished(pod);
+
+export const readinessOf = ({ status }: Pod | Node): string | undefined =>
+  status?.conditions?.find(({ type }) => type === 'Ready')?.status;
+
+export const isReady = (object: Pod | Node): boolean => readinessOf(object) === 'True';
+
+export const isOwnedBy = (object: TypedObject, owner: TypedObject): boolean =>
+  object.metadata?.ownerReferences?.some(({ uid }) => uid === uidOf(owner)) === true &&
+  (owner.metadata?.namespace ?? object.metadata.namespace) === object.metadata.namespace;
+
+/** Whether this write marks the object for deletion, or removes it without a mark. */
+export const startsDeletion = ({ before, after }: Change): boolean =>
+  before !== undefined && !isDeleting(before) && (after === undefined || isDeleting(after));
+
+/** `namespace/name` of each claim that the pod mounts. */
+export const claimsOf = ({ metadata, spec }: Pod): string[] =>
+  (spec?.volumes ?? []).flatMap(({ persistentVolumeClaim: claim }) =>
+    claim ? [`${metadata?.namespace}/${claim.claimName}`] : [],
+  );
+
+/** The whole CPUs that the pod requests. */
+export const cpusOf = ({ spec }: Pod): number => Number(spec?.containers[0]?.resources?.requests?.cpu ?? 0);
+
+export const freeCpus = (node: Node, pods: readonly Pod[]): number =>
+  pods
+    .filter((pod) => pod.spec?.nodeName === node.metadata?.name && !isFinished(pod))
+    .reduce((free, pod) => free - cpusOf(pod), Number(node.status?.allocatable?.cpu));

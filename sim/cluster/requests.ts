@@ -1,0 +1,60 @@
+/** What the history of the store does not show: who asked for a deletion, and who does not know what they wrote. */
+import { ApiError } from '../../src/api/status.ts';
+import type { GroupVersionResource } from '../../src/api/types.ts';
+import { objectKey } from '../../src/apiserver/keys.ts';
+import type { ObjectKey } from '../../src/client/types.ts';
+import type { EventQueue } from '../event-queue.ts';
+
+/** A write without a response may be committed, or stay invisible to its writer, for this long. */
+const uncertainForMs = 45_000;
+
+const isDefinite = (error: unknown) => error instanceof ApiError && error.code < 500;
+
+export class Requests {
+  readonly #events: EventQueue;
+  /** By key in the store. */
+  readonly #deletions = new Map<string, Set<{ readonly actor: string; readonly sentMs: number }>>();
+  readonly #uncertainSinceMs = new Map<string, number>();
+
+  constructor(events: EventQueue) {
+    this.#events = events;
+  }
+
+  async deletion(actor: string, resource: GroupVersionResource, key: ObjectKey, sent: Promise<void>): Promise<void> {
+    const storeKey = objectKey(resource, key.namespace, key.name);
+    const open = this.#deletions.get(storeKey) ?? new Set();
+    const request = { actor, sentMs: this.#events.nowMs };
+    this.#deletions.set(storeKey, open.add(request));
+    await sent.catch((error: unknown) => {
+      if (isDefinite(error)) open.delete(request);
+      throw error;
+    });
+    open.delete(request);
+  }
+
+  /** Everybody whose request may be the one that deletes this key now. */
+  deleters(storeKey: string): string[] {
+    const recent = [...(this.#deletions.get(storeKey) ?? [])].filter(({ sentMs }) => this.#isRecent(sentMs));
+    return [...new Set(recent.map(({ actor }) => actor))];
+  }
+
+  /** `subject` is what {@link isUncertain} is asked about. */
+  write<T>(subject: string, sent: Promise<T>): Promise<T> {
+    return sent.catch((error: unknown) => {
+      this.failed(subject, error);
+      throw error;
+    });
+  }
+
+  failed(subject: string, error: unknown): void {
+    if (!isDefinite(error)) this.#uncertainSinceMs.set(subject, this.#events.nowMs);
+  }
+
+  isUncertain(subject: string): boolean {
+    return this.#isRecent(this.#uncertainSinceMs.get(subject) ?? Number.NEGATIVE_INFINITY);
+  }
+
+  #isRecent(atMs: number): boolean {
+    return this.#events.nowMs - atMs < uncertainForMs;
+  }
+}

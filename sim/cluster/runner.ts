@@ -1,0 +1,57 @@
+/** Runs seeds and hunts mutants in worker threads. */
+import { once } from 'node:events';
+import { Worker } from 'node:worker_threads';
+import { type Mutant, patchOf } from './mutants/mutant.ts';
+import type { Task } from './worker.ts';
+import type { RunResult } from './world.ts';
+
+export class ClusterThread {
+  readonly #worker: Worker;
+
+  /** Tasks can switch on any of `mutants`. */
+  constructor(mutants: readonly Mutant[] = []) {
+    // A run allocates much that dies young.
+    const resourceLimits = { maxYoungGenerationSizeMb: 192 };
+    const workerData = mutants.map(patchOf);
+    this.#worker = new Worker(new URL('./worker.ts', import.meta.url), { workerData, resourceLimits });
+  }
+
+  async run(task: Task): Promise<RunResult> {
+    this.#worker.postMessage(task);
+    const [result] = await once(this.#worker, 'message');
+    return result;
+  }
+
+  /**
+   * The first of `seeds` that fails with the mutant and passes without it.
+   * @throws Error if the mutant breaks the program instead of making a mistake
+   */
+  async hunt({ name }: Mutant, seeds: readonly number[]): Promise<RunResult | undefined> {
+    for (const seed of seeds) {
+      const result = await this.run({ seed, mutant: name });
+      if (result.failure === undefined || (await this.run({ seed })).failure !== undefined) continue;
+      if (/^(error|unhandled rejection):/.test(result.failure))
+        throw new Error(`mutant "${name}" does not run with seed ${seed}: ${result.failure}`);
+      return result;
+    }
+    return undefined;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#worker.terminate();
+  }
+}
+
+/** Hands `items` to at most `threads` threads, one item at a time, until `work` returns false. */
+export async function inThreads<T>(
+  items: readonly T[],
+  { threads, mutants }: { readonly threads: number; readonly mutants: readonly Mutant[] },
+  work: (thread: ClusterThread, item: T) => Promise<boolean>,
+): Promise<void> {
+  let next = 0;
+  const serve = async () => {
+    await using thread = new ClusterThread(mutants);
+    while (next < items.length) if (!(await work(thread, items[next++]!))) next = items.length;
+  };
+  await Promise.all(Array.from({ length: Math.min(threads, items.length) }, serve));
+}

@@ -1,0 +1,42 @@
+/** What the control plane and the agent need beyond the timers and clocks of `sim/runtime/globals.ts`. */
+import crypto from 'node:crypto';
+import { syncBuiltinESMExports } from 'node:module';
+import { currentLane, type Lane } from '../../runtime/lane.ts';
+
+/** A proxy to one instance of `create()` for each simulated process. */
+function perProcess<T extends object>(create: () => T): T {
+  const instances = new WeakMap<Lane, T>();
+  return new Proxy({} as T, {
+    get(_, name) {
+      const lane = currentLane()!;
+      const instance = instances.get(lane) ?? create();
+      instances.set(lane, instance);
+      const value: unknown = Reflect.get(instance, name);
+      return typeof value === 'function' ? value.bind(instance) : value;
+    },
+  });
+}
+
+/** Replaces a method while a simulated process runs. */
+function simulate(owner: object, name: string, simulated: (...args: never[]) => unknown): void {
+  const real = Reflect.get(owner, name) as (...args: unknown[]) => unknown;
+  Reflect.set(owner, name, (...args: never[]) => (currentLane() ? simulated(...args) : real.apply(owner, args)));
+}
+
+const randomHex = () => (2 ** 32 + Math.floor(Math.random() * 2 ** 32)).toString(16).slice(1);
+
+function randomUuid(): string {
+  const [a, b, c, d] = [randomHex(), randomHex(), randomHex(), randomHex()];
+  return `${a}-${b.slice(0, 4)}-4${b.slice(5)}-8${c.slice(1, 4)}-${c.slice(4)}${d}`;
+}
+
+export function installClusterGlobals(): void {
+  Object.assign(globalThis, { perProcess });
+  simulate(process, 'nextTick', (run: (...args: unknown[]) => void, ...args: unknown[]) => setImmediate(run, ...args));
+  simulate(process, 'threadCpuUsage', () => ({ user: 0, system: 0 }));
+  simulate(performance, 'eventLoopUtilization', () => ({ idle: 0, active: 0, utilization: 0 }));
+  simulate(crypto, 'randomUUID', randomUuid);
+  simulate(crypto, 'randomInt', (limit: number) => Math.floor(Math.random() * limit));
+  simulate(crypto, 'randomBytes', (length: number) => Buffer.from(Array.from({ length }, () => Math.random() * 256)));
+  syncBuiltinESMExports();
+}

@@ -1,0 +1,47 @@
+/**
+ * What a seed is about. Each seed turns on a random subset of faults, workloads and user actions (swarm testing),
+ * because with everything on at once they hide each other's effects.
+ */
+import type { Prng } from '../../src/lib/prng.ts';
+import { faults } from './faults/index.ts';
+import { actions } from './users/actions.ts';
+import { workloads } from './users/manifests.ts';
+
+export interface Scenario {
+  readonly nodes: number;
+  /** How long faults and users are active. */
+  readonly stormMs: number;
+  /** How long the converged cluster must write nothing. */
+  readonly restMs: number;
+  readonly faults: readonly string[];
+  readonly faultEveryMs: number;
+  /** The chance that a fault strikes just as a user acts. */
+  readonly coincidence: number;
+  readonly workloads: readonly string[];
+  readonly actions: readonly string[];
+  readonly actionEveryMs: number;
+  readonly snapshotEveryEntries: number;
+  /** Leaves out Events, default roles and built-in custom kinds, which are more than half of the cost of a run. */
+  readonly isLean: boolean;
+}
+
+export function drawScenario(prng: Prng): Scenario {
+  const some = (table: object, chance: number) => {
+    const names = Object.keys(table);
+    const certain = prng.pick(names);
+    return names.filter((name) => prng.chance(chance) || name === certain);
+  };
+  return {
+    nodes: prng.pick([3, 3, 4]),
+    stormMs: prng.pick([40_000, 60_000, 100_000]),
+    restMs: prng.chance(0.02) ? 660_000 : 20_000,
+    faults: some(faults, prng.pick([0.1, 0.3])),
+    faultEveryMs: prng.pick([8_000, 20_000]),
+    coincidence: prng.pick([0, 0.1, 0.3]),
+    workloads: some(workloads, 0.3),
+    actions: some(actions, 0.4),
+    actionEveryMs: prng.pick([1_500, 4_000]),
+    snapshotEveryEntries: prng.pick([150, 10_000, 10_000]),
+    isLean: prng.chance(0.9),
+  };
+}

@@ -1,0 +1,50 @@
+/** One readable line for each committed write. */
+import type { KubernetesObject } from '../../src/api/types.ts';
+import type { Change } from './history.ts';
+import { describe, readinessOf, startsDeletion } from './objects.ts';
+
+/** Too many, or of no use for understanding a failure. */
+const unreported = /^(leases|events|clusterrole|role|serviceaccounts|controllerrevisions|endpoint)/;
+
+interface Parts {
+  readonly spec?: {
+    nodeName?: string;
+    replicas?: number;
+    unschedulable?: boolean;
+    taints?: { key: string; effect: string }[];
+  };
+  readonly status?: Record<string, unknown>;
+}
+
+function factsOf(object: KubernetesObject | undefined): Record<string, unknown> {
+  const { spec, status } = (object ?? {}) as Parts;
+  const { ownerReferences, finalizers } = object?.metadata ?? {};
+  const { phase, reason, attached, volumesInUse, disruptionsAllowed, disruptedPods } = status ?? {};
+  return {
+    owners: ownerReferences?.map(({ kind, name, uid }) => `${kind}/${name} (${uid.slice(0, 4)})`),
+    finalizers,
+    node: spec?.nodeName,
+    replicas: spec?.replicas,
+    cordoned: spec?.unschedulable,
+    taints: spec?.taints?.filter(({ effect }) => effect === 'NoExecute').map(({ key }) => key),
+    ready: object && readinessOf(object as never),
+    disrupted: disruptedPods && Object.keys(disruptedPods),
+    ...{ phase, reason, attached, volumesInUse, disruptionsAllowed },
+  };
+}
+
+/** Undefined for a write that changes nothing of interest. */
+export function traceLine(change: Change, deleters: readonly string[]): string | undefined {
+  const { resource, revision, before, after } = change;
+  if (unreported.test(resource)) return undefined;
+  const old = factsOf(before);
+  const changed = Object.entries(after ? factsOf(after) : {})
+    .filter(([name, value]) => String(value ?? '') !== String(old[name] ?? ''))
+    .map(([name, value]) => `${name}=${String(value ?? '')}`);
+  const words = [
+    ...(before ? [] : ['created']),
+    ...(startsDeletion(change) ? [`deleted by ${deleters.join(' or ') || 'its namespace or definition'}`] : []),
+    ...(after ? changed : ['removed']),
+  ];
+  return words.length > 0 ? `#${revision} ${describe((after ?? before)!)}: ${words.join(' ')}` : undefined;
+}

@@ -1,0 +1,143 @@
+/** The people who use the cluster. They act at random times, overlap each other, and mostly do not retry. */
+import type { Node } from '../../../src/api/generated/types/core-v1.ts';
+import { ApiError, isReason } from '../../../src/api/status.ts';
+import { type GroupVersionResource, resources, type TypedObject } from '../../../src/api/types.ts';
+import type { ApiClient, DeleteOptions, ObjectKey } from '../../../src/client/types.ts';
+import type { Machine } from '../node/machine.ts';
+import { describe, uidOf } from '../objects.ts';
+import { request } from '../runtime/connection.ts';
+import { Host, sleep } from '../runtime/host.ts';
+import { actions } from './actions.ts';
+import { type Manifest, namespaces, storageClass, widgetDefinition, workloads } from './manifests.ts';
+
+const requestTimeoutMs = 10_000;
+const outOfService = 'node.kubernetes.io/out-of-service';
+
+const keyOf = ({ metadata }: TypedObject): ObjectKey => ({ namespace: metadata?.namespace, name: metadata!.name! });
+
+export class Users extends Host {
+  /** The UIDs of pods that are removed without waiting for their node: by force, or because the node was retired. */
+  readonly forced = new Set<string>();
+  /** Actions that have not ended. */
+  busy = 0;
+  acted = 0;
+  isSetUp = false;
+
+  protected async main(): Promise<void> {
+    const { prng, scenario } = this.world;
+    const shared: Manifest[] = namespaces.map((name) => [resources.namespaces, { metadata: { name } }]);
+    for (const manifest of [...shared, storageClass(prng), widgetDefinition]) await this.ensure(manifest);
+    for (const manifest of scenario.workloads.flatMap((name) => workloads[name]!(prng)))
+      await this.ensure(manifest, namespaces[0]);
+    await sleep(5_000);
+    this.isSetUp = true;
+    for (await sleep(1); this.world.isStormy; await sleep(prng.integer(1, 2 * scenario.actionEveryMs))) {
+      this.world.nemesis.userActs();
+      this.#run(() => actions[prng.pick(scenario.actions)]!(this));
+    }
+    this.#run(() => this.#tidyUp());
+  }
+
+  /** Sends one request to a master that runs. @throws ApiError */
+  async call<T>(what: string, send: (client: ApiClient) => Promise<T>): Promise<T> {
+    const { masters, prng } = this.world;
+    const serving = masters.filter(({ plane }) => plane);
+    const master = prng.pick(serving.length > 0 ? serving : masters);
+    this.world.note(() => `USER ${what}, at ${master.name}`);
+    const result = await request(master, requestTimeoutMs, async () => {
+      if (!master.plane) throw new ApiError('ServiceUnavailable', 'the master is starting');
+      return send(master.plane.adminClient);
+    });
+    this.acted++;
+    return result;
+  }
+
+  create([resource, object]: Manifest, namespace?: string): Promise<TypedObject> {
+    const metadata = { ...object.metadata, ...(namespace && { namespace }) };
+    const what = `creates ${resource.resource} ${namespace ?? ''}/${metadata.name}`;
+    return this.call(what, (client) => client.create(resource, structuredClone({ ...object, metadata })));
+  }
+
+  delete(resource: GroupVersionResource, object: TypedObject, options: DeleteOptions = {}): Promise<void> {
+    const key = keyOf(object);
+    const exact = { ...options, preconditions: { uid: uidOf(object) } };
+    return this.call(`deletes ${describe(object)} ${JSON.stringify(options)}`, (client) =>
+      this.world.requests.deletion('user', resource, key, client.delete(resource, key, exact)),
+    );
+  }
+
+  evict(pod: TypedObject): Promise<void> {
+    const target = { ...keyOf(pod), uid: uidOf(pod) };
+    return this.call(`evicts ${describe(pod)}`, (client) =>
+      this.world.requests.deletion('user', resources.pods, target, client.evict(target)),
+    );
+  }
+
+  patch(resource: GroupVersionResource, object: TypedObject, patch: object): Promise<unknown> {
+    const what = `patches ${describe(object)} with ${JSON.stringify(patch)}`;
+    return this.call(what, (client) => client.patch(resource, keyOf(object), 'strategic', patch));
+  }
+
+  /** As `kubectl taint` does, without `timeAdded`. NoSchedule keeps pods with a timed toleration from coming back. */
+  async setTaint(name: string, key: string, isPresent: boolean): Promise<void> {
+    await this.call(`${isPresent ? 'adds' : 'removes'} the taint ${key} of ${name}`, async (client) => {
+      const node = await client.get<Node>(resources.nodes, { name });
+      const others = (node.spec?.taints ?? []).filter((taint) => taint.key !== key);
+      const taints = isPresent ? [...others, { key, effect: 'NoSchedule' }, { key, effect: 'NoExecute' }] : others;
+      await client.update(resources.nodes, { ...node, spec: { ...node.spec, taints } });
+    });
+  }
+
+  async ensure(manifest: Manifest, namespace?: string): Promise<void> {
+    await this.insist(() => this.create(manifest, namespace), 'AlreadyExists');
+  }
+
+  /** Repeats a request until it succeeds or fails with `accepted`. */
+  async insist(send: () => Promise<unknown>, accepted: 'AlreadyExists' | 'NotFound'): Promise<void> {
+    for (;;) {
+      try {
+        return void (await send());
+      } catch (error) {
+        if (isReason(error, accepted)) return;
+        if (!(error instanceof ApiError) || error.reason === 'Invalid') throw error;
+        this.world.note(() => `USER gets ${String(error)}`);
+        await sleep(1_000);
+      }
+    }
+  }
+
+  /** Tells the cluster that a machine is off, and calls `repaired` when it may be switched on again. */
+  retire({ name }: Machine, how: 'deleted' | 'out of service', repaired: () => void): void {
+    const { prng, history } = this.world;
+    // After its repair, the machine starts them from its cache until it reaches a master.
+    for (const pod of history.pods) if (pod.spec?.nodeName === name) this.forced.add(uidOf(pod));
+    const taint = (isPresent: boolean) => this.insist(() => this.setTaint(name, outOfService, isPresent), 'NotFound');
+    this.#run(async () => {
+      await sleep(prng.integer(0, 15_000));
+      const node = history.get(resources.nodes, name);
+      if (how === 'out of service') await taint(true);
+      else if (node) await this.insist(() => this.delete(resources.nodes, node), 'NotFound');
+      await sleep(prng.integer(5_000, 30_000));
+      if (how === 'out of service') await taint(false);
+      repaired();
+    });
+  }
+
+  /** Without its definition, the dependents of a deleted widget are rightly kept. */
+  async #tidyUp(): Promise<void> {
+    const [resource, { metadata }] = widgetDefinition;
+    while (this.busy > 1 || this.world.history.get(resource, metadata!.name!)?.metadata?.deletionTimestamp)
+      await sleep(1_000);
+    await this.ensure(widgetDefinition);
+  }
+
+  #run(action: () => Promise<unknown>): void {
+    const failed = (error: unknown) => {
+      if (!(error instanceof ApiError)) this.world.fail(error);
+      this.world.note(() => `USER gets ${String(error)}`);
+    };
+    const run = () => action().catch(failed);
+    this.busy++;
+    this.lane!.at(0, () => void run().finally(() => this.busy--));
+  }
+}

@@ -1,0 +1,189 @@
+/** One run: the cluster starts, endures faults and users, heals, and must then converge and come to rest. */
+import { AssertionError } from '../../src/lib/assert.ts';
+import type { Logger } from '../../src/lib/logger.ts';
+import { Prng } from '../../src/lib/prng.ts';
+import { Violation } from '../checkers/violation.ts';
+import { EventQueue } from '../event-queue.ts';
+import { calmNetwork, Network } from '../network.ts';
+import { withSimulatedGlobals } from '../runtime/globals.ts';
+import { startWallMs } from '../runtime/lane.ts';
+import { Nemesis } from './faults/nemesis.ts';
+import { History } from './history.ts';
+import { checkBudgets } from './invariants/budgets.ts';
+import { unconverged } from './invariants/convergence.ts';
+import { checkDeletions } from './invariants/deletions.ts';
+import { checkEvictions } from './invariants/evictions.ts';
+import { Exclusion } from './invariants/exclusion.ts';
+import { checkPlacement } from './invariants/placement.ts';
+import { Rest } from './invariants/rest.ts';
+import { checkEndpoints, Watches } from './invariants/serving.ts';
+import { Master } from './master/master.ts';
+import { Machine } from './node/machine.ts';
+import { StorageDriver } from './node/storage-driver.ts';
+import { Requests } from './requests.ts';
+import type { Host } from './runtime/host.ts';
+import { createLogger } from './runtime/logger.ts';
+import { drawScenario, type Scenario } from './scenario.ts';
+import { traceLine } from './trace.ts';
+import { Users } from './users/users.ts';
+
+/** Longer than every backoff and safety timer that a fault can start. */
+const convergenceMs = 420_000;
+const startupMs = 60_000;
+/** Ten times what the busiest second needs. */
+const maxEventsPerSecond = 200_000;
+
+export interface RunOptions {
+  /** Keeps the trace. It changes nothing in the run. */
+  readonly trace?: boolean | undefined;
+  /** In place of what the seed draws. */
+  readonly stormMs?: number | undefined;
+}
+
+export interface RunResult {
+  readonly seed: number;
+  readonly failure: string | undefined;
+  /** Of every committed write. Equal digests mean equal runs. */
+  readonly digest: string;
+  readonly counts: Readonly<
+    Record<'simulatedS' | 'writes' | 'elections' | 'faults' | 'requests' | 'podStarts', number>
+  >;
+  readonly trace: readonly string[];
+}
+
+export class World {
+  readonly prng: Prng;
+  readonly scenario: Scenario;
+  readonly events = new EventQueue();
+  readonly network: Network;
+  readonly history = new History((error) => this.fail(error));
+  readonly requests = new Requests(this.events);
+  readonly logger: Logger = createLogger(this, 'simulator');
+  readonly nemesis = new Nemesis(this);
+  readonly driver = new StorageDriver(this);
+  readonly exclusion = new Exclusion(this);
+  readonly watches = new Watches(this);
+  readonly masters: readonly Master[];
+  readonly machines: readonly Machine[];
+  readonly users = new Users(this, 99, 'users');
+  readonly #seed: number;
+  readonly #trace: string[] | undefined;
+  #stormEndsMs = Number.POSITIVE_INFINITY;
+  #failure: string | undefined;
+  #elections = 0;
+
+  constructor(seed: number, { trace, stormMs }: RunOptions = {}) {
+    this.#seed = seed;
+    this.#trace = trace ? [] : undefined;
+    this.prng = new Prng(seed);
+    this.scenario = { ...drawScenario(this.prng), ...(stormMs !== undefined && { stormMs }) };
+    this.network = new Network(this.events, this.prng, calmNetwork);
+    this.masters = [1, 2, 3].map((id) => new Master(this, id, `master-${id}`));
+    this.machines = Array.from(
+      { length: this.scenario.nodes },
+      (_, at) => new Machine(this, 11 + at, `node-${at + 1}`),
+    );
+  }
+
+  get isStormy(): boolean {
+    return this.events.nowMs < this.#stormEndsMs;
+  }
+
+  get wallMs(): number {
+    return startWallMs + Math.floor(this.events.nowMs);
+  }
+
+  machine(name: string): Machine | undefined {
+    return this.machines.find((machine) => machine.name === name);
+  }
+
+  isCut(one: Host, other: Host): boolean {
+    return this.network.isCut(one.id, other.id);
+  }
+
+  every(intervalMs: number, run: () => void): void {
+    this.events.at(intervalMs, () => {
+      run();
+      this.every(intervalMs, run);
+    });
+  }
+
+  elected(master: Master, term: number): void {
+    this.#elections++;
+    this.note(() => `${master.name} leads term ${term}`);
+  }
+
+  /** `line` is called only if the trace is kept. */
+  note(line: () => string | undefined): void {
+    const text = this.#trace && this.#failure === undefined ? line() : undefined;
+    if (text !== undefined) this.#trace?.push(`${(this.events.nowMs / 1_000).toFixed(3).padStart(8)} ${text}`);
+  }
+
+  /** Ends the run after the current event. It does not throw, because the product would catch that. */
+  violation(rule: string, detail: string): void {
+    this.fail(new Violation(rule, detail));
+  }
+
+  fail(error: unknown): void {
+    if (error instanceof Violation) this.#failure ??= error.message;
+    else if (error instanceof AssertionError) this.#failure ??= `assertion: ${error.message}`;
+    else this.#failure ??= `error: ${(error as Error)?.stack ?? String(error)}`;
+  }
+
+  /** Must be called from a plain turn of the event loop, where promises can be drained. */
+  run(): RunResult {
+    const { events, history, prng } = this;
+    withSimulatedGlobals(
+      this.#trace !== undefined,
+      () => this.#run(),
+      () => prng.float(),
+    );
+    const counts = {
+      simulatedS: Math.round(events.nowMs / 1_000),
+      writes: history.revision,
+      elections: this.#elections,
+      faults: this.nemesis.strikes,
+      requests: this.users.acted,
+      podStarts: this.exclusion.starts,
+    };
+    return { seed: this.#seed, failure: this.#failure, digest: history.digest, counts, trace: this.#trace ?? [] };
+  }
+
+  #run(): void {
+    const { events, history, users, nemesis, scenario } = this;
+    this.note(() => `seed ${this.#seed}: ${JSON.stringify(scenario)}`);
+    history.onChange((change) => this.note(() => traceLine(change, this.requests.deleters(change.key))));
+    for (const check of [checkDeletions, checkEvictions, checkBudgets, checkPlacement, checkEndpoints]) check(this);
+    const rest = new Rest(this);
+    for (const host of [...this.masters, ...this.machines, users]) host.start();
+    this.#runUntil('startup', startupMs, () => (users.isSetUp ? undefined : 'the first objects are not created'));
+
+    this.#stormEndsMs = events.nowMs + scenario.stormMs;
+    nemesis.begin();
+    this.#runUntil('convergence', scenario.stormMs + convergenceMs, () => {
+      if (this.isStormy || events.nowMs <= nemesis.endsMs) return 'faults go on';
+      return users.busy > 0 ? (unconverged(this) ?? 'requests of users keep failing') : undefined;
+    });
+
+    this.note(() => 'faults and users have stopped');
+    this.#runUntil('convergence', convergenceMs + scenario.restMs, () => {
+      const problem = unconverged(this);
+      if (problem !== undefined || events.nowMs - rest.sinceMs >= scenario.restMs) return problem;
+      return `the cluster keeps writing, last to ${rest.lastWrite}`;
+    });
+  }
+
+  /** Runs until `problem` finds nothing. What it still finds after `limitMs` is a violation. */
+  #runUntil(rule: string, limitMs: number, problem: () => string | undefined): void {
+    const { events } = this;
+    const deadlineMs = events.nowMs + limitMs;
+    while (this.#failure === undefined) {
+      const found = problem();
+      if (found === undefined) return;
+      if (events.nowMs >= deadlineMs) this.violation(rule, found);
+      const [endMs, maxCount] = [events.nowMs + 1_000, events.count + maxEventsPerSecond];
+      while (this.#failure === undefined && events.step(endMs))
+        if (events.count > maxCount) this.violation('progress', 'some loop runs without letting time pass');
+    }
+  }
+}
