@@ -1,6 +1,6 @@
 /**
- * How calls to a cloud are made, whatever the provider: at a limited rate, each with a time limit, again when the cloud is busy or out of reach. A
- * cloud that asks for patience gets it from all calls.
+ * Applies a rate limit, a timeout and retries to the calls to any cloud provider. When the cloud is busy or
+ * unreachable, the back-off delays all calls.
  */
 import { backoffMs, delay } from '../client/backoff.ts';
 import type { Clock } from '../lib/clock.ts';
@@ -15,7 +15,7 @@ export interface CallLimits {
 
 const defaultCallsPerSecond = 10;
 const defaultTimeoutMs = 60_000;
-/** Then the caller is told, and comes again with a back-off of its own. */
+/** After this many attempts the error goes to the caller, which retries with its own back-off. */
 const maxAttempts = 3;
 const firstPauseMs = 1_000;
 const maxPauseMs = 30_000;
@@ -25,12 +25,12 @@ export class CloudCalls {
   readonly #signal: AbortSignal;
   readonly #intervalMs: number;
   readonly #timeoutMs: number;
-  /** When the next call may begin. */
+  /** The earliest start time of the next call. */
   #nextMs = Number.NEGATIVE_INFINITY;
-  /** Answers in a row that asked for patience. */
+  /** The number of consecutive transient failures. */
   #refusals = 0;
 
-  /** No call begins or goes on once `signal` has aborted. */
+  /** Aborting `signal` cancels running calls and prevents new ones. */
   constructor(clock: Clock, signal: AbortSignal, limits: CallLimits = {}) {
     const { callsPerSecond = defaultCallsPerSecond, timeoutMs = defaultTimeoutMs } = limits;
     this.#clock = clock;
@@ -39,7 +39,11 @@ export class CloudCalls {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** `what`: for errors, such as "listing routes". @throws CloudError */
+  /**
+   * `what` names the call in errors, for example "listing routes".
+   *
+   * @throws CloudError
+   */
   async run<T>(what: string, call: (signal: AbortSignal) => Promise<T>): Promise<T> {
     for (let attempt = 1; ; attempt++) {
       await this.#turn();
@@ -73,7 +77,7 @@ export class CloudCalls {
     this.#nextMs = Math.max(this.#nextMs, this.#clock.monotonicMs() + pauseMs);
   }
 
-  /** A provider that does not heed its signal is not waited for either. */
+  /** Runs the call with a timeout. Rejects on time even if the provider ignores the abort signal. */
   async #limited<T>(what: string, call: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const end = new AbortController();
     const stop = () => end.abort(this.#signal.reason);

@@ -1,4 +1,4 @@
-/** A provider as the controllers see it: questions about single machines travel together, and lists come whole. */
+/** Wraps a provider for the controllers: batches machine lookups and reads all pages of each list. */
 
 import type { CloudCalls } from './calls.ts';
 import type {
@@ -13,7 +13,7 @@ import type {
 } from './provider.ts';
 import { CloudError, type CloudProvider } from './provider.ts';
 
-/** In one call. */
+/** The maximum number of nodes in one lookup. */
 const maxNodes = 100;
 const maxPages = 10_000;
 
@@ -24,7 +24,7 @@ export interface Cloud extends Pick<CloudProvider, 'name' | 'loadBalancerClass'>
   readonly nodeGroups?: WholeNodeGroups | undefined;
 }
 
-/** Undefined: the provider has said nothing of it. */
+/** Resolves to undefined if the provider's response omits the node. */
 export type MachineFinder = (node: NodeIdentity) => Promise<Machine | undefined>;
 
 export interface WholeRoutes {
@@ -65,7 +65,7 @@ interface Question {
   readonly fail: (error: unknown) => void;
 }
 
-/** What is asked in the same turn of the event loop, or while a call is under way, shares the next one. */
+/** Batches lookups: those made in the same event loop turn, or while a call is in flight, share the next call. */
 function machineFinder(machines: Machines, calls: CloudCalls): MachineFinder {
   const waiting = new Map<string, Question>();
   let isAsking = false;
@@ -131,7 +131,7 @@ interface Page<T> {
   readonly nextPage?: string | undefined;
 }
 
-/** Half a list is none: what is missing there would be made again. */
+/** Reads all pages or fails. A partial list would make the controller create the missing items again. */
 async function allPages<T>(
   calls: CloudCalls,
   what: string,

@@ -1,4 +1,4 @@
-/** Starts what a provider does for a cluster, and what a cluster without a cloud has in place of one. */
+/** Starts the cloud provider's controllers, and their replacements for clusters without a cloud. */
 import type { Node, Service } from '../api/generated/types/core-v1.ts';
 import { resources } from '../api/types.ts';
 import { backoffMs, delay } from '../client/backoff.ts';
@@ -28,23 +28,23 @@ export { parsePool } from './bare-metal/pools.ts';
 export type { CallLimits, RemoteCloudOptions };
 
 export interface ShrinkSettings {
-  /** A machine of a node group may go when its node has been little used for so long. */
+  /** How long a node must be underutilized before its machine may be removed from its node group. */
   readonly emptyNodeMs?: number | undefined;
 }
 
 export interface CloudOptions {
   readonly informers: InformerSet;
-  /** Pools of addresses for load balancers without a cloud, as {@link parsePool} reads them. */
+  /** Address pools for load balancers without a cloud, in the format of {@link parsePool}. */
   readonly pools?: readonly string[] | undefined;
-  /** Routers know the way to the pools (`network.bgp`); default: one node answers for each address on its link. */
+  /** Whether the pools are routed with BGP (`network.bgp`). By default one node announces each address on its link. */
   readonly arePoolsRouted?: boolean;
   /** Load balancers on the nodes' own addresses. Absent: no controller for them runs. */
   readonly onNodes?: Omit<NodeBalancerSettings, 'hasOtherBalancers'> | undefined;
-  /** A provider that is a program of its own. */
+  /** A provider that runs as a separate process. */
   readonly remote?: (RemoteCloudOptions & CallLimits & ShrinkSettings) | undefined;
-  /** Addresses of pods: ranges with commas between them. It may change. */
+  /** The pod address ranges, comma-separated. The value may change at run time. */
   readonly podCidr: string;
-  /** Nodes that other nodes do not reach. */
+  /** Returns the nodes that other nodes cannot reach. */
   readonly cutOff?: () => ReadonlySet<string>;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -54,16 +54,16 @@ const firstPauseMs = 500;
 const maxPauseMs = 30_000;
 
 /**
- * Runs until the leadership ends. `pools`, `arePoolsRouted` and `onNodes` of the options are read whenever they are
- * needed: call the returned function after one has changed.
+ * Runs the controllers until leadership is lost. The options `pools`, `arePoolsRouted` and `onNodes` are read on each
+ * use; call the returned function after changing any of them.
  */
 export function startClouds(context: LeaderContext, options: CloudOptions): () => void {
   const { remote } = options;
-  /** Whether Services without a class go to the provider; undefined until it has said what it does. */
+  /** Whether the provider serves Services without a class. Undefined until it has reported its capabilities. */
   let hasBalancers = remote ? undefined : false;
   const hasPools = () => (options.pools?.length ?? 0) > 0;
   const isHeldByNode = ({ metadata }: Service) => metadata?.annotations?.[holderAnnotation] !== undefined;
-  // The controller of the nodes' own addresses releases a Service before another one may take it.
+  // The node load balancer controller must release a Service before another controller may take it.
   const isFree = (service: Service) => !isMarked(service);
   const takes = (service: Service) =>
     isFree(service) && hasPools() && (hasBalancers === false || isHeldByNode(service));
@@ -93,7 +93,7 @@ export function startClouds(context: LeaderContext, options: CloudOptions): () =
   return wake;
 }
 
-/** Until it answers; undefined once the leadership has ended. */
+/** Retries until the provider responds. Returns undefined once leadership is lost. */
 async function describe(
   connection: RemoteCloud,
   signal: AbortSignal,
@@ -111,7 +111,7 @@ async function describe(
   return undefined;
 }
 
-/** `takes`: which Services without a class are this provider's. */
+/** `takes` selects the Services without a class that this provider serves. */
 export function startProvider(
   context: LeaderContext,
   options: Pick<CloudOptions, 'informers' | 'remote' | 'podCidr' | 'clock' | 'logger'>,
@@ -146,7 +146,7 @@ export function startProvider(
     start(loadBalancerController(of('service-controller'), { provider: cloud, balancers, takes }), context, logger);
 }
 
-/** What it returns looks at every load balancer again. */
+/** Returns a function that requeues every load balancer. */
 function startBareMetal(
   context: LeaderContext,
   options: CloudOptions,

@@ -1,13 +1,14 @@
 /**
- * What a cloud does for a cluster. A provider is an object of this form, or a gRPC service (`proto/trimast/cloud/v1`, `remote/`). Every part is
- * optional. Each call may come again after it was carried out, and then changes nothing; `CloudCalls` sees to rates, time limits and retries.
+ * The interface of a cloud provider, implemented by an object or by a gRPC service (`proto/trimast/cloud/v1`,
+ * `remote/`). Every part is optional. All calls must be idempotent. `CloudCalls` applies rate limits, timeouts and
+ * retries.
  */
 import type { LoadBalancerIngress, Node, NodeAddress, Service, Taint } from '../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../api/generated/types/discovery-v1.ts';
 
 export interface CloudProvider {
   readonly name: string;
-  /** `spec.loadBalancerClass` of the Services that are this provider's beside those without a class. Absent: only these. */
+  /** The `spec.loadBalancerClass` that this provider serves, in addition to Services without a class. */
   readonly loadBalancerClass?: string | undefined;
   readonly machines?: Machines | undefined;
   readonly routes?: Routes | undefined;
@@ -16,13 +17,16 @@ export interface CloudProvider {
 }
 
 export interface Machines {
-  /** What they are now, in any order. One that is left out is asked about again later; only `gone` means that there is none. */
+  /**
+   * Returns the current state of the nodes' machines, in any order. An omitted machine is queried again later; only the
+   * state `gone` means that it does not exist.
+   */
   get(nodes: readonly NodeIdentity[], signal?: AbortSignal): Promise<readonly Machine[]>;
 }
 
 export interface NodeIdentity {
   readonly name: string;
-  /** As the provider has once named the machine; absent before that. */
+  /** The ID that the provider assigned to the machine. Absent until the Node is initialized. */
   readonly providerId?: string | undefined;
   readonly addresses?: readonly NodeAddress[] | undefined;
 }
@@ -31,7 +35,7 @@ export interface Machine {
   /** The Node's name. */
   readonly node: string;
   readonly state: 'running' | 'off' | 'gone';
-  /** `CLOUD://ID`. Machines that exist have one. */
+  /** Has the form `CLOUD://ID`. Set for every machine that exists. */
   readonly providerId?: string | undefined;
   readonly addresses?: readonly NodeAddress[] | undefined;
   readonly zone?: string | undefined;
@@ -41,10 +45,10 @@ export interface Machine {
 }
 
 export interface Routes {
-  /** One page of the cluster's routes. `page`: `nextPage` of the last one. */
+  /** Returns one page of the cluster's routes. `page` is the `nextPage` of the previous response. */
   list(page?: string, signal?: AbortSignal): Promise<RoutePage>;
   create(route: Route, signal?: AbortSignal): Promise<void>;
-  /** A route that is not there any more is no failure. */
+  /** Succeeds if the route is already gone. */
   delete(route: Route, signal?: AbortSignal): Promise<void>;
 }
 
@@ -53,25 +57,25 @@ export interface RoutePage {
   readonly nextPage?: string | undefined;
 }
 
-/** Packets to the addresses of a node's pods go to that node. */
+/** A route that sends traffic for a node's pod CIDR to that node. */
 export interface Route {
   /** Chosen by the provider. */
   readonly id?: string | undefined;
   readonly node: string;
   readonly providerId?: string | undefined;
   readonly cidr: string;
-  /** Where it leads. Absent in a list: the provider follows the node by itself. */
+  /** The route's target. A provider that tracks the node's addresses itself omits this from listed routes. */
   readonly addresses?: readonly NodeAddress[] | undefined;
-  /** It leads nowhere, because its machine has gone. */
+  /** Whether the route's target machine no longer exists. */
   readonly blackhole?: boolean | undefined;
 }
 
-/** Like machines, which join the cluster by themselves. */
+/** Groups of identical machines that join the cluster automatically. */
 export interface NodeGroups {
   list(page?: string, signal?: AbortSignal): Promise<NodeGroupPage>;
-  /** Never makes it smaller. */
+  /** Grows the group to `size`. Never shrinks it. */
   grow(group: string, size: number, signal?: AbortSignal): Promise<void>;
-  /** Ends the machine, and makes the group smaller by one. One that is not there any more is no failure. */
+  /** Terminates the machine and reduces the group's size by one. Succeeds if the machine is already gone. */
   remove(group: string, providerId: string, signal?: AbortSignal): Promise<void>;
 }
 
@@ -84,54 +88,58 @@ export interface NodeGroup {
   readonly id: string;
   readonly minSize: number;
   readonly maxSize: number;
-  /** How many machines it is to have, with those in the making. */
+  /** The target number of machines, including those still being created. */
   readonly size: number;
-  /** Of those that it has. */
+  /** The provider IDs of the existing machines. */
   readonly providerIds: readonly string[];
-  /** What a new Node is like. */
+  /** The labels of a new Node. The next two fields also describe a new Node. */
   readonly labels: Readonly<Record<string, string>>;
   readonly taints: readonly Taint[];
   readonly allocatable: Readonly<Record<string, string>>;
 }
 
 export interface LoadBalancers {
-  /** How many Services at once; default 1. */
+  /** The number of Services reconciled concurrently. Default: 1. */
   readonly atOnce?: number | undefined;
   /**
-   * There is something outside of the cluster to clean up, so a Service goes only after a `release` that has succeeded. Default: `release` comes
-   * when the Service has gone.
+   * Whether a finalizer keeps each Service until `release` has succeeded, for providers with external resources to
+   * clean up. By default `release` is called after the Service is deleted.
    */
   readonly holdsServices?: boolean | undefined;
   /**
    * Level-based: called again whenever the Service, its endpoints or the nodes change, and after a failure.
-   * @throws CloudError what the user should hear
+   *
+   * @throws CloudError with a message for the user
    */
   ensure(service: Service, surroundings: Surroundings, signal?: AbortSignal): Promise<LoadBalancer>;
-  /** The Service is gone, or is no load balancer any more. Called again after a failure. `key`: `namespace/name` */
+  /**
+   * Called when the Service is deleted or is no longer a load balancer, and again after a failure. `key` is
+   * `namespace/name`.
+   */
   release(key: string, service?: Service, signal?: AbortSignal): Promise<void>;
 }
 
 export interface LoadBalancer {
-  /** Where it is reached. */
+  /** The addresses of the load balancer. */
   readonly ingress: readonly LoadBalancerIngress[];
   /** Kept on the Service as long as it has the load balancer. */
   readonly annotations?: Readonly<Record<string, string>> | undefined;
-  /** It is still in the making: `ensure` should come again in a moment. */
+  /** Whether the load balancer is still being created, so that `ensure` should be called again shortly. */
   readonly isPending?: boolean | undefined;
 }
 
 export interface Surroundings {
   readonly nodes: readonly Node[];
-  /** Of the Service. */
+  /** The Service's EndpointSlices. */
   readonly endpointSlices: readonly EndpointSlice[];
-  /** All Services as they are known. */
+  /** All cached Services. */
   readonly services: readonly Service[];
 }
 
 export interface CloudErrorOptions extends ErrorOptions {
-  /** The same may go better later: the cloud is busy, or out of reach. */
+  /** Whether the error is transient: the cloud is busy or unreachable. */
   readonly isPassing?: boolean | undefined;
-  /** Until then nothing should be asked. */
+  /** How long to wait before the next call. */
   readonly retryAfterMs?: number | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** The bare-metal provider with the controller that asks it. */
+/** Tests the bare-metal provider together with the load balancer controller. */
 import { expect, it } from 'vitest';
 import type { Node, Service } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';

@@ -1,18 +1,18 @@
 /**
- * Asks nodes that hold addresses whether they are there, by opening a connection to their agents. Only holders are asked: they are few, and for
- * them the ten seconds after which a node counts as not ready are too long.
+ * Probes the nodes that hold load balancer addresses by connecting to their agents. Only holders are probed: they are
+ * few, and waiting ten seconds for one to become NotReady would make failover too slow.
  */
 import { connect } from 'node:net';
 import type { Clock } from '../../lib/clock.ts';
 
 const intervalMs = 300;
 const timeoutMs = 300;
-/** Answers missed in a row. */
+/** The number of consecutive failed probes after which a node counts as silent. */
 const maxMissed = 2;
-/** A host whose agent has ended keeps its addresses for the next agent; after this time its kernel forgets them. */
+/** A host whose agent has exited keeps its addresses for the next agent. Its kernel drops them after this time. */
 const maxRefusedMs = 10_000;
 
-/** `refused`: the host is there, and nobody listens. */
+/** `refused` means that the host is up, but its agent is not listening. */
 type Answer = boolean | 'refused';
 
 export interface ProbedNode {
@@ -24,13 +24,13 @@ export interface ProbedNode {
 export interface HolderProbeOptions {
   readonly clock: Clock;
   readonly signal: AbortSignal;
-  /** Who holds addresses now. */
+  /** Returns the nodes that currently hold addresses. */
   holders(): readonly ProbedNode[];
-  /** Nodes that other nodes do not reach; asked in each round. */
+  /** Returns the nodes that other nodes cannot reach. Called in each round. */
   cutOff?(): ReadonlySet<string>;
-  /** Somebody fell silent, is cut off or is back. */
+  /** Called when the set of silent or cut-off nodes changes. */
   onChange(): void;
-  /** Tests. */
+  /** Replaces the connection probe in tests. */
   readonly isThere?: (node: ProbedNode) => Promise<Answer>;
 }
 
@@ -60,7 +60,7 @@ export class HolderProbe {
     signal.addEventListener('abort', () => cancel?.(), { once: true });
   }
 
-  /** One round: holders, and those that were silent, for they may come back. */
+  /** Probes every holder once and updates the set of silent nodes. */
   async probe(): Promise<void> {
     const { holders, isThere = connects, cutOff, onChange } = this.#options;
     const asked = holders();
@@ -106,7 +106,7 @@ function connects({ host, port }: ProbedNode): Promise<Answer> {
     };
     socket.once('connect', () => settle(true));
     socket.on('error', ({ code }: NodeJS.ErrnoException) => settle(code === 'ECONNREFUSED' && 'refused'));
-    // An answer that has come while this process was busy is waiting behind the timer.
+    // Lets the event loop poll first: a connection may have completed while this process was busy.
     const timer = setTimeout(() => setImmediate(() => setImmediate(() => settle(false))), timeoutMs);
   });
 }

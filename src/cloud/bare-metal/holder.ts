@@ -1,4 +1,4 @@
-/** Which node announces the addresses of a Service. Pure. */
+/** Chooses the node that announces the addresses of a Service. Pure. */
 import { createHash } from 'node:crypto';
 import type { Node, Service } from '../../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
@@ -6,9 +6,9 @@ import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
 const excludeLabel = 'node.kubernetes.io/exclude-from-external-load-balancers';
 
 /**
- * The present holder stays as long as it can; else the highest by a hash of Service and node, so that Services spread over the nodes. With the
- * external policy Local only nodes with ready endpoints can. Nodes that are cut off from the others are taken only where there is no other. Undefined: nobody
- * can.
+ * Keeps the current holder while it is eligible. Otherwise picks the node with the highest hash of Service and node
+ * name, which spreads Services over the nodes. With `externalTrafficPolicy: Local`, only nodes with ready endpoints are
+ * eligible. Cut-off nodes are a last resort. Returns undefined if no node is eligible.
  */
 export function chooseHolder(
   service: Service,

@@ -1,4 +1,4 @@
-/** Addresses for load balancers: ranges that the operator has set aside, on a link of the nodes. Pure. */
+/** Address pools for load balancers: ranges that the operator has reserved on the nodes' network. Pure. */
 import { isIP } from 'node:net';
 import {
   addressToBigint,
@@ -14,10 +14,14 @@ export interface Pool {
   readonly size: bigint;
 }
 
-/** Addresses looked at in one pool before it counts as used up. */
+/** The number of addresses tried before a pool counts as exhausted. */
 const maxTries = 65_536n;
 
-/** `192.0.2.16/28`, whose every usable address may be given out, or `192.0.2.20-192.0.2.40`. @throws RangeError */
+/**
+ * Parses a CIDR (`192.0.2.16/28`, meaning all its usable addresses) or a range (`192.0.2.20-192.0.2.40`).
+ *
+ * @throws RangeError
+ */
 export function parsePool(text: string): Pool {
   const [from = '', to, ...rest] = text.split('-').map((part) => part.trim());
   if (to === undefined) {
@@ -39,7 +43,7 @@ export function isInPools(pools: readonly Pool[], address: string): boolean {
   return pools.some((pool) => pool.family === family && value >= pool.first && value < pool.first + pool.size);
 }
 
-/** The lowest that nobody has. */
+/** Returns the first unused address of the family, in pool order. */
 export function freeAddress(pools: readonly Pool[], family: IpFamily, used: ReadonlySet<string>): string | undefined {
   for (const pool of pools) {
     if (pool.family !== family) continue;

@@ -1,6 +1,7 @@
 /**
- * Load balancers without a cloud: an address from the operator's pools goes to one healthy node, which answers for it on the link (ARP, NDP) and
- * whose service proxy spreads what comes in. Holders are asked all the time whether they are there; one that is silent loses its addresses.
+ * Load balancers without a cloud. An address from the operator's pools is assigned to one healthy node, which announces
+ * it with ARP or NDP and distributes the traffic through its service proxy. Holders are probed continuously, and a
+ * silent holder loses its addresses.
  */
 import type { Service } from '../../api/generated/types/core-v1.ts';
 import { canonicalAddress, familyOf, type IpFamily } from '../../api/meta/address-range.ts';
@@ -14,21 +15,21 @@ import {
 import { chooseHolder } from './holder.ts';
 import { freeAddress, isInPools, type Pool } from './pools.ts';
 
-/** The node that answers for the Service's addresses; agents go by it. */
+/** Names the node that announces the Service's addresses. Agents act on this annotation. */
 export const holderAnnotation = 'trimast.io/announced-by';
-/** In the place of a node's name; agents announce these addresses to routers. */
+/** Used instead of a node name when agents announce the addresses to routers. */
 const routedHolder = 'all nodes (BGP)';
-/** Addresses asked for, with commas between them: one per family. */
+/** The requested addresses, comma-separated, one per IP family. */
 export const wishAnnotation = 'trimast.io/load-balancer-ips';
 export const bareMetalClass = 'trimast.io/bare-metal';
 
 export interface BareMetalOptions {
   readonly pools: readonly Pool[];
-  /** Nodes that do not answer just now. */
+  /** Returns the nodes that currently fail their probes. */
   silent(): ReadonlySet<string>;
-  /** Nodes that other nodes do not reach, though masters may. */
+  /** Returns the nodes that other nodes cannot reach, even if the masters can. */
   cutOff?(): ReadonlySet<string>;
-  /** Routers know the way to the addresses: no node answers for them on its link. */
+  /** Whether the addresses are routed with BGP, so that no node announces them with ARP or NDP. */
   readonly isRouted?: boolean;
 }
 
@@ -37,7 +38,7 @@ export function createBareMetalProvider(
   options: BareMetalOptions,
 ): CloudProvider & { readonly loadBalancers: LoadBalancers } {
   const { silent, cutOff = () => new Set<string>() } = options;
-  /** What was given out, whether the Services that we see show it yet or not. */
+  /** Assigned addresses by Service key, including those that the cached Services do not show yet. */
   const given = new Map<string, readonly string[]>();
   return {
     name: 'bare-metal',

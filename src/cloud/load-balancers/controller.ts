@@ -1,4 +1,4 @@
-/** Brings Services of type LoadBalancer and what the provider has for them together. */
+/** Reconciles Services of type LoadBalancer with the provider's load balancers. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Node, Service } from '../../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
@@ -13,18 +13,18 @@ import { changesOf, cleanupFinalizer, isHeld, planBalancer, takesTraffic } from 
 
 const serviceLabel = 'kubernetes.io/service-name';
 const pendingMs = 5_000;
-/** For so long a cloud may still carry out what nobody waits for any more: the leader before, or a call that has failed. */
+/** How long a cloud may still execute an abandoned request: a failed call, or a call by the previous leader. */
 const lateMs = 20_000;
 
 export interface LoadBalancerOptions {
   readonly provider: Pick<CloudProvider, 'name' | 'loadBalancerClass'>;
   readonly balancers: LoadBalancers;
-  /** Whether a Service without a class is this provider's, too; default yes. */
+  /** Whether this provider also serves the given Service without a class. Default: true. */
   readonly takes?: (service: Service) => boolean;
 }
 
 export interface LoadBalancerController extends Runnable {
-  /** Looks at every load balancer again. */
+  /** Requeues every load balancer. */
   wake(): void;
 }
 
@@ -36,12 +36,15 @@ export function loadBalancerController(
   const claim = { loadBalancerClass: provider.loadBalancerClass, takes, holdsServices };
   const kind = { resource: resources.services, kind: 'Service', component: 'service-controller' };
   const loop = new ControlLoop<Service>(context, kind);
-  /** As they were when they last got something: a Service may go without a word. */
+  /** Each Service as last passed to the provider, kept for cleanup if the Service is deleted without a finalizer. */
   const served = new Map<string, Service>();
-  /** By key, until when something may still be made that was asked for; for all, that is what the leader before has asked for. */
+  /**
+   * By Service key, the time until which a failed call may still create a load balancer. `allLateUntilMs` is the same
+   * deadline for the previous leader's calls.
+   */
   const lateUntilMs = new Map<string, number>();
   const allLateUntilMs = context.clock.monotonicMs() + lateMs;
-  /** What the last answer was made of. */
+  /** By Service key, the input of the last completed `ensure` call. */
   const settled = new Map<string, unknown>();
 
   const isWanted = (service: Service) => planBalancer(service, claim) === 'ensure';
@@ -52,7 +55,7 @@ export function loadBalancerController(
   );
   const slices = loop.watches<EndpointSlice>(resources.endpointSlices, ({ object: { metadata } }) => {
     const service = loop.objects.get(`${metadata?.namespace}/${metadata?.labels?.[serviceLabel]}`);
-    // Elsewhere it does not matter who has endpoints; and who keeps something outside checks the nodes by itself.
+    // Endpoints matter only with the Local policy. An external load balancer health-checks the nodes itself.
     return service?.spec?.externalTrafficPolicy === 'Local' && !holdsServices ? [service] : [];
   });
 
@@ -71,7 +74,7 @@ export function loadBalancerController(
       await release(keyOf(service), service);
       const shown = service.spec?.type === 'LoadBalancer' ? service : await write(service, { ingress: [] });
       if (!holdsServices || !isHeld(shown)) return undefined;
-      // Removed once more then, or a late load balancer would be nobody's.
+      // Keep the finalizer and release again after the deadline, or a load balancer created late would leak.
       const requeueAfterMs = leftMs(keyOf(service));
       if (requeueAfterMs > 0) return { requeueAfterMs };
       await hold(shown, false);
@@ -88,7 +91,7 @@ export function loadBalancerController(
         .filter(({ metadata }) => metadata?.labels?.[serviceLabel] === service.metadata?.name),
       services: [...loop.objects.list()],
     };
-    // Of what is made outside each call costs, and our own writes lead here as well.
+    // Skip unchanged input: calls to an external provider are expensive, and our own writes also trigger a reconcile.
     const input = holdsServices && [inputOf(service), surroundings.nodes.map(lastingPart)];
     if (input && isDeepStrictEqual(settled.get(key), input)) return undefined;
     if (holdsServices && !isHeld(service)) {
@@ -96,7 +99,7 @@ export function loadBalancerController(
       await hold(service, true);
     }
     const before = served.get(key);
-    // One of the same name, that went without waiting for us.
+    // An earlier Service with this name was deleted before its load balancer was released.
     if (holdsServices && before && before.metadata?.uid !== service.metadata?.uid) await release(key, before);
     served.set(key, service);
     settled.delete(key);
@@ -135,7 +138,7 @@ export function loadBalancerController(
     await loop.patch(service, { metadata });
   }
 
-  /** The Service as it is then. */
+  /** Writes the load balancer's annotations and addresses, and returns the updated Service. */
   async function write(service: Service, balancer: LoadBalancer): Promise<Service> {
     const { annotations, ingress } = changesOf(service, balancer);
     let written: Service | undefined;
@@ -157,12 +160,12 @@ export function loadBalancerController(
   }
 }
 
-/** What of a node matters to whom traffic is sent from outside: whether it is there at all. */
+/** Returns the node fields that matter to an external load balancer. Readiness is not among them. */
 function lastingPart(node: Node) {
   return takesTraffic(node) && [node.metadata?.name, node.spec?.providerID, node.status?.addresses];
 }
 
-/** And what matters where one node has to answer. */
+/** Returns the node fields that matter when a single node announces the address. */
 function passingPart({ metadata, spec, status }: Node) {
   const ready = status?.conditions?.find(({ type }) => type === 'Ready')?.status;
   return { ready, labels: metadata?.labels, taints: spec?.taints, deleting: metadata?.deletionTimestamp };

@@ -1,17 +1,17 @@
-/** Whose a Service is, and what has to be done for it. Pure. */
+/** Decides whether a Service belongs to this provider, and which step it needs. Pure. */
 import { isDeepStrictEqual } from 'node:util';
 import type { LoadBalancerIngress, Node, Service } from '../../api/generated/types/core-v1.ts';
 import { holderAnnotation } from '../bare-metal/provider.ts';
 import { leavingTaint } from '../leaving-taint.ts';
 import type { LoadBalancer } from '../provider.ts';
 
-/** Kubernetes' own: the Service stays until its load balancer has gone. */
+/** The standard Kubernetes finalizer that keeps a Service until its load balancer is deleted. */
 export const cleanupFinalizer = 'service.kubernetes.io/load-balancer-cleanup';
 const excludeLabel = 'node.kubernetes.io/exclude-from-external-load-balancers';
 
 export interface Claim {
   readonly loadBalancerClass?: string | undefined;
-  /** Whether a Service without a class is this provider's, too. */
+  /** Whether this provider also serves the given Service without a class. */
   takes(service: Service): boolean;
   readonly holdsServices: boolean;
 }
@@ -31,7 +31,7 @@ export function isHeld({ metadata }: Service): boolean {
   return metadata?.finalizers?.includes(cleanupFinalizer) ?? false;
 }
 
-/** As Kubernetes: nodes that are not ready stay, for the load balancer checks them by itself. */
+/** As in Kubernetes, NotReady nodes stay in the list, because the load balancer health-checks them itself. */
 export function takesTraffic({ metadata, spec }: Node): boolean {
   const excluded = metadata?.labels?.[excludeLabel];
   return (
@@ -42,12 +42,12 @@ export function takesTraffic({ metadata, spec }: Node): boolean {
 }
 
 export interface BalancerChange {
-  /** Null: it goes. */
+  /** A null value removes the annotation. */
   readonly annotations?: Record<string, string | null>;
   readonly ingress?: readonly LoadBalancerIngress[];
 }
 
-/** What the Service does not show yet. */
+/** Returns the changes needed for the Service to reflect the load balancer. */
 export function changesOf({ metadata, status }: Service, { ingress, annotations = {} }: LoadBalancer): BalancerChange {
   const present = metadata?.annotations ?? {};
   const patch: Record<string, string | null> = {};

@@ -28,17 +28,17 @@ import {
 const serviceLabel = 'kubernetes.io/service-name';
 /** Kubernetes' condition for ports that a load balancer cannot serve. */
 const errorCondition = 'LoadBalancerPortsError';
-/** Another controller, such as MetalLB, has assigned an address by then. */
+/** How long to wait for another controller, such as MetalLB, to assign an address. */
 const pendingMs = 60_000;
 
 type Condition = NonNullable<NonNullable<Service['status']>['conditions']>[number];
 
 export interface NodeBalancerController extends Runnable {
-  /** The settings have changed. */
+  /** Requeues the Services after a change of settings. */
   wake(): void;
 }
 
-/** It also runs while the feature is off, to take back what it granted. */
+/** The controller also runs while the feature is disabled, to revoke the ports that it granted. */
 export function nodeBalancerController(
   context: ControllerContext,
   settings: () => NodeBalancerSettings,
@@ -49,7 +49,7 @@ export function nodeBalancerController(
   const granted = new Map<string, readonly string[]>();
   /** Keys of the Services that are served or refused. */
   const ours = new Set<string>();
-  /** Services that were told why they have no address, in this state. */
+  /** The Service versions for which a NoLoadBalancer event has been recorded. */
   const explained = new WeakSet<Service>();
 
   const nodes = loop.watches<Node>(resources.nodes, ({ object, old, isGone }) =>
@@ -88,7 +88,7 @@ export function nodeBalancerController(
       .byNamespace(service.metadata?.namespace ?? '')
       .filter(({ metadata }) => metadata?.labels?.[serviceLabel] === service.metadata?.name);
     const plan = planNodeBalancer({ service, nodes: nodes.list(), slices: own, held, settings: settings() });
-    // Before the write, which may take effect even if it fails.
+    // Record the grant before the write, which may take effect even if it reports a failure.
     grant(key, plan.grant?.ports ?? []);
     await write(service, plan);
     announce(service, plan);

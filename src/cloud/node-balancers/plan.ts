@@ -1,4 +1,4 @@
-/** Which Services are served on the nodes' own addresses, and what their status says. Pure. */
+/** Decides which Services are served on the nodes' own addresses, and computes their status. Pure. */
 import type { LoadBalancerIngress, Node, Service } from '../../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
 import {
@@ -15,9 +15,9 @@ import { wishAnnotation } from '../bare-metal/provider.ts';
 import { takesTraffic } from '../load-balancers/plan.ts';
 
 const nodePortRange = { low: 30_000, high: 32_767 };
-/** In the status. The other nodes serve the Service all the same. */
+/** The maximum number of node addresses per family in the status. Unlisted nodes still serve the Service. */
 export const maxAddresses = 100;
-/** Of all Services together: every node lists them in its status. */
+/** The maximum number of ports across all Services. Every node lists them in its status. */
 export const maxPorts = 1_000;
 const maxNamedNodes = 5;
 
@@ -27,7 +27,7 @@ export interface NodeBalancerSettings {
   readonly hasOtherBalancers: boolean;
   /** TCP ports of the masters and agents. They stay reserved while their owner is down. */
   readonly reservedPorts: readonly number[];
-  /** The cluster's virtual address, and the own address of the master that holds it. */
+  /** The cluster's virtual IP, and the host address of the master that holds it. */
   readonly virtual?: { readonly address: string; readonly holder: string } | undefined;
 }
 
@@ -37,7 +37,7 @@ export interface Problem {
 }
 
 export interface NodeBalancerPlan {
-  /** Undefined: refused, for the reason in `problem`. */
+  /** Undefined if the Service is refused; `problem` gives the reason. */
   readonly grant?: Grant | undefined;
   readonly ingress: readonly LoadBalancerIngress[];
   readonly problem?: Problem | undefined;
@@ -52,7 +52,7 @@ export interface NodeBalancerInput {
   readonly settings: NodeBalancerSettings;
 }
 
-/** Whether its status carries this controller's verdict, granted or refused. */
+/** Whether the Service's status has this controller's condition, granted or refused. */
 export function isMarked({ status }: Service): boolean {
   return status?.conditions?.some(({ type }) => type === grantCondition) ?? false;
 }
@@ -106,7 +106,7 @@ function refusalOf(service: Service, held: ReadonlyMap<string, string>): Problem
   };
 }
 
-/** What has the port on every node, as the rest of a sentence. */
+/** Describes why the port is unavailable on all nodes, as a phrase to follow the port name. Undefined if it is free. */
 function ownerOf(
   port: { protocol?: string | undefined; port: number },
   { held, settings }: NodeBalancerInput,

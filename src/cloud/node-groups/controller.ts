@@ -1,6 +1,7 @@
 /**
- * Groups of machines grow when pods wait for room, by all that is missing at once, and lose machines that they can do without (`shrinking.ts`). What a group
- * cannot do is told on the pods and nodes that it concerns, and keeps no other group from working.
+ * Autoscales node groups. When pods are unschedulable, it adds all missing machines in one step; `shrinking.ts` removes
+ * unneeded ones. A group's failure is reported as events on the affected pods and nodes, and does not block other
+ * groups.
  */
 import type { DaemonSet } from '../../api/generated/types/apps-v1.ts';
 import type { Namespace, Node, Pod } from '../../api/generated/types/core-v1.ts';
@@ -24,25 +25,25 @@ import { type GrowthPlan, planGrowth } from './plan.ts';
 import { isEmpty, waitsForRoom } from './pods.ts';
 import { Shrinking, type View } from './shrinking.ts';
 
-/** Who answers for the API. */
+/** The EndpointSlice that lists the masters' addresses. */
 const masterEndpoints = 'default/kubernetes';
-/** The one thing to work on. */
+/** The only key in the work queue. */
 const everything = 'node-groups';
-/** Pods often come together: until none has come for so long, nothing is decided. */
+/** Pods often arrive in bursts, so planning waits until no new pod has arrived for this long. */
 const gatherMs = 2_000;
-/** But not for longer than this. */
+/** The maximum wait for a burst to end. */
 const maxGatherMs = 15_000;
 const lookAgainMs = 30_000;
 const retryMs = 5_000;
-/** Then a node that is little used may go. */
+/** How long a node must be underutilized before it may be removed. */
 const defaultIdleMs = 10 * 60_000;
-/** A pod for which machines were asked so often, and that still waits, gets another one only after an hour. */
+/** A pod that is still pending after this many scale-ups triggers the next one only after an hour. */
 const maxTries = 3;
 const triedMs = 60 * 60_000;
 
 export interface NodeGroupOptions {
   readonly idleMs?: number | undefined;
-  /** Absent: machines that never join stay. */
+  /** If absent, machines that never join are not removed. */
   readonly find?: MachineFinder | undefined;
 }
 
@@ -65,9 +66,9 @@ export function nodeGroupController(
   const news = new News(recorder, clock);
   const shrinking = new Shrinking(context, groups, recorder, idleMs);
   const history = new GroupHistory();
-  /** By uid of a pod that waits: when machines were asked for on its behalf. */
+  /** By UID of a pending pod, the times of the scale-ups that it triggered. */
   let tries = new Map<string, readonly number[]>();
-  /** Of the pods that nothing has been decided for yet: when the first and the last began to wait. */
+  /** When the first and the last pod of the current burst became unschedulable. */
   let gathered: { readonly firstMs: number; lastMs: number } | undefined;
 
   async function run(): Promise<void> {
@@ -91,7 +92,7 @@ export function nodeGroupController(
     queue.addAfter(everything, gatherMs);
   }
 
-  /** It may have been the last one of its node. */
+  /** Schedules a pass if the finished or deleted pod was the last one on its node. */
   function left({ spec }: Pod): void {
     if (spec?.nodeName && isEmpty(pods.byIndex('node', spec.nodeName))) queue.addAfter(everything, gatherMs);
   }
@@ -122,11 +123,11 @@ export function nodeGroupController(
     const data = await dataOn(listed, view.nodes);
     if (find) await removeLost({ groups, find, nodes: view.nodes, data, logger }, listed, history.lostMachines(nowMs));
     const nextMs = await shrinking.pass(listed, plan.needed, { ...view, data }, slices);
-    // Other groups may help those for whom one has failed.
+    // After a failed scale-up, retry at once: another group may fit the same pods.
     return { requeueAfterMs: hasFailed ? 1 : Math.min(nextMs, lookAgainMs) };
   }
 
-  /** Of several nodes with the same layer, one that stays anyway is chosen to keep it. */
+  /** Reads which nodes hold data. If several hold the same image layer, prefers a node that stays anyway to keep it. */
   async function dataOn(listed: readonly NodeGroup[], all: readonly Node[]): Promise<NodeData> {
     const machines = new Set(listed.flatMap(({ providerIds }) => providerIds));
     if (machines.size === 0) return new Map();
@@ -148,7 +149,7 @@ export function nodeGroupController(
     return asked.length >= maxTries && clock.monotonicMs() - asked.at(-1)! < triedMs;
   }
 
-  /** Returns whether a group could not. */
+  /** Returns whether any group failed to grow. */
   async function grow({ sizes, helped, refused }: GrowthPlan, all: readonly Pod[]): Promise<boolean> {
     const failures = new Map<string, string>();
     const growing = [...sizes].map(async ([group, size]) => {

@@ -1,6 +1,6 @@
 /**
- * Which nodes can do without their pods: those that give away less than half of what they have, and whose pods have room on others. What must not be moved
- * stays where it is, and its node with it. Pure, but that others have their turn in between.
+ * Selects the nodes to drain: those with less than half of their resources requested, whose pods fit on other nodes. A
+ * pod that must not be moved keeps its node. Pure, except that it yields to the event loop.
  */
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import type { PodDisruptionBudget } from '../../api/generated/types/policy-v1.ts';
@@ -13,20 +13,20 @@ import { podKey } from '../../scheduler/pod-info.ts';
 import { Forecast, type Surroundings } from './forecast.ts';
 import { isOfNode, waitsForRoom } from './pods.ts';
 
-/** Of the cpu or the memory, whichever is more: pods of a node below it may be moved. */
+/** A node is underutilized if less than this fraction of both its CPU and its memory is requested. */
 const littleUse = 0.5;
-/** The cluster autoscaler's, for pods and nodes. */
+/** The cluster autoscaler's annotations for pods and nodes. */
 const safeToEvict = 'cluster-autoscaler.kubernetes.io/safe-to-evict';
 const scaleDownDisabled = 'cluster-autoscaler.kubernetes.io/scale-down-disabled';
-/** A new pod that is not ready by then will not be. */
+/** A new pod that is not ready after this time no longer counts as starting. */
 const startMs = 2 * 60_000;
 
-/** On the node, and not there whatever happens. */
+/** Returns the pods that a drain must move: not finished, and not tied to the node like DaemonSet pods. */
 export function movable(pods: readonly Pod[]): Pod[] {
   return pods.filter((pod) => !isFinished(pod) && !isOfNode(pod));
 }
 
-/** The part of the node that its pods have asked for. Those of DaemonSets do not count: they are on every node. */
+/** Returns the requested fraction of the node's CPU or memory, whichever is greater. DaemonSet pods do not count. */
 export function useOf({ status }: Node, pods: readonly Pod[]): number {
   const all = toResources(status?.allocatable as Record<string, string> | undefined);
   const requests = movable(pods).map(({ spec }) => podRequests(spec!));
@@ -37,7 +37,7 @@ export function useOf({ status }: Node, pods: readonly Pod[]): number {
 
 export const isLittleUsed = (node: Node, pods: readonly Pod[]): boolean => useOf(node, pods) < littleUse;
 
-/** It stays, whatever is on it: somebody wants that, or a master runs on the machine. `masters`: addresses. */
+/** Whether the node must never be removed, because it is annotated so or hosts a master. `masters` holds addresses. */
 export function isKept({ metadata, status }: Node, masters: ReadonlySet<string>): boolean {
   const isMaster = status?.addresses?.some(({ address }) => masters.has(address)) ?? false;
   return isMaster || metadata?.annotations?.[scaleDownDisabled] === 'true';
@@ -46,17 +46,17 @@ export function isKept({ metadata, status }: Node, masters: ReadonlySet<string>)
 export interface Candidate {
   readonly node: Node;
   readonly group: string;
-  /** It is being emptied already. */
+  /** Whether the node is already being drained. */
   readonly hasBegun: boolean;
 }
 
 export interface Emptying {
   readonly nodes: readonly Node[];
-  /** Why the others stay. */
+  /** The reason why each remaining candidate is kept. */
   readonly stays: ReadonlyMap<Node, string>;
 }
 
-/** `spare`: how many machines each group can do without. */
+/** `spare` is the number of machines that each group may lose. */
 export async function planEmptying(
   candidates: readonly Candidate[],
   spare: ReadonlyMap<string, number>,
@@ -78,7 +78,7 @@ export async function planEmptying(
   const uses = new Map(hopeful.map(({ node, hasBegun }) => [node, hasBegun ? -1 : useOf(node, podsOf(node))]));
   hopeful.sort((a, b) => uses.get(a.node)! - uses.get(b.node)!);
   const forecast = await Forecast.of([], surroundings, slices);
-  // They come first: what they need is not free.
+  // Place pending pods first, so that the capacity they need does not count as free.
   forecast.wait(surroundings.pods.filter(waitsForRoom));
   await forecast.place();
   const left = new Map(spare);
@@ -103,7 +103,7 @@ export async function planEmptying(
 
 export const leastSize = (group: string): string => `${group} has no more machines than it must have`;
 
-/** What speaks against moving the pod; undefined: nothing. */
+/** Returns the reason why the pod cannot be moved, or undefined if it can. */
 function holds(pod: Pod, budgets: readonly PodDisruptionBudget[], hasBegun: boolean): string | undefined {
   if (isDeleting(pod)) return undefined;
   const key = podKey(pod);
@@ -124,8 +124,8 @@ function budgetsOf({ metadata }: Pod, budgets: readonly PodDisruptionBudget[]): 
 }
 
 /**
- * Who leaves these nodes now: as many as their budget spares, and without a budget one of each controller at a time, the next when its new pod is ready.
- * The API has the last word.
+ * Returns the pods to evict from these nodes next: as many as their disruption budget allows. Without a budget, one pod
+ * per controller is evicted, and the next once its replacement is ready. The eviction API may still refuse.
  */
 export function nextToLeave(
   nodes: readonly Node[],

@@ -1,4 +1,7 @@
-/** The cluster as it will be in a moment, and the scheduler's own rules on it: where would pods go? Pure, but that others have their turn in between. */
+/**
+ * Predicts where pods would be placed, by running the scheduler on the expected state of the cluster. Pure, except that
+ * it yields to the event loop.
+ */
 import type { DaemonSet } from '../../api/generated/types/apps-v1.ts';
 import type { Namespace, Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { type Placement, placementOf } from '../../controllers/daemon-set/placement.ts';
@@ -14,10 +17,10 @@ import type { NodeGroup } from '../provider.ts';
 import { asExpected, isStarting, joinedOf, nextNode } from './machines.ts';
 import { endsSoon } from './pods.ts';
 
-/** Longer than any pod backs off. */
+/** Longer than the scheduler's maximum back-off. */
 const backoffMs = 60_000;
 
-/** Of the features that scheduling depends on, those that a new machine's agent will declare. */
+/** The scheduling-related features that the agent of a new machine will declare. */
 const featuresOfNewNodes = ['RestartAllContainersOnContainerExits'];
 
 export interface Surroundings {
@@ -25,9 +28,9 @@ export interface Surroundings {
   readonly pods: readonly Pod[];
   readonly namespaces: readonly Namespace[];
   readonly daemonSets?: readonly DaemonSet[];
-  /** Absent: claims are not looked at. */
+  /** If absent, volume claims are ignored. */
   readonly volumes?: VolumeView;
-  /** By the wall clock. */
+  /** Wall-clock time. */
   readonly nowMs: number;
 }
 
@@ -44,11 +47,11 @@ export class Forecast {
   readonly #nodes: readonly Node[];
   readonly #nowMs: number;
   readonly #daemons: readonly { readonly set: DaemonSet; readonly place: (node: Node) => Placement }[];
-  /** Names of nodes that are not there yet, or have just joined. */
+  /** The names of nodes that are planned or have just joined. */
   readonly #young = new Set<string>();
 
   private constructor({ nodes, daemonSets = [], volumes, nowMs }: Surroundings, slices: Slices) {
-    // Whom a pod could drive away stays.
+    // Disable preemption: the forecast must not displace running pods.
     const [{ plugins, ...profile }] = defaultProfiles({ volumes: volumes && this.#seen(volumes) }) as [Profile];
     const gentle = plugins.filter(({ plugin }) => plugin.name !== 'DefaultPreemption');
     const profiles = [{ ...profile, plugins: gentle }];
@@ -59,7 +62,7 @@ export class Forecast {
     this.#daemons = daemonSets.map((set) => ({ set, place: placementOf(set) }));
   }
 
-  /** Nodes of `groups` are as they will be, all others as they are. */
+  /** Models the nodes of `groups` in their expected state, and all other nodes in their current state. */
   static async of(groups: readonly NodeGroup[], surroundings: Surroundings, slices: Slices): Promise<Forecast> {
     const forecast = new Forecast(surroundings, slices);
     await forecast.#learn(groups, surroundings);
@@ -91,7 +94,7 @@ export class Forecast {
     }
   }
 
-  /** One more machine of the group; returns its name. */
+  /** Adds a hypothetical machine of the group and returns its node name. */
   add(group: NodeGroup, number: number): string {
     const name = `new-${group.id}-${number}`;
     this.#young.add(name);
@@ -99,7 +102,7 @@ export class Forecast {
     return name;
   }
 
-  /** With the pods that DaemonSets will put there. */
+  /** Adds the node together with the pods that DaemonSets will place on it. */
   #setNode(node: Node, present: ReadonlySet<string> = new Set()): void {
     const nodeName = node.metadata!.name!;
     for (const { set, place } of this.#daemons) {
@@ -117,7 +120,7 @@ export class Forecast {
     this.#core.removeNode(name);
   }
 
-  /** Nobody else comes there. */
+  /** Marks the node unschedulable. */
   close(node: Node): void {
     this.#core.setNode({ ...toNodeFacts(node), unschedulable: true });
   }
@@ -131,12 +134,12 @@ export class Forecast {
     return [...(this.#core.cluster.node(node)?.pods.values() ?? [])];
   }
 
-  /** They are to get a place. */
+  /** Queues the pods for placement. */
   wait(pods: readonly Pod[]): void {
     for (const pod of pods) this.#core.setWaiting(this.#reader.read(pod));
   }
 
-  /** Those that wait and find one get it. */
+  /** Places the queued pods that fit, and returns the placements. */
   async place(): Promise<Placed[]> {
     const placed: Placed[] = [];
     this.#clock.advance(backoffMs);
@@ -147,7 +150,10 @@ export class Forecast {
     return placed;
   }
 
-  /** Gives all of these pods, which have a node, another one; else leaves everything as it was, and says which of them has none. */
+  /**
+   * Moves all of these bound pods to other nodes. If one does not fit, restores them all and returns that pod with the
+   * reason.
+   */
   async move(pods: readonly PodInfo[]): Promise<{ readonly stuck?: PodInfo; readonly why?: string }> {
     for (const pod of pods) {
       this.#core.removePod(pod.key);
@@ -165,7 +171,7 @@ export class Forecast {
     return { stuck, why };
   }
 
-  /** Why these pods would not go to a new machine of the group. Those that would are left out. */
+  /** Returns the reason why each pod would not fit a new machine of the group. Pods that fit are omitted. */
   async refusals(pods: Iterable<Pod>, group: NodeGroup): Promise<ReadonlyMap<Pod, string>> {
     const reasons = new Map<Pod, string>();
     const name = this.add(group, -1);
@@ -180,7 +186,7 @@ export class Forecast {
     return reasons;
   }
 
-  /** Drivers say what they can do on a node when it is there: until then nothing speaks against it. */
+  /** Assumes that a new node supports every volume, because its drivers register only after it has joined. */
   #seen(volumes: VolumeView): VolumeView {
     const isYoung = (node: string) => this.#young.has(node);
     return {

@@ -1,6 +1,6 @@
 /**
- * What has become of the machines that groups were asked for. One that does not join in time is not counted on, and a group that fails rests for a while and
- * then comes after all others: whoever waits gets a machine of another group meanwhile. Pure.
+ * Tracks the machines requested from each group. A machine that does not join in time counts as lost. A failing group
+ * backs off and is then tried last, so pending pods get machines from other groups meanwhile. Pure.
  */
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { backoffMs } from '../../client/backoff.ts';
@@ -11,15 +11,15 @@ import type { KnownGroup } from './plan.ts';
 const firstRestMs = 60_000;
 const longestRestMs = 30 * 60_000;
 
-/** Of a group; times are when something was first seen. */
+/** The history of one group. The times in `unjoined` and `unmade` record when each machine was first observed. */
 interface Past {
   /** By provider id: machines without a Node. */
   unjoined: ReadonlyMap<string, number>;
-  /** Machines that the size counts and the cloud has not made, oldest first. */
+  /** Machines included in the group's size that the cloud has not created yet, oldest first. */
   unmade: readonly number[];
   lost: number;
   failures: number;
-  /** Of the last failure. */
+  /** The message of the last failure. */
   problem: string;
   restsUntilMs: number;
 }
@@ -32,7 +32,7 @@ export interface LostMachine {
 export class GroupHistory {
   readonly #pasts = new Map<string, Past>();
 
-  /** Those first that have failed least. */
+  /** Updates the history and returns the groups, those with the fewest failures first. */
   observe(groups: readonly NodeGroup[], nodes: readonly Node[], nowMs: number): KnownGroup[] {
     for (const group of groups) this.#observe(group, nodes, nowMs);
     return groups
@@ -43,7 +43,7 @@ export class GroupHistory {
       .sort((a, b) => this.#of(a.id).failures - this.#of(b.id).failures);
   }
 
-  /** Machines that are there, and have not joined in time. */
+  /** Returns the machines that exist but have not joined in time. */
   lostMachines(nowMs: number): LostMachine[] {
     return [...this.#pasts].flatMap(([group, { unjoined }]) =>
       [...unjoined].filter(([, sinceMs]) => isLate(sinceMs, nowMs)).map(([providerId]) => ({ group, providerId })),

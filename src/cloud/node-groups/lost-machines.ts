@@ -1,4 +1,7 @@
-/** Machines that were made for the cluster and never joined it cost money and keep their group from growing: they go. */
+/**
+ * Removes machines that were created for the cluster but never joined: they cost money and count against their group's
+ * maximum size.
+ */
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import type { NodeData } from '../../client/node-data.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -15,7 +18,7 @@ export interface LostMachineTools {
   readonly logger: Logger;
 }
 
-/** Not below the group's least size. */
+/** Never shrinks a group below its minimum size. */
 export async function removeLost(
   { groups, find, nodes, data, logger }: LostMachineTools,
   listed: readonly NodeGroup[],
@@ -23,7 +26,7 @@ export async function removeLost(
 ): Promise<void> {
   if (lost.length === 0) return;
   try {
-    // An agent that leaves its cloud out has a Node that does not say which machine it is.
+    // An agent that is not configured for the cloud registers its Node without a provider ID.
     const nameless = nodes.filter(({ spec }) => spec?.providerID === undefined);
     // A machine whose Node was deleted looks as if it had never joined, but it may hold data.
     const names = new Set(nodes.map(({ metadata }) => metadata?.name));

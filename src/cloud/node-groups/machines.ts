@@ -1,11 +1,11 @@
-/** Nodes of node groups: as they are, as they will be in a moment, and what the next one will be like. Pure. */
+/** Models the nodes of a node group: their current state, their expected state, and the next node to join. Pure. */
 import type { Node, Taint } from '../../api/generated/types/core-v1.ts';
 import { leavingTaint } from '../leaving-taint.ts';
 import type { NodeGroup } from '../provider.ts';
 
-/** A machine that has not joined by then is not counted on. */
+/** A machine that has not joined after this time counts as lost. */
 export const joinMs = 15 * 60_000;
-/** Kubernetes' own, for what troubles a node. */
+/** Matches the taints that Kubernetes sets for node conditions. */
 const conditionTaint = /^node\.(cloudprovider\.)?kubernetes\.io\//;
 
 export const isLeaving = ({ spec }: Node): boolean =>
@@ -21,14 +21,14 @@ export function joinedOf({ providerIds }: NodeGroup, nodes: readonly Node[]): No
   return nodes.filter(({ spec }) => spec?.providerID !== undefined && ids.has(spec.providerID));
 }
 
-/** It has joined a moment ago, and what it will have comes bit by bit. */
+/** Whether the node joined recently and may not have reported all its resources yet. */
 export function isStarting(node: Node, nowMs: number): boolean {
   return nowMs - Date.parse(node.metadata?.creationTimestamp ?? '') < joinMs && !isSilent(node);
 }
 
 /**
- * A node of the group as it will be if nothing goes wrong. One that has just joined has taints until its agent, its cloud, its network and its drivers are
- * ready, and devices that it will offer are not counted yet.
+ * Returns the node in its expected steady state. A node that has just joined is tainted until its agent, cloud, network
+ * and drivers are ready, and does not report its devices yet.
  */
 export function asExpected(node: Node, group: NodeGroup, nowMs: number): Node {
   const { metadata, spec, status } = reopened(node);
@@ -41,8 +41,8 @@ export function asExpected(node: Node, group: NodeGroup, nowMs: number): Node {
 }
 
 /**
- * The Node of the group's next machine: like the one that joined last. What the cloud says of its machines counts until there is one, so a wrong word costs
- * one machine, and not all that the group may have.
+ * Predicts the Node of the group's next machine from the newest ready one. The provider's description is used only
+ * until such a node exists, so a wrong description wastes one machine instead of growing the group to its maximum.
  */
 export function nextNode(group: NodeGroup, nodes: readonly Node[], name: string, nowMs: number): Node {
   const joined = joinedOf(group, nodes).filter(isReady);
@@ -58,7 +58,7 @@ export function nextNode(group: NodeGroup, nodes: readonly Node[], name: string,
     };
   }
   const { metadata, spec, status } = asExpected(newest, group, nowMs);
-  // Somebody may have closed a single one.
+  // Keep only taints that all nodes share: an operator may have tainted a single node.
   const isCommon = (taint: Taint) =>
     !conditionTaint.test(taint.key) && joined.every((one) => one.spec?.taints?.some(({ key }) => key === taint.key));
   return {
@@ -72,5 +72,5 @@ const readiness = ({ status }: Node) => status?.conditions?.find(({ type }) => t
 
 export const isReady = (node: Node): boolean => readiness(node) === 'True';
 
-/** Its agent is not heard any more. */
+/** Whether the node's agent has stopped reporting. */
 export const isSilent = (node: Node): boolean => readiness(node) === 'Unknown';

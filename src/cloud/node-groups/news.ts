@@ -1,11 +1,11 @@
-/** Events about what goes on as it is: told when it has changed, and again before the event is forgotten. */
+/** Records events about ongoing conditions: when the message changes, and again before the event expires. */
 
 import type { TypedObject } from '../../api/types.ts';
 import type { EventRecorder } from '../../client/events.ts';
 import type { Clock } from '../../lib/clock.ts';
 
 const repeatMs = 30 * 60_000;
-/** Objects; the one that was told of first is forgotten. */
+/** The maximum number of tracked objects. The one with the oldest event is dropped first. */
 const maxRemembered = 10_000;
 
 export class News {

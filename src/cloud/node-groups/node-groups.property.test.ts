@@ -1,4 +1,4 @@
-/** Node groups under workloads from a seed. TRIMAST_SEED repeats one. */
+/** Tests node groups under seeded random workloads. Set TRIMAST_SEED to repeat a run. */
 import { describe, expect, test } from 'vitest';
 import type { PodSpec } from '../../api/generated/types/core-v1.ts';
 import { Prng } from '../../lib/prng.ts';
@@ -44,7 +44,7 @@ function worldOf(random: Prng, count: number): World {
   return world;
 }
 
-/** Until nothing has changed for longer than any node waits for. */
+/** Runs passes until nothing has changed for longer than any scale-down delay. */
 async function calm(world: World): Promise<void> {
   const state = () => JSON.stringify([world.nodes.map(({ metadata }) => metadata!.name), world.evicted]);
   for (let still = 0, last = state(), passes = 0; still < 25; passes++) {
@@ -70,7 +70,7 @@ describe.each([
       expect(world.waiting.length).toBe(0);
       expect(world.grown.length).toBe(1);
 
-      // Most of it ends: what is left moves together, and nobody needs a new machine for that.
+      // Scale most workloads down. The remaining pods are consolidated without adding a machine.
       const before = world.nodes.length;
       for (const one of world.workloads) one.replicas = Math.ceil(one.replicas * 0.3 * random.float());
       world.settle();

@@ -1,4 +1,7 @@
-/** How many machines waiting pods need, by the scheduler's own rules. Pure, but that others have their turn in between. */
+/**
+ * Computes how many machines the pending pods need, using the scheduler's rules. Pure, except that it yields to the
+ * event loop.
+ */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import type { Slices } from '../../lib/async/time-slices.ts';
 import { podKey } from '../../scheduler/pod-info.ts';
@@ -7,38 +10,43 @@ import { Forecast, type Surroundings } from './forecast.ts';
 import { joinedOf } from './machines.ts';
 import { waitsForRoom } from './pods.ts';
 
-/** Each adds machines to those of the round before, and the last ones hardly any. */
+/** Each planning round adds machines to the previous result; late rounds add almost none. */
 const maxRounds = 20;
-/** Of hundreds of machines for pods of many sizes: some order leaves a few pods out that these did not. */
+/**
+ * The fraction of extra machines in a tight plan, because an untested pod order may still leave a few pods unplaced.
+ */
 const spareShare = 0.01;
-/** Primes: steps of so many pods lead past each of them once. */
+/** Prime strides for shuffling the pods: stepping by one of them visits each pod exactly once. */
 const strides = [7_919, 104_729, 1_299_709];
 
-/** A group, and what has become of its machines so far. */
+/** A node group together with its recent failures. */
 export interface KnownGroup extends NodeGroup {
-  /** Machines that were to join, and have not in time: nobody counts on them. */
+  /** The number of machines that did not join in time. The plan does not rely on them. */
   readonly lost?: number;
-  /** Why it is not to grow now. */
+  /** The reason why the group must not grow at the moment. */
   readonly problem?: string | undefined;
 }
 
 export interface GrowthPlan {
-  /** By group, where it is to grow: to which size. */
+  /** The new size of each group that must grow. */
   readonly sizes: ReadonlyMap<string, number>;
-  /** Nodes that are there, and have room for pods that wait. */
+  /** Existing nodes that have capacity for pending pods. */
   readonly needed: ReadonlySet<string>;
-  /** Pods that get a place by that, each with its group. */
+  /** The pods that the new machines will fit, each with the group that grows for it. */
   readonly helped: ReadonlyMap<Pod, string>;
-  /** Pods that no group helps, each with what its group says, or could not. */
+  /** The pods that no group can fit, each with the reasons of all groups. */
   readonly refused: ReadonlyMap<Pod, string>;
 }
 
 /**
- * All that is missing, at once. Machines in the making count as being there, and so do nodes that have just joined or were to leave. A group is used while its machines take
- * pods, in the order in which they are given; groups whose machines take pods only after those of others (zones that are to be filled evenly) have another turn.
+ * Plans all missing machines in one step. Machines that are being created, nodes that have just joined and nodes that
+ * are being drained count as available. Groups are tried in the given order, each for as long as its new machines take
+ * pods. The groups are then tried again, because topology spread can make one group useful only after another has
+ * grown.
  *
- * One machine after the other is filled to the brim. The scheduler will see them all at once, and spread small pods where a large one would just have fitted: so it is
- * asked again with all machines there, for pods in different orders, until nobody is left out.
+ * The first round packs one machine after another. The real scheduler sees all machines at once, and may spread small
+ * pods over space that a large pod needs. Later rounds therefore schedule the pods in different orders with all
+ * machines present, until every pod fits.
  */
 export async function planGrowth(
   groups: readonly KnownGroup[],
@@ -71,7 +79,7 @@ export async function planGrowth(
   return { ...plan, sizes: new Map([...plan.sizes].map(withSpares)) };
 }
 
-/** With groups of these sizes, which go up where that is not enough. */
+/** Places the pods on groups of the given `sizes`, and increases `sizes` where capacity is missing. */
 async function fill(
   forecast: Forecast,
   groups: readonly KnownGroup[],
@@ -104,7 +112,7 @@ async function fill(
     for (let number = there; number < sizes.get(group.id)!; number++) add(group, number);
   }
   forecast.wait(pods);
-  // Of identical pods one goes ahead, and the others follow.
+  // Repeat, because the scheduler tries one of several identical pods first and queues the rest after it is placed.
   while ((await place()) > 0);
   for (let hasGrown = true; hasGrown && waiting.size > 0; ) {
     hasGrown = false;
@@ -126,7 +134,7 @@ async function fill(
   return { sizes: grown, needed, helped, refused: await explain(forecast, groups, sizes, [...waiting.values()]) };
 }
 
-/** What each group says of pods that are left. */
+/** Returns, for each unplaced pod, the reason why each group cannot take it. */
 async function explain(
   forecast: Forecast,
   groups: readonly KnownGroup[],

@@ -1,6 +1,7 @@
 /**
- * Machines that a group can do without go: those whose node has been empty for a while, and those whose few pods have room on others. A node is closed first,
- * its pods leave as their disruption budgets allow, and its machine goes when nobody is there and nobody can come any more.
+ * Removes unneeded machines: those whose node has been empty for a while, and those whose few pods fit on other nodes.
+ * The node is tainted first, then its pods are evicted as their disruption budgets allow. The machine is removed once
+ * the node is empty and no more pods can arrive.
  */
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import type { PodDisruptionBudget } from '../../api/generated/types/policy-v1.ts';
@@ -20,29 +21,31 @@ import { isLeaving, isReady, isSilent, joinedOf, reopened } from './machines.ts'
 import { News } from './news.ts';
 import { isEmpty } from './pods.ts';
 
-/** From the closing to the end: what the scheduler decided before has come by then. */
+/**
+ * The delay between tainting a node and removing it, so that bindings already decided by the scheduler arrive first.
+ */
 const closedMs = 20_000;
-/** Between looks at a node whose pods are leaving. */
+/** The interval between checks of a draining node. */
 const leavingMs = 3_000;
-/** A node whose pods cannot leave for so long takes others again. */
+/** A node whose drain makes no progress for this long is made schedulable again. */
 const patienceMs = 15 * 60_000;
 const retryMs = 5_000;
-/** Until a node that was changed is seen so. */
+/** How long to wait for a node update to reach the cache. */
 const lookMs = 500;
 
-/** Of a node that is little used. */
+/** The scale-down state of an underutilized node. */
 interface Idle {
   readonly sinceMs: number;
   closedAtMs?: number;
-  /** When its last pod was told to go. */
+  /** When a pod was last evicted from the node. */
   movedAtMs?: number;
 }
 
 export interface View extends Surroundings {
   readonly budgets: readonly PodDisruptionBudget[];
-  /** Addresses. */
+  /** The addresses of the masters. */
   readonly masters: ReadonlySet<string>;
-  /** Nodes that hold data stay. */
+  /** The data on each node. Nodes that hold data are never removed. */
   readonly data?: NodeData;
 }
 
@@ -52,10 +55,10 @@ export class Shrinking {
   readonly #idleMs: number;
   readonly #recorder: EventRecorder;
   readonly #news: News;
-  /** By uid. */
+  /** Keyed by node UID. */
   #idle = new Map<string, Idle>();
 
-  /** `idleMs`: a node must have been little used for so long. */
+  /** `idleMs` is how long a node must be underutilized before it is removed. */
   constructor(context: ControllerContext, groups: WholeNodeGroups, recorder: EventRecorder, idleMs: number) {
     this.#context = context;
     this.#groups = groups;
@@ -64,7 +67,9 @@ export class Shrinking {
     this.#news = new News(recorder, context.clock);
   }
 
-  /** `needed`: names of nodes that have room for pods that wait. Returns in how many milliseconds there may be more to do. */
+  /**
+   * `needed` names the nodes that have capacity for pending pods. Returns the milliseconds until the next pass is due.
+   */
   async pass(groups: readonly NodeGroup[], needed: ReadonlySet<string>, view: View, slices: Slices): Promise<number> {
     const nowMs = this.#context.clock.monotonicMs();
     const byNode = Map.groupBy(view.pods, ({ spec }) => spec?.nodeName ?? '');
@@ -83,7 +88,8 @@ export class Shrinking {
           if (isLeaving(node)) await this.#close(node, false);
           continue;
         }
-        // Another leader has closed it.
+        // A tainted node that is not tracked here was tainted by a previous leader, so its idle time has already
+        // passed.
         const its = this.#idle.get(uid) ?? { sinceMs: isLeaving(node) ? Number.NEGATIVE_INFINITY : nowMs };
         idle.set(uid, its);
         const waitMs = its.sinceMs + this.#idleMs - nowMs;
@@ -106,7 +112,7 @@ export class Shrinking {
     return Math.min(...waits);
   }
 
-  /** Of an empty node. */
+  /** Taints an empty node, and later removes its machine. Returns the milliseconds until the next step. */
   async #end(node: Node, { id }: NodeGroup, idle: Idle, nowMs: number): Promise<number> {
     if (!isLeaving(node)) return this.#close(node, true);
     idle.closedAtMs ??= nowMs;
@@ -129,8 +135,8 @@ export class Shrinking {
   }
 
   /**
-   * Nodes of machines that have gone. Whoever asks the cloud about single machines (`node-lifecycle/`) believes it only while another node is heard, and
-   * there may be none. Here it has been told to end them, and nobody is there.
+   * Deletes the empty, tainted Nodes whose machines have been removed. The controller in `node-lifecycle/` trusts the
+   * cloud only while another node is ready, and there may be none.
    */
   async #forget(groups: readonly NodeGroup[], empty: readonly Node[]): Promise<void> {
     const there = new Set(groups.flatMap(({ providerIds }) => providerIds));
@@ -181,7 +187,7 @@ export class Shrinking {
       const message = `${node.metadata!.name} is little used, and other nodes have room: the pod makes way for its removal`;
       this.#recorder.record(pod, 'Normal', 'ScaleDown', message);
     } catch (error) {
-      // Its budget has been spent meanwhile, or it is another pod now.
+      // The disruption budget was used up meanwhile, or the pod was deleted or replaced.
       if (['TooManyRequests', 'NotFound', 'Conflict'].some((reason) => isReason(error, reason as 'Conflict'))) return;
       const message = `pod ${namespace}/${name} cannot leave: ${(error as Error).message}`;
       this.#recorder.record(node, 'Warning', 'ScaleDownFailed', message);
@@ -192,7 +198,10 @@ export class Shrinking {
     this.#news.tell(node, 'NoScaleDown', `The node is little used, and its machine stays: ${why}`);
   }
 
-  /** What is done next rests on the node as it then is. Returns when that may be known. */
+  /**
+   * Adds or removes the scale-down taint. Returns how long to wait for the cache, since the next step needs the updated
+   * node.
+   */
   async #close(node: Node, isClosed: boolean): Promise<number> {
     const { name = '', resourceVersion } = node.metadata!;
     const taints = [...(reopened(node).spec?.taints ?? []), ...(isClosed ? [leavingTaint] : [])];

@@ -1,4 +1,7 @@
-/** Asks the cloud about the machines of nodes that are not ready: removes the Nodes of those that exist no more, and marks those that are off. */
+/**
+ * Queries the cloud about the machines of NotReady nodes. Deletes the Node if its machine no longer exists, and taints
+ * it if the machine is shut down.
+ */
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
 import type { ControllerContext } from '../../controllers/runtime/context.ts';
@@ -19,7 +22,7 @@ export function cloudNodeLifecycleController(
 ): Runnable {
   const kind = { resource: resources.nodes, kind: 'Node', component: 'cloud-node-lifecycle-controller' };
   const loop = new ControlLoop<Node>(context, kind);
-  /** By uid: since when the cloud says that the machine is gone. */
+  /** By node UID, the time at which the cloud first reported the machine as gone. */
   const goneSinceMs = new Map<string, number>();
   loop.watches<Node>(resources.nodes, ({ object, isGone }) => {
     if (isGone || isReady(object)) goneSinceMs.delete(object.metadata!.uid!);
@@ -47,7 +50,7 @@ export function cloudNodeLifecycleController(
     return planUnready({ node, machine, witness, goneForMs: nowMs - (goneSinceMs.get(uid) ?? nowMs) });
   }
 
-  /** Of the Node as it was judged: one that has changed since is looked at again. */
+  /** Applies the step only if the Node is unchanged since it was planned; a changed Node is reconciled again. */
   async function carryOut(node: Node, step: LifecycleStep): Promise<void> {
     const { name = '', uid, resourceVersion } = node.metadata!;
     if (step.do === 'taint') {

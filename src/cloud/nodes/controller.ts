@@ -1,4 +1,7 @@
-/** Gives each Node what its cloud knows of the machine: provider id, addresses, zone, region, type. Until then no pod comes to it. */
+/**
+ * Initializes each Node with the cloud's data about its machine: provider ID, addresses, zone, region and instance
+ * type. A taint keeps pods off the node until then.
+ */
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
 import type { ControllerContext } from '../../controllers/runtime/context.ts';
@@ -6,9 +9,9 @@ import { ControlLoop, type Runnable } from '../../controllers/runtime/control-lo
 import type { Cloud, MachineFinder } from '../cloud.ts';
 import { identityOf, isOfCloud, isUninitialized, type NodePlan, planNode } from './plan.ts';
 
-/** Questions of nodes at work at the same time travel together. */
+/** The lookups of concurrent workers are batched into one call. */
 const workers = 100;
-/** Machines get other addresses now and then. */
+/** Nodes are refreshed periodically because a machine's addresses can change. */
 const refreshMs = 5 * 60_000;
 const retryMs = 5_000;
 
@@ -32,7 +35,7 @@ export function cloudNodeController(context: ControllerContext, { name }: Cloud,
     { concerns: isOfCloud, restMs: (node) => (isUninitialized(node) ? retryMs / 5 : refreshMs) },
   );
 
-  /** Addresses first: once the taint has gone, pods come. */
+  /** Writes the addresses first, because pods are scheduled as soon as the taint is removed. */
   async function write(node: Node, { addresses, labels, providerId, taints }: NodePlan): Promise<void> {
     let { resourceVersion } = node.metadata!;
     if (addresses) {

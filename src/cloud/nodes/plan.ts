@@ -1,24 +1,24 @@
-/** What a Node takes over from its machine, as Kubernetes' cloud node controller has it. Pure. */
+/** Computes the fields that a Node takes from its machine, like the Kubernetes cloud node controller. Pure. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Node, NodeAddress, Taint } from '../../api/generated/types/core-v1.ts';
 import { providedAddressAnnotation, uninitializedTaint } from '../../api/kinds/node/of-cloud.ts';
 import { canonicalAddress } from '../../api/meta/address-range.ts';
 import type { Machine, NodeIdentity } from '../provider.ts';
 
-/** Each with an older name, which some programs still read. */
+/** Each label has a deprecated name that some programs still read. */
 const zoneLabels = ['topology.kubernetes.io/zone', 'failure-domain.beta.kubernetes.io/zone'] as const;
 const regionLabels = ['topology.kubernetes.io/region', 'failure-domain.beta.kubernetes.io/region'] as const;
 const typeLabels = ['node.kubernetes.io/instance-type', 'beta.kubernetes.io/instance-type'] as const;
 const reservedLabel = /(^|\.)(kubernetes|k8s)\.io\//;
 
 export interface NodePlan {
-  /** Why the Node cannot be taken into use yet. */
+  /** The reason why the Node cannot be initialized yet. */
   readonly problem?: string;
-  /** What differs, each where something does. */
+  /** This and the following fields are set only if they must change. */
   readonly addresses?: NodeAddress[];
   readonly labels?: Record<string, string>;
   readonly providerId?: string;
-  /** All, without the one that says that the cloud has not looked yet. */
+  /** All of the node's taints except the `uninitialized` taint. */
   readonly taints?: Taint[];
 }
 
@@ -26,7 +26,7 @@ export function isUninitialized({ spec }: Node): boolean {
   return spec?.taints?.some(({ key }) => key === uninitializedTaint.key) ?? false;
 }
 
-/** Others have never been the cloud's: they are left alone. */
+/** Whether the cloud manages the node. Other nodes are left unchanged. */
 export function isOfCloud(node: Node): boolean {
   return node.spec?.providerID !== undefined || isUninitialized(node);
 }
@@ -65,7 +65,10 @@ function labelsOf({ metadata }: Node, { zone, region, type, labels = {} }: Machi
   return wanted;
 }
 
-/** Those at which the agent listens first; of their types no others. Else a text that says what is wrong. */
+/**
+ * Returns the node's addresses, or an error message. The addresses on which the agent listens come first, and replace
+ * all others of the same type.
+ */
 function addressesOf({ metadata, status }: Node, ofMachine: readonly NodeAddress[]): NodeAddress[] | string {
   const plain = ofMachine.map(({ type, address }) => ({ type, address }));
   if (plain.length === 0) return [];
@@ -87,7 +90,7 @@ function sameAddress(a: string, b: string): boolean {
   try {
     return a === b || canonicalAddress(a) === canonicalAddress(b);
   } catch {
-    // A name, which is no address.
+    // One of the two is a host name, not an IP address.
     return false;
   }
 }

@@ -1,4 +1,4 @@
-/** Between the controllers' words and those of `trimast.cloud.v1`. Pure. */
+/** Converts between the controllers' types and the `trimast.cloud.v1` messages. Pure. */
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { LoadBalancerIngress, Node, NodeAddress, Service } from '../../api/generated/types/core-v1.ts';
 import { sourceRangesOf } from '../../api/kinds/service/source-ranges.ts';
@@ -25,7 +25,7 @@ export function toAddresses(addresses: readonly NodeAddress[] = []) {
   return addresses.map(({ type, address }) => ({ type: addressTypes[type] ?? Type.UNSPECIFIED, address }));
 }
 
-/** Without those of a type that is not known here. */
+/** Drops addresses of unknown types. */
 export function fromAddresses(addresses: readonly wire.Address[]): NodeAddress[] {
   return addresses.flatMap(({ type, address }) => {
     const name = addressNames.get(type);
@@ -37,7 +37,7 @@ export function toIdentity({ name, providerId, addresses }: NodeIdentity) {
   return { name, providerId: providerId ?? '', addresses: toAddresses(addresses) };
 }
 
-/** Undefined: the answer says nothing. */
+/** Returns undefined if the machine's state is unspecified. */
 export function fromMachine(machine: wire.Machine): Machine | undefined {
   const { node, providerId, addresses, zone, region, type, labels } = machine;
   const state = states.get(machine.state);
@@ -71,7 +71,8 @@ export function toBalancer(
     })),
     ipFamilies: spec.ipFamilies ?? [],
     wantedIp: spec.loadBalancerIP ?? '',
-    // An empty list admits every client, and no client has this address.
+    // An invalid range must block all clients. An empty list would admit them all, so send an address that no client
+    // has.
     sourceRanges: invalid === undefined ? [...ranges] : ['0.0.0.0/32'],
     sticky: spec.sessionAffinity === 'ClientIP',
     healthCheckPort: spec.healthCheckNodePort ?? 0,

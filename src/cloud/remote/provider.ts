@@ -1,4 +1,4 @@
-/** A provider that is a program of its own: `trimast.cloud.v1` over gRPC, on a socket of this machine or with mutual TLS. */
+/** The client of an out-of-process provider: `trimast.cloud.v1` over gRPC, on a Unix socket or with mutual TLS. */
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
 import { credentials, status } from '@grpc/grpc-js';
 import { CloudService, Part } from '../../gen/trimast/cloud/v1/cloud_pb.ts';
@@ -8,9 +8,9 @@ import { CloudError, type CloudProvider } from '../provider.ts';
 import { fromIngress, fromMachine, fromRoute, toBalancer, toIdentity, toRoute, toService } from './messages.ts';
 
 const method = CloudService.method;
-/** Most clouds take minutes for one. */
+/** Most clouds take minutes to create a load balancer. */
 const balancersAtOnce = 4;
-/** A provider that was started anew is found again at once, not after two minutes. */
+/** Reconnect to a restarted provider within seconds; gRPC's default back-off reaches two minutes. */
 const reconnects = { 'grpc.max_reconnect_backoff_ms': 5_000 };
 const passing: ReadonlySet<unknown> = new Set([
   ...[status.UNAVAILABLE, status.RESOURCE_EXHAUSTED, status.DEADLINE_EXCEEDED, status.ABORTED],
@@ -36,7 +36,11 @@ export class RemoteCloud {
     this.#client.close();
   }
 
-  /** Asks for what it has. @throws CloudError */
+  /**
+   * Queries the provider's capabilities.
+   *
+   * @throws CloudError
+   */
   async describe(signal?: AbortSignal): Promise<CloudProvider> {
     const { name, parts, loadBalancerClass } = await this.#call(method.describe, {}, signal);
     const has = (part: Part) => parts.includes(part);

@@ -1,4 +1,4 @@
-/** The provider of docs/integrate/clouds.md, as it stands there: a program of its own, asked over its socket. */
+/** Runs the example provider from docs/integrate/clouds.md as a separate process, and calls it over its socket. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';

@@ -1,4 +1,7 @@
-/** Keeps the cloud's routes to pods as the nodes are: all in one pass, since clouds list them only together. */
+/**
+ * Reconciles the cloud's pod routes with the nodes. It handles all routes in one pass, because clouds only list them
+ * together.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
@@ -11,11 +14,11 @@ import type { WholeRoutes } from '../cloud.ts';
 import type { Route } from '../provider.ts';
 import { networkCondition, planRoutes, podRangesOf } from './plan.ts';
 
-/** The one thing to work on. */
+/** The only key in the work queue. */
 const everything = 'routes';
-/** Nodes often come together. */
+/** Nodes often join in bursts, which this delay batches. */
 const gatherMs = 500;
-/** Routes may change without us. */
+/** The resync interval: routes can be changed outside the cluster. */
 const lookAgainMs = 60_000;
 const retryMs = 1_000;
 
@@ -43,7 +46,7 @@ export function cloudRouteController(
     const present = await routes.list();
     const all = [...nodes.list()];
     const plan = planRoutes(all, present, typeof podCidr === 'string' ? podCidr : podCidr());
-    // One that is wrong may stand in the way of one that is missing.
+    // Delete first, because a wrong route may conflict with one that must be created.
     const removed = await Promise.allSettled(plan.delete.map((route) => routes.delete(route)));
     const made = await Promise.allSettled(plan.create.map((route) => make(route)));
     const missing = new Set(plan.create.flatMap(({ node }, index) => (made[index]!.status === 'rejected' ? node : [])));

@@ -1,10 +1,10 @@
-/** One route for each range of pod addresses, to the node that has it. Pure. */
+/** Plans one route for each pod CIDR, to the node that owns it. Pure. */
 import type { Node, NodeAddress, NodeCondition } from '../../api/generated/types/core-v1.ts';
 import { type AddressRange, usableRange } from '../../api/meta/address-range.ts';
 import type { Route } from '../provider.ts';
 
 export interface RoutePlan {
-  /** Before any is made: one that changes is removed and made anew. */
+  /** Deleted before any route is created. A changed route is deleted and recreated. */
   readonly delete: readonly Route[];
   readonly create: readonly Route[];
 }
@@ -12,7 +12,7 @@ export interface RoutePlan {
 export const podRangesOf = ({ spec }: Node): readonly string[] =>
   spec?.podCIDRs ?? (spec?.podCIDR ? [spec.podCIDR] : []);
 
-/** `podCidr`: of the cluster, both families with a comma; routes to anywhere else are not ours. */
+/** `podCidr` holds the cluster's pod ranges, comma-separated. Routes outside these ranges are left unchanged. */
 export function planRoutes(nodes: readonly Node[], routes: readonly Route[], podCidr: string): RoutePlan {
   const ranges = podCidr.split(',').flatMap((cidr) => usableRange(cidr.trim()) ?? []);
   const wanted = new Map(nodes.flatMap((node) => podRangesOf(node).map((cidr) => [cidr, routeTo(node, cidr)])));
@@ -41,7 +41,7 @@ function isWithin({ family, first, size }: AddressRange, cidr: string): boolean 
   return inner !== undefined && inner.family === family && inner.first >= first && inner.first < first + size;
 }
 
-/** Undefined: the Node says so already. */
+/** Returns the NetworkUnavailable condition to set, or undefined if the Node already has it. */
 export function networkCondition({ status }: Node, hasRoutes: boolean): NodeCondition | undefined {
   const wanted = hasRoutes ? 'False' : 'True';
   const present = status?.conditions?.find(({ type }) => type === 'NetworkUnavailable')?.status;

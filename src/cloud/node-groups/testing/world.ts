@@ -1,6 +1,6 @@
 /**
- * A cluster in memory whose machines come at once: Deployments that keep their number of pods, budgets that are exact, and the scheduler's core. What the parts of
- * node groups decide happens here, and is counted.
+ * An in-memory cluster for node group tests: machines join instantly, Deployments keep their replica counts, disruption
+ * budgets are exact, and the real scheduler core places pods. It applies and counts the autoscaler's decisions.
  */
 import type { Node, Pod, PodSpec } from '../../../api/generated/types/core-v1.ts';
 import type { PodDisruptionBudget } from '../../../api/generated/types/policy-v1.ts';
@@ -21,7 +21,7 @@ export interface Workload {
   readonly name: string;
   replicas: number;
   readonly spec: PodSpec;
-  /** How many may be missing; absent: it has no budget. */
+  /** If absent, the workload has no disruption budget. */
   readonly maxUnavailable?: number | undefined;
 }
 
@@ -37,13 +37,13 @@ export class World {
   groups: NodeGroup[];
   nodes: Node[] = [];
   pods: Pod[] = [];
-  /** Sizes that groups were asked to have, call by call. */
+  /** The group sizes requested by each scale-up. */
   readonly grown: ReadonlyMap<string, number>[] = [];
-  /** Pods that were asked to go. */
+  /** The number of eviction requests. */
   evicted = 0;
-  /** Of these, those whose budget forbade it. */
+  /** The number of eviction requests that a disruption budget refused. */
   refused = 0;
-  /** What was told, by reason and object. */
+  /** The recorded events, as `reason object: message`. */
   readonly events: string[] = [];
   readonly #shrinking: Shrinking;
   #made = 0;
@@ -64,7 +64,7 @@ export class World {
     };
     const context = { client, clock: this.clock, logger: silentLogger };
     const cloud = { remove: async (group: string, id: string) => this.#remove(group, id) };
-    // Only what it uses.
+    // The fakes implement only the members that `Shrinking` uses.
     const given = [context, cloud, recorder] as unknown as ConstructorParameters<typeof Shrinking>;
     this.#shrinking = new Shrinking(given[0], given[1], given[2], 10 * 60_000);
     for (const { id, minSize } of groups) this.#grow(id, minSize);
@@ -96,7 +96,7 @@ export class World {
     return this.pods.filter(({ metadata }) => metadata!.labels!.app === workload);
   }
 
-  /** Deployments get what they want, and the scheduler places whom it can. */
+  /** Brings each workload to its replica count, and schedules the pods that fit. */
   settle(): void {
     for (const { name, replicas, spec } of this.workloads) {
       const present = this.podsOf(name);
@@ -111,7 +111,7 @@ export class World {
     for (const pod of this.pods) if (pod.spec!.nodeName) core.setBound(reader.read(pod));
     for (const pod of this.waiting) core.setWaiting(reader.read(pod));
     const placed = new Map<string, string>();
-    // Of identical pods one goes ahead, and the others follow when it has found a place.
+    // Repeat, because the scheduler tries one of several identical pods first and queues the rest after it is placed.
     for (let before = -1; before < placed.size; ) {
       before = placed.size;
       clock.advance(10_000);
@@ -125,7 +125,7 @@ export class World {
     });
   }
 
-  /** One look of the controller at everything. */
+  /** Runs one pass of the autoscaler. */
   async pass(): Promise<GrowthPlan> {
     const slices = new Slices();
     const plan = await planGrowth(this.groups, this.view, slices);
