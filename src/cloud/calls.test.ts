@@ -13,7 +13,7 @@ function make(limits = {}) {
 }
 
 describe('CloudCalls', () => {
-  it('begins no more calls than are allowed', async () => {
+  it('limits the rate of calls', async () => {
     const { clock, calls } = make({ callsPerSecond: 2 });
     const begunMs: number[] = [];
     const all = Promise.all([1, 2, 3].map(() => calls.run('asking', async () => begunMs.push(clock.monotonicMs()))));
@@ -25,7 +25,7 @@ describe('CloudCalls', () => {
     expect(begunMs).toEqual([0, 500, 1_000]);
   });
 
-  it('waits as long as the cloud asks for, with all calls', async () => {
+  it('delays all calls for the retry time that the cloud requests', async () => {
     const { clock, calls } = make({ callsPerSecond: 1_000 });
     let refusals = 1;
     const begunMs: number[] = [];
@@ -46,7 +46,7 @@ describe('CloudCalls', () => {
     expect(Math.min(...begunMs.slice(1))).toBeGreaterThanOrEqual(5_000);
   });
 
-  it('ends a call that takes too long, and says which', async () => {
+  it('aborts a call that times out, and names it in the error', async () => {
     const { clock, calls } = make({ timeoutMs: 2_000 });
     let aborted = 0;
     const failure = calls
@@ -63,7 +63,7 @@ describe('CloudCalls', () => {
     expect(aborted).toBe(3);
   });
 
-  it('does not repeat what was refused for good', async () => {
+  it('does not retry a permanent error', async () => {
     const { calls } = make();
     let asked = 0;
     const refuse = async () => {
@@ -76,7 +76,7 @@ describe('CloudCalls', () => {
 });
 
 describe('createCloud', () => {
-  it('asks about many machines at once, and about each once', async () => {
+  it('batches machine lookups and removes duplicates', async () => {
     const asked: string[][] = [];
     const get = async (nodes: readonly NodeIdentity[]) => {
       asked.push(nodes.map(({ name }) => name));
@@ -88,7 +88,7 @@ describe('createCloud', () => {
     expect(asked).toEqual([['a', 'b']]);
   });
 
-  it('takes lists whole or not at all', async () => {
+  it('returns all pages of a list or fails', async () => {
     const pages: Record<string, { routes: Route[]; nextPage?: string }> = {
       '': { routes: [{ node: 'a', cidr: '10.0.0.0/24' }], nextPage: 'x' },
       x: { routes: [{ node: 'b', cidr: '10.0.1.0/24' }] },

@@ -59,7 +59,7 @@ describe.each([
   { count: 200, seeds: 8 },
   { count: 2_000, seeds: 1 },
 ])(
-  '$count pods that wait for room',
+  '$count unschedulable pods',
   ({ count, seeds }) => {
     test.each(only ? [Number(only)] : Array.from({ length: seeds }, (_, i) => i + 1))('seed %i', async (seed) => {
       const random = new Prng(seed);

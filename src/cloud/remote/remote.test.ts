@@ -48,7 +48,7 @@ afterAll(() => {
   rmSync(folder, { recursive: true });
 });
 
-test('it says what it has', () => {
+test('the provider reports its name and capabilities', () => {
   const { name, machines, routes, loadBalancers } = provider;
   expect([name, machines !== undefined, routes, loadBalancers]).toEqual(['inventory', true, undefined, undefined]);
 });
@@ -60,7 +60,7 @@ test('machines are running, off or gone', async () => {
   expect(machines[0]).toMatchObject({ providerId: 'inventory://1', zone: 'z', addresses });
 });
 
-test('a failure has the words of the provider; one that is out of reach may come back', async () => {
+test('a provider error is permanent, and an unreachable provider is a transient error', async () => {
   writeFileSync(inventory, 'nonsense');
   await expect(provider.machines!.get([{ name: 'a' }])).rejects.toMatchObject({ name: 'CloudError', isPassing: false });
   const nobody = new RemoteCloud({ address: `unix:${socket}.not`, tls: noTls });
@@ -68,7 +68,7 @@ test('a failure has the words of the provider; one that is out of reach may come
   nobody.close();
 });
 
-test('node groups come, grow and lose machines as they were asked for', async () => {
+test('forwards the calls that list, grow and shrink node groups', async () => {
   const groupsSocket = join(folder, 'groups.sock');
   const asked: object[] = [];
   const group = { id: 'pool', minSize: 1, maxSize: 9, size: 2, providerIds: ['c://1'], allocatable: { cpu: '4' } };
