@@ -104,7 +104,7 @@ async function describe(
       return await connection.describe(signal);
     } catch (error) {
       if (!signal.aborted && (failures & (failures - 1)) === 0)
-        logger.warn({ error: (error as Error).message }, 'the cloud provider does not answer; it is asked again');
+        logger.warn({ error: (error as Error).message }, 'the cloud provider does not respond; retrying');
       await delay(clock, backoffMs(failures, firstPauseMs, maxPauseMs), signal);
     }
   }
@@ -126,7 +126,7 @@ export function startProvider(
     routes: routes !== undefined,
     loadBalancers: balancers !== undefined,
   };
-  logger.info({ cloud: cloud.name, ...parts }, 'the cloud provider has answered');
+  logger.info({ cloud: cloud.name, ...parts }, 'connected to the cloud provider');
   const of = (account: string) => controllerContext(context, options, account);
   if (machines) {
     start(cloudNodeController(of('cloud-node-controller'), cloud, machines), context, logger);
@@ -203,6 +203,6 @@ function controllerContext(
 
 function start(controller: Runnable, { signal }: LeaderContext, logger: Logger): void {
   controller.run().catch((error: unknown) => {
-    if (!signal.aborted) logger.error({ err: error }, 'a controller of the cloud ended: this is a bug');
+    if (!signal.aborted) logger.error({ err: error }, 'a cloud controller stopped unexpectedly: this is a bug');
   });
 }

@@ -109,7 +109,7 @@ function holds(pod: Pod, budgets: readonly PodDisruptionBudget[], hasBegun: bool
   const key = podKey(pod);
   const wish = pod.metadata?.annotations?.[safeToEvict];
   if (wish === 'false') return `pod ${key} is not to be moved (${safeToEvict})`;
-  if (!controllerOf(pod) && wish !== 'true') return `pod ${key} has no controller that would make it anew`;
+  if (!controllerOf(pod) && wish !== 'true') return `pod ${key} has no controller that would recreate it`;
   const its = budgetsOf(pod, budgets);
   if (its.length > 1) return `pod ${key} has more than one PodDisruptionBudget`;
   const [budget] = its;

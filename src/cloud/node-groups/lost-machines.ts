@@ -37,7 +37,7 @@ export async function removeLost(
     for (const { id, size, minSize } of listed) {
       const its = lost.filter(({ group, providerId }) => group === id && !working.has(providerId));
       for (const { providerId } of its.slice(0, Math.max(0, size - minSize))) {
-        logger.warn({ group: id, machine: providerId }, 'a machine has not joined the cluster: it is removed');
+        logger.warn({ group: id, machine: providerId }, 'removing a machine that has not joined the cluster');
         await groups.remove(id, providerId);
       }
     }

@@ -145,7 +145,8 @@ async function explain(
   for (const group of groups) {
     const refusals = await forecast.refusals(pods, group);
     const { id, maxSize, problem } = group;
-    const otherwise = problem ?? (sizes.get(id)! >= maxSize ? `it has its ${maxSize} machines` : 'it would not help');
+    const otherwise =
+      problem ?? (sizes.get(id)! >= maxSize ? `it is at its maximum of ${maxSize} machines` : 'it would not help');
     for (const [pod, its] of answers) its.push(`${id}: ${refusals.get(pod) ?? otherwise}`);
   }
   return new Map([...answers].map(([pod, its]) => [pod, its.join('; ')]));

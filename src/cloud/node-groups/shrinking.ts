@@ -189,7 +189,7 @@ export class Shrinking {
     } catch (error) {
       // The disruption budget was used up meanwhile, or the pod was deleted or replaced.
       if (['TooManyRequests', 'NotFound', 'Conflict'].some((reason) => isReason(error, reason as 'Conflict'))) return;
-      const message = `pod ${namespace}/${name} cannot leave: ${(error as Error).message}`;
+      const message = `pod ${namespace}/${name} cannot be evicted: ${(error as Error).message}`;
       this.#recorder.record(node, 'Warning', 'ScaleDownFailed', message);
     }
   }

@@ -24,7 +24,7 @@ export function cloudNodeController(context: ControllerContext, { name }: Cloud,
     async (node) => {
       const plan = planNode(node, await find(identityOf(node)));
       if (plan.problem !== undefined) {
-        const message = `The cloud ${name} cannot take the node into use: ${plan.problem}`;
+        const message = `The cloud ${name} cannot initialize the node: ${plan.problem}`;
         loop.recorder.record(node, 'Warning', 'NotInitialized', message);
         return { requeueAfterMs: retryMs };
       }
