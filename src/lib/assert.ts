@@ -1,10 +1,10 @@
-/** Thrown for a broken invariant: a bug of ours. It is never caught to go on; it ends the process. */
+/** Thrown for a broken invariant, which is a bug. Callers must not recover from it; it terminates the process. */
 export class AssertionError extends Error {
   override readonly name = 'AssertionError';
 }
 
 /**
- * Checks an invariant; stays on in production. `details` are the values a reader of the crash needs.
+ * Checks an invariant, also in production. `details` holds the values needed to debug the crash.
  *
  * @throws AssertionError when `condition` is false.
  */

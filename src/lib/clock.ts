@@ -1,4 +1,4 @@
-/** Time as a dependency, so that tests and the simulator decide what time it is. */
+/** An injectable clock, so that tests and the simulator control time. */
 export interface Clock {
   /** Wall clock, milliseconds since 1970. For timestamps that people read, never for durations. */
   nowMs(): number;
@@ -20,12 +20,12 @@ export const systemClock: Clock = {
 /** The clocks of healthy machines differ by less than this. */
 const maxSkewMs = 60_000;
 
-/** Whether the recorded time of a past event is still to come, which means that a clock was or is wrong. */
+/** Whether the recorded time of a past event is in the future, which means that a clock was or is wrong. */
 export function isFromFuture(recordedMs: number, nowMs: number): boolean {
   return recordedMs > nowMs + maxSkewMs;
 }
 
-/** A clock that moves only when told to. Timers fire in order of their deadline. */
+/** A clock that moves only through `advance`. Timers fire in order of their deadline. */
 export class ManualClock implements Clock {
   /** Added to the wall clock only, to simulate one that is wrong. */
   wallOffsetMs = 0;

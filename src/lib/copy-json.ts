@@ -2,7 +2,7 @@
 export function copyJson<T>(value: T): T {
   if (typeof value !== 'object' || value === null) return value;
   if (Array.isArray(value)) return value.map(copyJson) as T;
-  // Spreading keeps a member named `__proto__` a member.
+  // Spreading copies a `__proto__` key as an ordinary property.
   const copy: Record<string, unknown> = { ...(value as object) };
   for (const key in copy) {
     const inner = copy[key];

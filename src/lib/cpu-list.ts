@@ -1,9 +1,13 @@
 /** The kernel's notation for a set of CPUs: `0-3,8`. Pure. */
 
-/** The most that Linux can be built for. */
+/** The largest CPU count that Linux supports. */
 const MAX_CPUS = 8192;
 
-/** Sorted, without duplicates. @throws Error */
+/**
+ * Returns the CPU numbers, sorted and without duplicates.
+ *
+ * @throws Error if the syntax is invalid
+ */
 export function parseCpuList(text: string): number[] {
   const cpus = new Set<number>();
   for (const part of text.trim().split(',')) {

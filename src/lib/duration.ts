@@ -39,7 +39,7 @@ export function parseDurationNanos(text: string, { days = false }: DurationSynta
   return text.startsWith('-') ? -nanos : nanos;
 }
 
-/** As {@link parseDurationNanos}, in milliseconds. */
+/** Like {@link parseDurationNanos}, in milliseconds. */
 export function parseDurationMs(text: string, syntax?: DurationSyntax): number | undefined {
   const nanos = parseDurationNanos(text, syntax);
   return nanos === undefined ? undefined : Number(nanos / 1_000_000n) + Number(nanos % 1_000_000n) / 1e6;

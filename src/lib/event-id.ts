@@ -1,6 +1,6 @@
 /**
- * Ends of Event names as upstream has them: nanoseconds since 1970 in hexadecimal, each greater than the one before. Lists come sorted by name,
- * so events that share a second, which is all that their timestamps tell, are shown in the order in which they happened.
+ * Generates Event name suffixes as Kubernetes does: nanoseconds since 1970 in hexadecimal, strictly increasing. Event
+ * timestamps have only second precision, but lists are sorted by name, so events of one second keep their order.
  */
 export class EventIds {
   #lastNs = 0n;

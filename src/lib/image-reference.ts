@@ -1,6 +1,6 @@
 /**
- * Image references in the one form that containerd itself uses, wherever a name is compared, stored or looked up: `busybox` and `index.docker.io/busybox`
- * are `docker.io/library/busybox:latest`, and of a name with tag and digest the digest counts.
+ * Normalizes image references to containerd's form, for use wherever names are compared, stored or looked up. `busybox`
+ * and `index.docker.io/busybox` become `docker.io/library/busybox:latest`. A digest takes precedence over a tag.
  */
 
 const defaultRegistry = 'docker.io';
@@ -26,14 +26,14 @@ const valid = new RegExp(
   `^[a-zA-Z0-9.:\\[\\]-]+/${part}(?:/${part})*(?::\\w[\\w.-]{0,127}|@[A-Za-z][A-Za-z0-9+._-]*:[0-9a-fA-F]{32,})$`,
 );
 
-/** False for what no image can ever be called: `Nginx`, `nginx latest`, `nginx:`. An id of an image is no name, but valid. */
+/** Returns false for malformed names such as `Nginx`, `nginx latest` or `nginx:`. An image ID is valid. */
 export function isValidReference(reference: string): boolean {
   return /^(?:sha256:)?[0-9a-f]{64}$/.test(reference) || valid.test(normalizeReference(reference));
 }
 
 /**
- * True for `:latest` (a digest beside it changes nothing) and for neither tag nor digest: the pull policy is then Always unless the pod says
- * another. What is no name at all has no tag either.
+ * Whether the default pull policy is Always: the reference has the tag `latest` (with or without a digest), or neither
+ * tag nor digest. False for invalid references and image IDs.
  */
 export function isLatest(reference: string): boolean {
   const [tagged = '', digest] = reference.split('@', 2);

@@ -1,4 +1,7 @@
-/** What `JSON.stringify` gives, a piece at a time: members and elements down to `depth` levels apart from each other. For values without `toJSON`. */
+/**
+ * Yields the output of `JSON.stringify` in chunks, splitting members and elements down to `depth` levels. It does not
+ * support `toJSON`.
+ */
 export function* jsonPieces(value: unknown, depth: number): Generator<string> {
   if (depth === 0 || typeof value !== 'object' || value === null) {
     yield JSON.stringify(value) ?? 'null';

@@ -1,16 +1,16 @@
-/** A timer for work that nobody waits for: it comes when other work pauses, and at the latest after a while. */
+/** A timer for background work. It fires when other work pauses, or after a maximum delay. */
 import type { Clock } from '../clock.ts';
 
-/** Timers may come a fraction of this early. */
+/** Timers may fire up to this much early. */
 const earlyMs = 1;
 
 export interface DebounceOptions {
   readonly clock: Clock;
-  /** So long nothing may have happened. */
+  /** The quiet period required before the timer fires. */
   readonly quietMs: number;
-  /** After the first {@link Debounce.await} it comes all the same. */
+  /** The maximum delay after the first {@link Debounce.await}. */
   readonly mostMs: number;
-  /** Others have much to do then: it waits for as long again. */
+  /** If this returns true when the timer is due, the timer waits for another quiet period. */
   readonly isBusy?: (() => boolean) | undefined;
   readonly onLull: () => void;
 }
@@ -18,7 +18,7 @@ export interface DebounceOptions {
 export class Debounce {
   readonly #options: DebounceOptions;
   #firstMs = 0;
-  /** Not before this, if nothing more happens. */
+  /** The end of the current quiet period. */
   #quietFromMs = Number.NEGATIVE_INFINITY;
   #cancel: (() => void) | undefined;
 
@@ -26,7 +26,7 @@ export class Debounce {
     this.#options = options;
   }
 
-  /** There is something to do then. */
+  /** Schedules `onLull`, unless it is already scheduled, and restarts the quiet period. */
   await(): void {
     const { clock, quietMs } = this.#options;
     this.disturb();
@@ -35,7 +35,7 @@ export class Debounce {
     this.#cancel = clock.setTimer(quietMs, this.#look);
   }
 
-  /** Other work was done, so this one waits longer: for `quietMs`, unless told otherwise. */
+  /** Reports other activity, which postpones the timer by `forMs`. */
   disturb(forMs = this.#options.quietMs): void {
     this.#quietFromMs = Math.max(this.#quietFromMs, this.#options.clock.monotonicMs() + forMs);
   }

@@ -1,6 +1,6 @@
 import { Semaphore } from './semaphore.ts';
 
-/** For each key one piece of work at a time, or as many as are said; those of other keys go on beside it. */
+/** A semaphore per key: runs `atOnce` tasks (default 1) concurrently for each key. Keys do not block each other. */
 export class KeyedSemaphore {
   readonly #turns = new Map<string, { readonly turns: Semaphore; users: number }>();
   readonly #atOnce: number;
@@ -9,7 +9,7 @@ export class KeyedSemaphore {
     this.#atOnce = atOnce;
   }
 
-  /** @throws what `work` throws, or the signal's reason when it aborts before the turn has come */
+  /** @throws the error of `work`, or the signal's reason if it aborts while the task is queued */
   async run<T>(key: string, work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     const entry = this.#turns.get(key) ?? { turns: new Semaphore(this.#atOnce), users: 0 };
     this.#turns.set(key, entry);

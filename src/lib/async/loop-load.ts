@@ -1,16 +1,16 @@
-/** How busy this thread's event loop is, for those who can leave work for later. */
+/** Measures the utilization of this thread's event loop, for callers that can postpone work. */
 import { performance } from 'node:perf_hooks';
 
-/** A shorter time says little: one garbage collection would fill it. */
+/** A shorter window would be noisy: one garbage collection could fill it. */
 const windowMs = 250;
-/** From this share of its time on it is busy. */
+/** The utilization at which the loop counts as busy. */
 const busyShare = 0.3;
 
 export class LoopLoad {
   #until = performance.eventLoopUtilization();
   #share = 0;
 
-  /** Looks at itself for as long as the thread runs. */
+  /** Samples the utilization for the lifetime of the thread. */
   constructor() {
     setInterval(() => {
       const now = performance.eventLoopUtilization();

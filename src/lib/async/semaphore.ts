@@ -1,4 +1,4 @@
-/** Work of which only some may go on at a time; the rest waits for its turn, first come, first served. */
+/** Limits the number of concurrent tasks. The others wait in FIFO order. */
 export class Semaphore {
   #free: number;
   readonly #waiting = new Set<() => void>();
@@ -7,7 +7,7 @@ export class Semaphore {
     this.#free = atOnce;
   }
 
-  /** @throws what `work` throws, or the signal's reason when it aborts before the turn has come */
+  /** @throws the error of `work`, or the signal's reason if it aborts while the task is queued */
   async run<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     await this.#turn(signal);
     try {

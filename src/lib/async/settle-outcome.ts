@@ -4,9 +4,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 const defaultWait = { tries: 10, pauseMs: 1_000 };
 
 /**
- * For a change whose reply may be lost by the change itself, as when a master is removed through itself.
+ * Makes a change that may cause its own reply to be lost, such as removing the master that serves the request.
  *
- * @throws the error of `change`, unless `isDone` confirms it after all
+ * @throws the error of `change`, unless `isDone` confirms that the change took effect
  */
 export async function settleOutcome(
   change: () => Promise<unknown>,

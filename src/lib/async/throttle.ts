@@ -1,8 +1,8 @@
 import type { Clock } from '../clock.ts';
 
 /**
- * Lets those who come close after each other go on together, at most once in `intervalMs`. The first after a pause goes at once.
- * For work that costs less in bulk, on a thread that has better things to do than to start it many times.
+ * Releases callers in batches, at most once per `intervalMs`. The first caller after a pause proceeds at once. Use it
+ * for work that is cheaper in bulk.
  */
 export class Throttle {
   readonly #clock: Clock;
@@ -15,7 +15,7 @@ export class Throttle {
     this.#intervalMs = intervalMs;
   }
 
-  /** Undefined: now. */
+  /** Returns a promise to wait for, or undefined if the caller may proceed at once. */
   turn(): Promise<void> | undefined {
     if (this.#next) return this.#next;
     const nowMs = this.#clock.monotonicMs();

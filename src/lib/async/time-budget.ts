@@ -1,12 +1,12 @@
 /**
- * The time that some work may take in one turn of the event loop: as long as the rest of the turn took, within bounds.
+ * The time that a task may use in one event loop turn: as long as the rest of the turn took, within bounds.
  *
  * At the upper bound the thread is overloaded, and the budget counts CPU time. On a host that is short of CPU, a single
- * preemption would otherwise use it up, and the thread would spend its share on everything but this work.
+ * preemption would otherwise use up the budget and starve the task.
  */
 
 const longestMs = 50;
-/** In elapsed time, however little CPU the thread gets. */
+/** The limit in elapsed time, however little CPU the thread gets. */
 const longestElapsedMs = 250;
 
 export class TimeBudget {
@@ -19,7 +19,7 @@ export class TimeBudget {
     this.#shortestMs = shortestMs;
   }
 
-  /** `waitedMs`: for how long other work has kept the thread. */
+  /** `waitedMs` is how long other work has occupied the thread. */
   begin(waitedMs: number): void {
     const nowMs = performance.now();
     const isOverloaded = waitedMs >= longestMs;

@@ -21,7 +21,7 @@ test('a slice begins anew after each pause', async () => {
   expect(slices.due).toBe(false);
 });
 
-/** It stands still until a test moves it, long before the real one. A new slice has just begun. */
+/** Installs a fake clock that moves only when the test sets it, far behind the real one, and starts a new slice. */
 async function ownTime() {
   const time = { nowMs: -1_000_000 };
   vi.spyOn(performance, 'now').mockImplementation(() => time.nowMs);
@@ -70,11 +70,11 @@ test('loops share one slice of each turn, and all of them go on', async () => {
   const longestWaits = await Promise.all([work(), work(), work()]);
   isCounting = false;
   expect(Math.max(...longestWaits)).toBeLessThanOrEqual(2);
-  // 10 µs each: three slices in one turn would hold more.
+  // Each item takes 10 µs, so three slices in one turn would exceed this count.
   expect(Math.max(...items.values())).toBeLessThanOrEqual(600);
 });
 
-/** Takes that many turns; `done` says how many it has. */
+/** Starts work that lasts `turns` event loop turns; `done` counts the completed ones. */
 function longWork(turns: number, options?: { isBacklog: boolean }) {
   const work = { done: 0, ended: Promise.resolve() };
   work.ended = (async () => {

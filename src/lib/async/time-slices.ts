@@ -1,5 +1,5 @@
 /**
- * Cuts long work on the event loop into slices, between which everything else goes on:
+ * Splits long work into time slices, and yields to the event loop between them:
  *
  * ```ts
  * const slices = new Slices();
@@ -9,14 +9,15 @@
  * }
  * ```
  *
- * All work of this kind in a thread shares one slice per turn: who asks for an answer waits for one slice, however many loops have something
- * long to do. In each turn every loop goes on by one item at least, and each is the first in its turn, who gets the rest of the slice.
+ * All loops in a thread share one slice per turn, so a request waits for one slice however many loops are running.
+ * Every loop advances by at least one item per turn, and the loops take turns at using the rest of the slice.
  *
- * A slice is as long as the loops have waited for it. So they have half of a thread that is overloaded: requests bring them work, and must not starve them.
+ * A slice lasts as long as the loops waited for it. They therefore get half of an overloaded thread, and cannot be
+ * starved by the requests that create their work.
  */
 import { TimeBudget } from './time-budget.ts';
 
-/** As long as others wait for one slice, unless they keep the thread for longer themselves. */
+/** The length of a slice, unless other work occupied the thread for longer. */
 const shortestSliceMs = 4;
 
 const slice = new TimeBudget(shortestSliceMs);
@@ -31,12 +32,12 @@ function beginSlice(): void {
   last!();
 }
 
-/** Loops that are to go on in the next turn, of those whose results others gather. */
+/** The number of backlog loops that will resume in the next turn. */
 let backlogs = 0;
 
 /**
- * Resolves in a later turn, when no backlog is being worked off any more, or after `mostMs`. For who passes on what such work brings: a message
- * with a hundred changes costs little more than one with a single change, and without a backlog nothing waits.
+ * Resolves in a later turn, once no backlog loop is running, or after `mostMs`. Callers use it to batch the output of
+ * such loops: a message with a hundred changes costs little more than a message with one.
  */
 export async function backlogsDone(mostMs: number): Promise<void> {
   const untilMs = performance.now() + mostMs;
@@ -47,7 +48,7 @@ export async function backlogsDone(mostMs: number): Promise<void> {
 export class Slices {
   readonly #isBacklog: boolean;
 
-  /** `isBacklog`: see {@link backlogsDone}. */
+  /** `isBacklog` makes {@link backlogsDone} wait for this loop. */
   constructor({ isBacklog = false } = {}) {
     this.#isBacklog = isBacklog;
   }
@@ -56,7 +57,7 @@ export class Slices {
     return slice.isSpent;
   }
 
-  /** Resolves when everything that was waiting had its turn. */
+  /** Yields to the event loop, and resolves in the next slice. */
   next(): Promise<void> {
     const backlog = this.#isBacklog ? 1 : 0;
     backlogs += backlog;

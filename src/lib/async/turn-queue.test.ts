@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { TurnQueue } from './turn-queue.ts';
 
-/** Each piece of work takes 1 ms, after some awaits. Returns what was done in each turn of the event loop. */
+/** Runs one task per name, each taking 1 ms after some awaits. Returns the tasks completed in each event loop turn. */
 async function run(...names: string[]): Promise<string[][]> {
   let nowMs = 0;
   vi.spyOn(performance, 'now').mockImplementation(() => nowMs);

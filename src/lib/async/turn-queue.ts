@@ -1,15 +1,15 @@
 /**
  * Bounds the work that independent callers start in one turn of the event loop, so that heartbeats, health checks and
- * timers run in between however much is asked at once:
+ * timers still run during a burst of requests:
  *
  * ```ts
  * await turnQueue.enter(user);
  * work();
  * ```
  *
- * The first few callers of a turn go on at once. The rest wait, and are released one at a time until the turn's time
- * budget is spent. Flows take turns, so a large backlog of one does not hold up another. Within a flow, order is kept.
- * Callers bound the queue: each entry is a request or message that was already admitted.
+ * The first few callers of a turn proceed at once. The rest wait, and are released one at a time until the turn's time
+ * budget is spent. Flows are served round-robin, so one flow's backlog does not block another. Order is kept within a
+ * flow. Callers bound the queue: each entry is a request or message that was already admitted.
  *
  * For one long loop, use `Slices`.
  */
@@ -25,15 +25,16 @@ interface Waiter {
 }
 
 export class TurnQueue {
-  /** In the order in which they are served next. */
+  /** The waiting flows, in the order in which they will be served. */
   readonly #flows = new Map<string, Set<Waiter>>();
   readonly #budget = new TimeBudget(shortestBudgetMs);
   #cost = 0;
   #isScheduled = false;
 
   /**
-   * Undefined: now. `cost` is roughly the number of objects that the caller is about to handle. A caller whose `signal`
-   * has aborted is released without using up a turn of its flow, and must then do nothing.
+   * Returns a promise to wait for, or undefined if the caller may proceed at once. `cost` is roughly the number of
+   * objects that the caller will handle. A caller whose `signal` has aborted is released without using up a turn of its
+   * flow, and must then do nothing.
    */
   enter(flow: string, cost = 1, signal?: AbortSignal): Promise<void> | undefined {
     const isFree = this.#cost < freeCostPerTurn && this.#flows.size === 0;
@@ -72,7 +73,8 @@ export class TurnQueue {
     this.#flows.delete(flow);
     if (waiting.size > 0) this.#flows.set(flow, waiting);
     this.#cost = freeCostPerTurn;
-    // A tick that a microtask asks for runs when no microtask is left, so the caller's work is on the clock by then.
+    // A `nextTick` scheduled from a microtask runs after all microtasks, so the caller's work is charged to the budget
+    // first.
     queueMicrotask(() => process.nextTick(() => this.#release()));
   }
 }

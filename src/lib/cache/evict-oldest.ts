@@ -1,9 +1,9 @@
-/** Of its capacity, what a full collection gives up at once. */
+/** The fraction of its capacity that a full collection evicts at once. */
 const forgottenPart = 1 / 16;
 
 /**
- * Forgets the oldest keys of a Map or Set that has more than `capacity`. Many go at once: to find the first key, V8 passes over the places of all that
- * were deleted before it, so forgetting one at a time costs thousands of steps for each.
+ * Evicts the oldest keys of a Map or Set that exceeds `capacity`. It evicts in batches because V8 scans the slots of
+ * all deleted keys to find the first live one, which would cost thousands of steps per single eviction.
  */
 export function evictOldest<K>(
   collection: Map<K, unknown> | Set<K>,

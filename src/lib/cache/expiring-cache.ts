@@ -1,7 +1,7 @@
 import type { Clock } from '../clock.ts';
 import { evictOldest } from './evict-oldest.ts';
 
-/** Answers of others, each good for a time; the oldest goes when there are too many. */
+/** A cache with a TTL per entry. Evicts the oldest entries when it is full. */
 export class ExpiringCache<T> {
   readonly #entries = new Map<string, { readonly value: T; readonly endsMs: number }>();
   readonly #maxEntries: number;

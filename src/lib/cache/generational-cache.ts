@@ -1,6 +1,7 @@
 /**
- * A cache in two generations: once the younger one has half of the budget it becomes the older one, and what was older and has not been asked for
- * since is forgotten. So a hit changes nothing, or moves its value to the younger one.
+ * A cache with two generations. When the younger generation reaches half of the budget, it replaces the older one,
+ * whose entries are evicted. A hit in the older generation promotes the entry; a hit in the younger one changes
+ * nothing.
  */
 export class GenerationalCache<K, V> {
   readonly #budgetBytes: number;
@@ -20,7 +21,7 @@ export class GenerationalCache<K, V> {
     return old?.value;
   }
 
-  /** `bytes`: what it counts for. */
+  /** `bytes` is the size charged to the budget. */
   set(key: K, value: V, bytes: number): void {
     if (this.#youngerBytes >= this.#budgetBytes / 2) {
       this.#older = this.#younger;

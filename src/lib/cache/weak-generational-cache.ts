@@ -4,7 +4,7 @@ interface Kept<V> {
   isYoung: boolean;
 }
 
-/** As {@link GenerationalCache}, but a key does not stay for being one: with it, its value goes. */
+/** Like {@link GenerationalCache}, but holds its keys weakly. */
 export class WeakGenerationalCache<K extends WeakKey, V> {
   readonly #budgetBytes: number;
   readonly #entries = new WeakMap<K, Kept<V>>();
@@ -24,7 +24,7 @@ export class WeakGenerationalCache<K extends WeakKey, V> {
     return value;
   }
 
-  /** `bytes`: what it counts for. */
+  /** `bytes` is the size charged to the budget. */
   set(key: K, value: V, bytes: number): void {
     if (this.#youngerBytes >= this.#budgetBytes / 2) this.#age();
     const before = this.#entries.get(key);

@@ -1,4 +1,4 @@
-/** The syntax tree of an expression. Macros are expanded: `all`, `map` and their like are comprehensions here. */
+/** The syntax tree of a CEL expression. Macros such as `all` and `map` are expanded to comprehensions. */
 import type { Value } from './values.ts';
 
 interface Node {
@@ -22,14 +22,14 @@ export interface Select extends Node {
   readonly kind: 'select';
   readonly operand: Expression;
   readonly field: string;
-  /** Of `has(a.b)`: whether the field is there. */
+  /** True for `has(a.b)`, which tests whether the field is present. */
   readonly testOnly: boolean;
 }
 
 export interface Call extends Node {
   readonly kind: 'call';
   readonly name: string;
-  /** Of a member call: what stands before the dot. */
+  /** The receiver of a member call. */
   readonly target?: Expression | undefined;
   readonly args: readonly Expression[];
 }
@@ -67,8 +67,8 @@ export interface StructLiteral extends Node {
 }
 
 /**
- * `accumulator` starts as `init` and becomes `step` for each element of `range` while `condition` holds; then `result`.
- * `second` is there in the forms with two variables: key (or index) and value.
+ * `accumulator` starts as `init`, and is set to `step` for each element of `range` while `condition` holds. The value
+ * is `result`. `second` is set in the two-variable forms, which bind a key (or index) and a value.
  */
 export interface Comprehension extends Node {
   readonly kind: 'comprehension';

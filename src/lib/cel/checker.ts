@@ -1,6 +1,6 @@
 /**
- * Types of every part of an expression, and which overloads each call may mean. Where a type is not known (dyn) everything is
- * allowed and decided when it runs.
+ * The type checker. It infers the type of every subexpression and the candidate overloads of each call. Values of type
+ * `dyn` pass every check and are resolved at run time.
  */
 import type { Call, Comprehension, Entry, Expression, ListLiteral, Select, StructLiteral } from './ast.ts';
 import { type CelEnvironment, type FunctionTable, functionTable } from './environment.ts';
@@ -37,9 +37,9 @@ import {
 import { Uint, type Value } from './values.ts';
 
 export interface CheckedCall {
-  /** With a namespace: `optional.of`. */
+  /** The function name, including any namespace, such as `optional.of`. */
   readonly name: string;
-  /** The target is part of the name, not an argument. */
+  /** Whether the call's target is a namespace rather than an argument. */
   readonly namespaced: boolean;
   readonly overloads: readonly Overload[];
 }
@@ -48,11 +48,11 @@ export interface Checked {
   readonly expression: Expression;
   readonly types: ReadonlyMap<number, CelType>;
   readonly calls: ReadonlyMap<number, CheckedCall>;
-  /** Names that stand for a type, by node. */
+  /** The identifiers that denote a type, by node ID. */
   readonly typeNames: ReadonlyMap<number, string>;
-  /** Selections that are the name of a variable (`authorizer.requestResource`). */
+  /** The selections that denote a variable with a dotted name (`authorizer.requestResource`), by node ID. */
   readonly variableNames: ReadonlyMap<number, string>;
-  /** Names of variables of the environment that are read. */
+  /** The environment variables that the expression reads. */
   readonly variables: ReadonlySet<string>;
 }
 
@@ -73,7 +73,7 @@ const typeIdentifiers: ReadonlyMap<string, CelType> = new Map<string, CelType>([
   ['google.protobuf.Duration', durationType],
 ]);
 
-/** Finds all it can; with issues, the rest of the result is of no use. */
+/** Collects all issues. If there are any, `checked` must not be used. */
 export function check(expression: Expression, environment: CelEnvironment): { checked: Checked; issues: CelIssue[] } {
   const checker = new Checker(environment);
   return checker.run(expression);
@@ -89,7 +89,7 @@ class Checker {
   readonly #variableNames = new Map<number, string>();
   readonly #variables = new Set<string>();
   readonly #issues: CelIssue[] = [];
-  /** The innermost last. */
+  /** The innermost scope is last. */
   readonly #scopes: (readonly [string, CelType])[] = [];
 
   constructor(environment: CelEnvironment) {
@@ -155,7 +155,7 @@ class Checker {
     return this.#environment.variables[name];
   }
 
-  /** A declared name with dots in it, unless a variable of a comprehension hides its first part. */
+  /** Resolves a declared dotted name, unless a comprehension variable shadows its first part. */
   #qualifiedVariable(name: string): CelType | undefined {
     const first = name.split('.')[0]!;
     if (this.#scopes.some(([scoped]) => scoped === first)) return undefined;
@@ -243,7 +243,7 @@ class Checker {
     return this.#resolve(call, call.name, false, [...target, ...call.args.map((arg) => this.#check(arg))]);
   }
 
-  /** `a.?b` */
+  /** Checks an optional selection, `a.?b`. */
   #optionalSelect(call: Call): CelType {
     const [operand, field] = call.args as [Expression, Expression];
     const operandType = this.#bindings.substitute(this.#check(operand), false);
@@ -285,7 +285,7 @@ class Checker {
     return this.#fail(call.offset, `found no matching overload for '${name}' applied to '${applied}'`);
   }
 
-  /** Its parameters under names of their own. */
+  /** Returns the overload's signature with fresh type parameters. */
   #freshen(overload: Overload): { args: readonly CelType[]; result: CelType } {
     const names = new Map<string, CelType>();
     const rename = (type: CelType): CelType => {
@@ -308,7 +308,7 @@ class Checker {
     return { args: overload.args.map(rename), result: rename(overload.result) };
   }
 
-  /** Times and patterns that are written out are read at once. */
+  /** Validates literal timestamps, durations and patterns at compile time. */
   #checkLiterals(name: string, call: Call, member: boolean): void {
     const read = literalReaders.get(name);
     const argument = name === 'matches' && !member ? call.args[1] : call.args[0];
@@ -343,7 +343,7 @@ class Checker {
     return mapOf(key ?? this.#bindings.fresh(), value ?? this.#bindings.fresh());
   }
 
-  /** Elements are of one type; nothing is made dyn in silence. */
+  /** Unifies the element types of a literal. Mixed types are an error and are not widened to `dyn`. */
   #join(offset: number, previous: CelType | undefined, current: CelType): CelType {
     if (!previous) return current;
     if (this.#bindings.assignable([previous], [current])) {
@@ -451,7 +451,7 @@ function literalType(value: Value): CelType {
   return value instanceof Uint ? uintType : bytesType;
 }
 
-/** `a.b.c`, if that is all that it is. */
+/** Returns the dotted name if the expression has the form `a.b.c`. */
 function qualifiedName(expression: Expression): string | undefined {
   if (expression.kind === 'identifier') return expression.name;
   if (expression.kind !== 'select' || expression.testOnly) return undefined;

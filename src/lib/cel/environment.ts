@@ -1,4 +1,4 @@
-/** What an expression may name: variables, functions, types. */
+/** The variables, functions and types available to an expression. */
 import { listLibrary } from './functions/lists.ts';
 import { optionalLibrary } from './functions/optional.ts';
 import { standardOverloads } from './functions/standard.ts';
@@ -7,13 +7,13 @@ import type { Library, Overload } from './overload.ts';
 import type { CelType, StructType } from './types.ts';
 
 export interface CelEnvironment {
-  /** Types of the variables; dyn where nothing is known before they come. */
+  /** The types of the variables; `dyn` if a type is known only at run time. */
   readonly variables: Readonly<Record<string, CelType>>;
-  /** Beside the standard one, optional values, texts, lists and sets, which are always there. */
+  /** Additional libraries. The standard, optional, string, list and set functions are always available. */
   readonly libraries?: readonly Library[] | undefined;
-  /** Types of objects that an expression may build (`Object{…}`), by name. */
+  /** Looks up a type that an expression may construct with `Object{…}`. */
   readonly structs?: ((name: string) => StructType | undefined) | undefined;
-  /** With `cel.bind(name, value, expression)`. */
+  /** Enables the macro `cel.bind(name, value, expression)`. */
   readonly hasBind?: boolean | undefined;
 }
 
@@ -28,7 +28,7 @@ const commonLibraries: readonly Library[] = [
 const tables = new WeakMap<readonly Library[], FunctionTable>();
 const noLibraries: readonly Library[] = [];
 
-/** Every overload by its function's name; made once per list of libraries. */
+/** Returns all overloads by function name. The table is cached per list of libraries. */
 export function functionTable(libraries: readonly Library[] = noLibraries): FunctionTable {
   const known = tables.get(libraries);
   if (known) return known;

@@ -1,4 +1,4 @@
-/** What can be wrong with an expression, before and while it runs. */
+/** The compile-time and run-time errors of CEL expressions. */
 
 export interface CelIssue {
   /** Index in the source. */
@@ -6,7 +6,7 @@ export interface CelIssue {
   readonly message: string;
 }
 
-/** The expression cannot be compiled; the message shows each place as CEL's own tools do. */
+/** The expression does not compile. The message shows each position in the format of cel-go. */
 export class CelCompileError extends Error {
   override readonly name = 'CelCompileError';
   readonly issues: readonly CelIssue[];
@@ -17,12 +17,12 @@ export class CelCompileError extends Error {
   }
 }
 
-/** The expression has no value for these variables: a missing key, a division by zero, no such overload. */
+/** The evaluation failed, for example on a missing key, a division by zero or a missing overload. */
 export class CelEvaluationError extends Error {
   override readonly name: string = 'CelEvaluationError';
 }
 
-/** The evaluation would cost more than it may. Not to be had out of `||` and `&&`. */
+/** The evaluation exceeded its cost budget. Unlike other errors, `||` and `&&` cannot absorb it. */
 export class CelBudgetError extends CelEvaluationError {
   override readonly name = 'CelBudgetError';
 

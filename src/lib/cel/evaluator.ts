@@ -1,6 +1,6 @@
 /**
- * An expression as closures. Each step that costs counts against the budget, as Kubernetes counts; without a budget the limit
- * for one expression holds, so nothing runs without an end.
+ * Compiles an expression to closures. Each step is charged to the cost budget as in Kubernetes. A default limit applies
+ * if no budget is given, so every evaluation terminates.
  */
 import { assert } from '../assert.ts';
 import type { Call, Comprehension, Expression, ListLiteral, MapLiteral, Select, StructLiteral } from './ast.ts';
@@ -24,10 +24,10 @@ import {
   type Value,
 } from './values.ts';
 
-/** One evaluation under way. */
+/** The state of one evaluation. */
 export interface Run {
   readonly variables: (name: string) => Value;
-  /** Variables of comprehensions; an error is what a step of `all` or `exists` ended in so far. */
+  /** The comprehension variables. An accumulator holds an error if a step of `all` or `exists` has failed so far. */
   readonly slots: (Value | CelEvaluationError)[];
   cost: number;
   readonly limit: number;
@@ -45,7 +45,7 @@ export function spend(run: Run, cost: number): void {
   if (run.cost > run.limit) throw new CelBudgetError();
 }
 
-/** Whether an error can be made good by the other operand. */
+/** Whether the other operand of a logical operator may absorb the error. */
 function isOrdinary(error: unknown): error is CelEvaluationError {
   return error instanceof CelEvaluationError && !(error instanceof CelBudgetError);
 }
@@ -207,7 +207,7 @@ class EvaluatorCompiler {
     };
   }
 
-  /** `optMap`: one variable, no loop. */
+  /** Compiles a comprehension that binds one variable and does not loop, such as `optMap`. */
   #binding(fold: Comprehension): Evaluate {
     const init = this.compile(fold.init);
     const slot = this.#scopes.length;
@@ -272,7 +272,7 @@ function* elements(container: Value, two: boolean): Iterable<[Value, Value]> {
   for (const key of [...container.keys()]) yield [key, two ? container.get(key)! : null];
 }
 
-/** What `optMap` and its like expand to. */
+/** Whether the comprehension only binds a variable, as the expansions of `optMap` and similar macros do. */
 export function isBinding({ range, condition }: Comprehension): boolean {
   return (
     range.kind === 'list' && range.elements.length === 0 && condition.kind === 'literal' && condition.value === false
@@ -292,7 +292,7 @@ function lookUpField(value: Value, field: string): Optional {
   throw new CelEvaluationError('no such overload');
 }
 
-/** `decisive` decides alone, on whichever side it is; an error on one side is forgotten then. */
+/** If either operand equals `decisive`, that is the result, even if the other operand fails. */
 function shortCircuit(left: Evaluate, right: Evaluate, decisive: boolean): Evaluate {
   return (run) => {
     const first = attempt(left, run);
@@ -337,7 +337,7 @@ function dispatch({ overloads }: CheckedCall, args: readonly Evaluate[]): Evalua
   };
 }
 
-/** What the result decides is counted after; everything else before the work is done. */
+/** Whether the cost can be charged before the call. A cost that depends on the result is charged afterwards. */
 function isCostlyBefore(overload: Overload): boolean {
   return overload.cost!.actual.length < 2;
 }

@@ -1,4 +1,7 @@
-/** The Common Expression Language: compile once, look at the cost, evaluate often. */
+/**
+ * The Common Expression Language (CEL). An expression is compiled once, and can then be cost-estimated and evaluated
+ * many times.
+ */
 import { check } from './checker.ts';
 import { estimateCost, type SizeOf } from './cost/estimate.ts';
 import type { Range } from './cost/range.ts';
@@ -17,30 +20,30 @@ export { type CallCost, fixedCost, fn, type Library, method, type Overload } fro
 export * as celTypes from './types.ts';
 export { BuiltStruct, ListValue, MapValue, OpaqueValue, Optional, unwrap, type Value } from './values.ts';
 
-/** Units of cost that one evaluation may use where nothing else is said, as in Kubernetes. */
+/** The default cost limit of one evaluation, as in Kubernetes. */
 export const defaultCostBudget = 1_000_000;
 
 export interface EvaluateOptions {
-  /** Units of cost. */
+  /** The limit in CEL cost units. */
   readonly costBudget?: number | undefined;
-  /** Told what it has cost, also when it fails. */
+  /** Called with the actual cost, even if the evaluation fails. */
   readonly onCost?: ((cost: number) => void) | undefined;
 }
 
 export interface CompiledExpression {
   readonly source: string;
   readonly resultType: CelType;
-  /** Names of variables that it reads. */
+  /** The names of the variables that the expression reads. */
   readonly uses: ReadonlySet<string>;
-  /** At the least and at the most; `sizes` says how long what variables lead to can be. */
+  /** Returns the minimum and maximum cost. `sizes` bounds the sizes of the values in the variables. */
   estimateCost(sizes?: SizeOf): Range;
   /**
-   * The value, as JSON has it. Variables that are missing are errors where they are read.
+   * Returns the result as a JSON value. A missing variable is an error only if it is read.
    *
-   * @throws CelEvaluationError, and CelBudgetError once the budget is used up.
+   * @throws CelEvaluationError, or CelBudgetError once the budget is used up.
    */
   evaluate(variables: Readonly<Record<string, unknown>>, options?: EvaluateOptions): unknown;
-  /** As `evaluate`, and what it cost; the value as the language has it. */
+  /** Like `evaluate`, but returns the CEL value and the cost. */
   run(variables: Readonly<Record<string, unknown>>, options?: EvaluateOptions): { value: Value; cost: number };
 }
 

@@ -1,4 +1,7 @@
-/** `has`, `all`, `exists`, `exists_one`, `map`, `filter`, their forms with two variables, and those of optional values. */
+/**
+ * Expands the CEL macros: `has`, `all`, `exists`, `exists_one`, `map`, `filter`, their two-variable forms, and the
+ * macros of optional values.
+ */
 import type { Comprehension, Expression } from './ast.ts';
 
 export class MacroError extends Error {
@@ -10,7 +13,7 @@ export class MacroError extends Error {
   }
 }
 
-/** Of every comprehension that a macro makes; no source can name it. */
+/** The accumulator of every macro's comprehension. It is not a valid identifier, so source code cannot refer to it. */
 export const accumulatorName = '@result';
 export const unusedVariable = '#unused';
 
@@ -56,7 +59,11 @@ class Builder {
   }
 }
 
-/** The tree that a call of a macro stands for; undefined where it is no macro. @throws MacroError */
+/**
+ * Returns the expansion of a macro call, or undefined if the call is not a macro.
+ *
+ * @throws MacroError
+ */
 export function expandMacro(
   nextId: () => number,
   offset: number,
@@ -143,7 +150,7 @@ function existsOne(loop: (args: readonly Expression[]) => Loop): Macro {
   };
 }
 
-/** `map(x, y)`, `map(x, where, y)`, `filter(x, where)`, `transformList`. */
+/** Expands `map(x, y)`, `map(x, where, y)`, `filter(x, where)` and `transformList`. */
 function collect(loop: (args: readonly Expression[]) => Loop, kind: 'map' | 'filter'): Macro {
   return (build, range, args) => {
     const { rest, ...variables } = loop(args);
@@ -161,7 +168,9 @@ function collect(loop: (args: readonly Expression[]) => Loop, kind: 'map' | 'fil
   };
 }
 
-/** `transformMap(k, v, y)` keeps the keys; `transformMapEntry(k, v, {a: b})` makes them. */
+/**
+ * Expands `transformMap(k, v, y)`, which keeps the keys, and `transformMapEntry(k, v, {a: b})`, which computes them.
+ */
 function collectMap(kind: 'value' | 'entry'): Macro {
   return (build, range, args) => {
     const { rest, ...variables } = two(args);
@@ -182,7 +191,11 @@ function collectMap(kind: 'value' | 'entry'): Macro {
   };
 }
 
-/** `cel.bind(name, value, expression)`. @throws MacroError */
+/**
+ * Expands `cel.bind(name, value, expression)`.
+ *
+ * @throws MacroError
+ */
 export function expandBind(
   nextId: () => number,
   offset: number,
@@ -192,7 +205,7 @@ export function expandBind(
   return bind(new Builder(nextId, offset), variable, value!, result!);
 }
 
-/** A loop over nothing, whose accumulator is the variable. */
+/** Binds a variable by making it the accumulator of a comprehension over an empty list. */
 function bind(build: Builder, name: string, value: Expression, result: Expression): Expression {
   return build.fold({
     range: build.list(),

@@ -1,20 +1,22 @@
-/** A function of CEL for one list of argument types: what it takes and gives, what it does, what it costs. */
+/** An overload of a CEL function: its signature, implementation and cost. */
 import { type Range, times, unknownRange } from './cost/range.ts';
 import { isDuration, isTimestamp } from './time.ts';
 import { type CelType, parseType, splitTopLevel, typeName } from './types.ts';
 import { ListValue, MapValue, nameOfType, OpaqueValue, Optional, TypeValue, Uint, type Value } from './values.ts';
 
-/** An argument as far as it is known before anything runs. */
+/** Compile-time information about an argument. */
 export interface SizedArgument {
   readonly type: CelType;
   readonly size: Range | undefined;
   readonly literal?: Value | undefined;
-  /** Of a list: the size of one element. */
+  /** For a list, returns the size of one element. */
   readonly elementSize: () => Range | undefined;
 }
 
 export interface CallCost {
-  /** Beside what the arguments cost. `size` is that of the result. Undefined: as any other function. */
+  /**
+   * Estimates the call's cost, excluding its arguments, and the result's `size`. Undefined selects the default cost.
+   */
   estimate(args: readonly SizedArgument[]): { readonly cost: Range; readonly size?: Range | undefined } | undefined;
   actual(args: readonly Value[], result: Value): number;
 }
@@ -22,7 +24,7 @@ export interface CallCost {
 export interface Overload {
   readonly name: string;
   readonly id: string;
-  /** Written `target.name(…)`; the target is the first argument. */
+  /** Whether it is called as `target.name(…)`, with the target as the first argument. */
   readonly member: boolean;
   readonly args: readonly CelType[];
   readonly result: CelType;
@@ -37,7 +39,7 @@ export interface Library {
 // biome-ignore lint/suspicious/noExplicitAny: the declared types say what comes; `accepts` has looked
 type Apply = (...args: any[]) => Value;
 
-/** `types` reads `string, int -> bool`. */
+/** `types` is a signature such as `string, int -> bool`. */
 export function fn(name: string, id: string, types: string, apply: Apply, cost?: CallCost): Overload {
   const [args = '', result = 'dyn'] = types.split('->').map((part) => part.trim());
   return {
@@ -55,7 +57,7 @@ export function method(name: string, id: string, types: string, apply: Apply, co
   return { ...fn(name, id, types, apply, cost), member: true };
 }
 
-/** Whether a value can be given where `type` is declared. */
+/** Whether `value` is valid for a parameter of `type`. */
 export function accepts(type: CelType, value: Value): boolean {
   switch (type.kind) {
     case 'dyn':
@@ -93,7 +95,7 @@ export function accepts(type: CelType, value: Value): boolean {
   }
 }
 
-/** The first element speaks for all: lists of mixed types are told by what the function then does with them. */
+/** Checks only the first element. The function itself detects lists of mixed types. */
 function acceptsAll(element: CelType, list: ListValue): boolean {
   return list.length === 0 || accepts(element, list.at(0));
 }

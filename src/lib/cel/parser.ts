@@ -1,4 +1,4 @@
-/** Source to syntax tree. Precedence as in CEL's definition; macros are expanded on the way (`macros.ts`). */
+/** Parses CEL source into a syntax tree, with the operator precedence of the specification, and expands macros. */
 import type { Entry, Expression, FieldEntry } from './ast.ts';
 import type { CelEnvironment } from './environment.ts';
 import { CelCompileError, type CelIssue } from './errors.ts';
@@ -191,7 +191,7 @@ class Parser {
     return this.#unexpected(token, primaryStart);
   }
 
-  /** A name: a variable, a call, or the type of an object that is built. */
+  /** Parses an expression that starts with a name: a variable, a call, or an object literal. */
   #named(name: Token): Expression {
     if (reservedWords.has(name.text)) throw new SyntaxFault(name.offset, `reserved identifier: ${name.text}`);
     const open = this.#peek();
@@ -201,7 +201,9 @@ class Parser {
     return { kind: 'identifier', id: this.#id++, offset: name.offset, name: name.text };
   }
 
-  /** `a.b` of `a.b{`, and steps past it; undefined, and no step, where no brace follows. */
+  /**
+   * Consumes and returns the type name `a.b` in `a.b{`. If no brace follows, consumes nothing and returns undefined.
+   */
   #structName(first: string): string | undefined {
     let at = this.#at;
     let name = first;

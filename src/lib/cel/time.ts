@@ -27,7 +27,7 @@ export class Duration {
     this.nanos = nanos;
   }
 
-  /** Seconds, as JSON has it: `90s`, `0.5s`. */
+  /** Formats as seconds, like protobuf JSON: `90s`, `0.5s`. */
   toString(): string {
     const magnitude = this.nanos < 0n ? -this.nanos : this.nanos;
     return `${this.nanos < 0n ? '-' : ''}${magnitude / second}${fraction(magnitude % second)}s`;
@@ -53,7 +53,11 @@ export function floorDivide(a: bigint, b: bigint): bigint {
 
 const instantPattern = /^(\d{4}-\d{2}-\d{2})[Tt ](\d{2}:\d{2}:\d{2})(?:[.,](\d+))?([Zz]|[+-]\d{2}:\d{2})$/;
 
-/** RFC 3339, or a date alone. @throws CelEvaluationError */
+/**
+ * Parses an RFC 3339 timestamp or a plain date.
+ *
+ * @throws CelEvaluationError
+ */
 export function instantFromText(text: string): Timestamp {
   const wrong = new CelEvaluationError(`invalid timestamp: ${JSON.stringify(text)}`);
   if (/^\d{4}-\d{2}-\d{2}$/.test(text)) {
@@ -70,7 +74,11 @@ export function instantFromText(text: string): Timestamp {
 
 const maxDuration = 2n ** 63n - 1n;
 
-/** `1h30m`, `-1.5s`, `0`. @throws CelEvaluationError */
+/**
+ * Parses a duration such as `1h30m`, `-1.5s` or `0`.
+ *
+ * @throws CelEvaluationError
+ */
 export function durationFromText(text: string): Duration {
   const nanos = parseDurationNanos(text);
   if (nanos === undefined || nanos > maxDuration || nanos < -maxDuration)

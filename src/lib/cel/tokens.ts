@@ -1,13 +1,13 @@
-/** Words of an expression. */
+/** The CEL tokenizer. */
 import type { CelIssue } from './errors.ts';
 import { Uint, type Value } from './values.ts';
 
 export interface Token {
   readonly kind: 'identifier' | 'literal' | 'operator' | 'end';
-  /** As written; of the end: `<EOF>`. */
+  /** The source text; `<EOF>` for the end token. */
   readonly text: string;
   readonly offset: number;
-  /** Of literals. */
+  /** Set for literals. */
   readonly value?: Value | undefined;
 }
 
@@ -19,7 +19,7 @@ const operator = /==|!=|<=|>=|&&|\|\||[()[\]{}.,:?!<>+\-*/%]/y;
 const maxInt = 2n ** 63n;
 const maxUint = 2n ** 64n;
 
-/** Splits all of `source`; what cannot be read is an issue, and left out. */
+/** Tokenizes all of `source`. Invalid input is added to `issues` and skipped. */
 export function tokenize(source: string, issues: CelIssue[]): Token[] {
   const tokens: Token[] = [];
   let offset = 0;
@@ -76,7 +76,7 @@ function readNumber(text: string, offset: number, issues: CelIssue[]): Value {
       if (value >= maxUint) issues.push({ offset, message: 'invalid uint literal' });
       return new Uint(value);
     }
-    // The largest magnitude is for a negative number only; the parser sees to it.
+    // 2^63 is valid only when negated, which the parser checks.
     if (value > maxInt) issues.push({ offset, message: 'invalid int literal' });
     return value;
   }

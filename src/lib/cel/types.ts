@@ -1,4 +1,4 @@
-/** The types of CEL (Common Expression Language), and which may stand for which. */
+/** The types of CEL (Common Expression Language) and their assignability rules. */
 
 export type ScalarKind =
   | 'dyn'
@@ -20,7 +20,7 @@ export interface ScalarType {
 export interface ListType {
   readonly kind: 'list';
   readonly element: CelType;
-  /** Keys by which items are told apart, in a list that behaves like a map; a list that is a set has none. */
+  /** Marks a list with set semantics, or with map semantics and the given key fields. */
   readonly identity?: 'set' | { readonly keys: readonly string[] } | undefined;
 }
 
@@ -32,21 +32,21 @@ export interface MapType {
 
 export interface StructField {
   readonly type: CelType;
-  /** As the value's JSON has it, where an identifier of CEL cannot. */
+  /** The field's name in JSON, which may not be a valid CEL identifier. */
   readonly jsonName: string;
 }
 
-/** An object with known fields. Two of them are the same type when their names are. */
+/** An object with known fields. Two struct types are equal if their names are equal. */
 export interface StructType {
   readonly kind: 'struct';
   readonly name: string;
-  /** By name in CEL. A getter where types refer to themselves. */
+  /** Keyed by CEL name. Recursive types implement this as a getter. */
   readonly fields: ReadonlyMap<string, StructField>;
-  /** Other fields may be there, too, of any type. */
+  /** Whether undeclared fields of any type are allowed. */
   readonly open?: boolean | undefined;
 }
 
-/** A type of a library: a URL, a quantity, an optional value. */
+/** A type defined by a library, such as a URL, a quantity or an optional value. */
 export interface OpaqueType {
   readonly kind: 'opaque';
   readonly name: string;
@@ -75,7 +75,7 @@ export const stringType: ScalarType = { kind: 'string' };
 export const bytesType: ScalarType = { kind: 'bytes' };
 export const timestampType: ScalarType = { kind: 'timestamp' };
 export const durationType: ScalarType = { kind: 'duration' };
-/** Of what had an error already: nothing more is said about it. */
+/** The type of a subexpression that failed the check. It suppresses follow-up errors. */
 export const errorType: ScalarType = { kind: 'error' };
 
 export function listOf(element: CelType, identity?: ListType['identity']): ListType {
@@ -102,7 +102,7 @@ export function isOptional(type: CelType): type is OpaqueType {
   return type.kind === 'opaque' && type.name === 'optional_type';
 }
 
-/** As CEL writes it. */
+/** Formats the type in CEL notation. */
 export function formatType(type: CelType): string {
   switch (type.kind) {
     case 'null':
@@ -126,7 +126,7 @@ export function formatType(type: CelType): string {
   }
 }
 
-/** What `type(x)` prints: the name without parameters. */
+/** Returns the name that `type(x)` prints, without type parameters. */
 export function typeName(type: CelType): string {
   switch (type.kind) {
     case 'null':
@@ -168,17 +168,17 @@ export function sameType(a: CelType, b: CelType): boolean {
   }
 }
 
-/** What is known of type parameters while one expression is checked. */
+/** The bindings of type parameters during the check of one expression. */
 export class TypeBindings {
   private bindings = new Map<string, CelType>();
   private counter = 0;
 
-  /** A parameter that no other has the name of. */
+  /** Returns a new, uniquely named type parameter. */
   fresh(): ParameterType {
     return { kind: 'parameter', name: `_var${this.counter++}` };
   }
 
-  /** `type` with every known parameter replaced; unknown ones become dyn where `widen` is set. */
+  /** Replaces the bound parameters in `type`. With `widen`, unbound parameters become `dyn`. */
   substitute(type: CelType, widen: boolean): CelType {
     switch (type.kind) {
       case 'parameter': {
@@ -200,7 +200,7 @@ export class TypeBindings {
     }
   }
 
-  /** Whether every one of `from` may be given where `to` are wanted; remembers what that says of parameters. */
+  /** Whether each type in `from` is assignable to its counterpart in `to`. On success, keeps the parameter bindings. */
   assignable(from: readonly CelType[], to: readonly CelType[]): boolean {
     if (from.length !== to.length) return false;
     const before = new Map(this.bindings);
@@ -212,7 +212,7 @@ export class TypeBindings {
     return true;
   }
 
-  /** The type of both: `a` where `b` may stand for it. */
+  /** Returns the more general of two compatible types, or `dyn` if they are incompatible. */
   join(a: CelType | undefined, b: CelType): CelType {
     if (!a) return b;
     if (this.assignable([a], [b])) return moreGeneral(a, b);
@@ -313,17 +313,22 @@ const scalarTypes: ReadonlyMap<string, CelType> = new Map<string, CelType>([
   ['duration', durationType],
 ]);
 
-/** No names of variables. */
+/** Words that cannot be used as variable names. */
 export const reservedWords: ReadonlySet<string> = new Set(
   'as break const continue else for function if import let loop package namespace return var void while'.split(' '),
 );
 
-/** A field that is called like a reserved word is declared as `__namespace__`, and found by both names. */
+/**
+ * A field named like a reserved word is declared in escaped form, such as `__namespace__`, and is found by both names.
+ */
 export function fieldOf({ fields }: StructType, name: string): StructField | undefined {
   return fields.get(name) ?? (reservedWords.has(name) ? fields.get(`__${name}__`) : undefined);
 }
 
-/** Reads `map(A, list(B))`, `optional_type(A)`, `net.IP`: single capitals are parameters, unknown names are opaque types. */
+/**
+ * Parses a type such as `map(A, list(B))` or `net.IP`. Single capitals are type parameters; unknown names are opaque
+ * types.
+ */
 export function parseType(text: string): CelType {
   const name = /^[\w.]+/.exec(text)?.[0] ?? '';
   const rest = text.slice(name.length);
@@ -335,7 +340,7 @@ export function parseType(text: string): CelType {
   return scalarTypes.get(name) ?? opaqueType(name, ...parameters);
 }
 
-/** Parts between commas that stand in no parentheses. */
+/** Splits at the commas outside parentheses. */
 export function splitTopLevel(text: string): string[] {
   const parts: string[] = [];
   let depth = 0;

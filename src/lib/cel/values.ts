@@ -1,6 +1,6 @@
 /**
- * Values while an expression runs. JSON that comes in stays as it is and is looked at piece by piece (`fromJson`);
- * whole numbers are bigint, as CEL's `int` has 64 bits.
+ * The run-time values of CEL. JSON input is not copied, but converted lazily on access (`fromJson`). Integers are
+ * bigint, because CEL's `int` has 64 bits.
  */
 import { CelEvaluationError } from './errors.ts';
 import { type Duration, durationFromText, instantFromText, isDuration, isTimestamp, type Timestamp } from './time.ts';
@@ -34,13 +34,13 @@ export class TypeValue {
   }
 }
 
-/** A value of a library's own type. */
+/** A value of a type defined by a library. */
 export abstract class OpaqueValue {
   abstract readonly typeName: string;
   abstract equals(other: OpaqueValue): boolean;
-  /** What `evaluate` hands out. */
+  /** Returns the JSON form that `evaluate` yields. */
   abstract toJson(): unknown;
-  /** What a cost that goes by size counts. */
+  /** The size used in cost calculations. */
   get size(): number {
     return 1;
   }
@@ -60,7 +60,7 @@ export abstract class ListValue {
 
 export class ArrayList extends ListValue {
   readonly items: Value[];
-  /** Set while a comprehension adds to it and nobody else can see it. */
+  /** Set while a comprehension builds the list, which can then be appended to in place. */
   growing = false;
   readonly #identity: ListType['identity'];
 
@@ -108,12 +108,12 @@ class JsonList extends ListValue {
   }
 }
 
-/** Maps and objects. `get` is undefined for a key that is not there. */
+/** A map or an object. `get` returns undefined for a missing key. */
 export abstract class MapValue {
   abstract readonly size: number;
   abstract get(key: Value): Value | undefined;
   abstract keys(): Iterable<Value>;
-  /** Of an object: its type. */
+  /** The type of an object; undefined for a map. */
   get struct(): StructType | undefined {
     return undefined;
   }
@@ -127,7 +127,7 @@ export class EntryMap extends MapValue {
     return this.#entries.size;
   }
 
-  /** @throws CelEvaluationError for a key that is there already. */
+  /** @throws CelEvaluationError for a duplicate key. */
   insert(key: Value, value: Value): void {
     const id = keyOf(key);
     if (this.#entries.has(id)) throw new CelEvaluationError(`insert failed: key ${String(unwrap(key))} already exists`);
@@ -168,7 +168,7 @@ class JsonMap extends MapValue {
   }
 }
 
-/** An object of a known type, by its fields' names in CEL. */
+/** An object of a known type, whose fields are accessed by their CEL names. */
 export class StructValue extends MapValue {
   readonly object: Readonly<Record<string, unknown>>;
   readonly type: StructType;
@@ -201,10 +201,10 @@ export class StructValue extends MapValue {
   }
 }
 
-/** An object that an expression has built. What is in it keeps its own type. */
+/** An object created by an object literal. Its field values keep their own types. */
 export class BuiltStruct extends MapValue {
   readonly type: StructType;
-  /** By their names in CEL. */
+  /** Keyed by CEL name. */
   readonly fields: ReadonlyMap<string, Value>;
 
   constructor(type: StructType, fields: ReadonlyMap<string, Value>) {
@@ -246,7 +246,7 @@ export type Value =
   | TypeValue
   | OpaqueValue;
 
-/** Values that are told apart by them: `1`, `1u` and `1.0` are one key. */
+/** Returns the identity of a map key. `1`, `1u` and `1.0` are the same key. */
 function keyOf(key: Value): string {
   if (typeof key === 'string') return `s${key}`;
   if (typeof key === 'boolean') return `b${key}`;
@@ -256,7 +256,10 @@ function keyOf(key: Value): string {
   throw new CelEvaluationError(`unsupported key type: ${nameOfType(key)}`);
 }
 
-/** A value of JSON (or one made here already) as CEL sees it. `type` says what a number or a text means. */
+/**
+ * Converts a JSON value to a CEL value; a CEL object is returned unchanged. `type` determines how numbers and strings
+ * are read.
+ */
 export function fromJson(value: unknown, type: CelType = dynType): Value {
   switch (typeof value) {
     case 'string':
@@ -338,7 +341,7 @@ function safeNumber(value: bigint): number | bigint {
   return Number.isSafeInteger(number) ? number : value;
 }
 
-/** As `type(value)` names it. */
+/** Returns the name that `type(value)` prints. */
 export function nameOfType(value: Value): string {
   if (value === null) return 'null_type';
   switch (typeof value) {
@@ -361,7 +364,7 @@ export function nameOfType(value: Value): string {
   return isTimestamp(value) ? 'google.protobuf.Timestamp' : 'google.protobuf.Duration';
 }
 
-/** What a cost that goes by size counts: letters, bytes, elements; 1 for everything else. */
+/** Returns the size used in cost calculations: characters, bytes or elements, and 1 for other values. */
 export function sizeOf(value: Value): number {
   if (typeof value === 'string') return codePoints(value);
   if (value === null || typeof value !== 'object') return 1;
@@ -381,7 +384,7 @@ export function codePoints(text: string): number {
   return count;
 }
 
-/** CEL's `==`: numbers by value whatever their type; values of different types are different. */
+/** Implements `==`. Numbers are compared by value across numeric types; other values of different types are unequal. */
 export function equal(a: Value, b: Value): boolean {
   if (a === b) return true;
   const left = numeric(a);
@@ -413,7 +416,7 @@ function equalLists(a: ListValue, b: ListValue): boolean {
     }
     return true;
   }
-  // Sets and lists like maps have no order.
+  // Set lists and map lists ignore order.
   const identity = a.identity;
   if (identity === 'set') return [...a].every((item) => [...b].some((other) => equal(item, other)));
   const byKey = new Map(Array.from(b, (item) => [itemKey(item, identity.keys), item]));
@@ -423,7 +426,7 @@ function equalLists(a: ListValue, b: ListValue): boolean {
   });
 }
 
-/** What tells an item of a list that is like a map from the others. */
+/** Returns the key of an item in a map list. */
 export function itemKey(item: Value, keys: readonly string[]): string {
   if (!(item instanceof MapValue)) return JSON.stringify(unwrap(item));
   return JSON.stringify(keys.map((key) => unwrap(item.get(key) ?? null)));

@@ -12,7 +12,10 @@ const thread = `
   await (await import(${module})).tieLifeline(workerData);
   setInterval(() => {}, 1000);
   parentPort.postMessage('tied');`;
-/** A process with a lifeline and memory that takes the kernel a while to free; listens at the two ports that it is given, and prints them. */
+/**
+ * A process with a lifeline and enough memory that the kernel takes a while to free it. It listens on the two given
+ * ports and prints them.
+ */
 const program = `
   const memory = Array.from({ length: 300 }, () => Buffer.alloc(1 << 20, 1));
   const { createServer } = await import('node:net');
@@ -31,7 +34,7 @@ function watch(port: number): { ended: Promise<void>; watch: LifelineWatch } {
   return { ended: promise, watch: line };
 }
 
-/** What of a process that is killed is seen to end first. */
+/** Kills such a process, and returns which closed first: its lifeline or its own socket. */
 async function firstToEnd(): Promise<string> {
   const free = [await freePort(), await freePort()].map(String);
   const child = spawn(process.execPath, ['--input-type=module', '--eval', program, ...free], {
@@ -41,7 +44,7 @@ async function firstToEnd(): Promise<string> {
   const [ports] = (await once(child.stdout, 'data')) as [Buffer];
   const [line, own] = String(ports).split(' ').map(Number) as [number, number];
   const ends = [watch(line).ended.then(() => 'lifeline'), watch(own).ended.then(() => 'socket')];
-  // Both connections are made.
+  // Wait for both connections to be established.
   await new Promise((resolve) => setTimeout(resolve, 100));
   child.kill('SIGKILL');
   return await Promise.race(ends);
@@ -50,7 +53,7 @@ async function firstToEnd(): Promise<string> {
 test('the lifeline of a killed process is cut before its own sockets are closed', async () => {
   const first: string[] = [];
   for (let kill = 0; kill < 6; kill++) first.push(await firstToEnd());
-  // Once the machine may have had something else to do.
+  // Allow one miss on a busy machine.
   expect(first.filter((one) => one === 'lifeline').length).toBeGreaterThanOrEqual(5);
 }, 60_000);
 

@@ -1,15 +1,17 @@
 /**
- * How peers learn at once that a member's process has ended. The kernel frees the memory of a killed process before it closes its sockets, a tenth of a
- * second for 500 MiB, and so long its peers believe that it lives. So a process without memory, which the kernel kills with the member, holds a listening
- * socket. Nobody ever accepts or reads there: a peer's connection waits in the queue of the socket, and breaks with it.
+ * Lets peers detect at once that a member's process has exited. The kernel frees a killed process's memory before it
+ * closes its sockets, which takes about 100 ms for 500 MiB. A tiny helper process, which the kernel kills with the
+ * member, therefore holds a listening socket. It never accepts: a peer's connection waits in the backlog, and is reset
+ * when the helper dies.
  *
- * The kernel kills it when the thread ends that began it, and one thread of the member, by chance, ends last and frees the memory. So the line hangs on two:
+ * The kernel kills a helper when the thread that spawned it exits, but any one of the member's threads may exit last
+ * and free the memory. So the lifeline depends on two threads:
  *
- *     thread that calls holdLifeline ── holder, with the listening socket; ends with its thread or its input
+ *     thread that calls holdLifeline ── holder: has the listening socket; exits with its thread or at end of input
  *                                          │ input
- *     thread that calls tieLifeline ─── tie, with the other end of that; ends with its thread
+ *     thread that calls tieLifeline ─── tie: has the other end of that input; exits with its thread
  *
- * All this only makes peers notice sooner what their streams tell them later: where it cannot be reached, or does not run, nothing else changes.
+ * The lifeline only speeds up detection. If it is unreachable or not running, peers notice when their streams close.
  */
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -19,29 +21,33 @@ import { dependentCommand } from '../process/dependent-process.ts';
 
 /** A machine that disappeared does not close its connections. */
 const keepaliveMs = 5_000;
-/** Somebody else may listen at the port and close every connection: one that broke sooner after another is made again after this long. */
+/**
+ * The delay before reconnecting after repeated quick disconnects. Another program may own the port and close every
+ * connection.
+ */
 const steadyMs = 1_000;
 /** More members than a cluster has. */
 const backlog = 64;
 
-/** Of an HTTP answer: the port of the lifeline at the host that answers. */
+/** The HTTP response header that gives the responding host's lifeline port. */
 export const lifelineHeader = 'trimast-lifeline';
 
-/** What {@link tieLifeline} needs. */
+/** The end of the lifeline that is passed to {@link tieLifeline}. */
 export interface LifelineEnd {
   readonly port: number;
-  /** Of this process. */
+  /** A file descriptor in this process. */
   readonly descriptor: number;
 }
 
 export interface Lifeline extends LifelineEnd {
-  /** From now on the line hangs on who tied it, too; if nobody did, it is cut. */
+  /** Closes this process's descriptor. The lifeline then depends on the tie process, or is cut if there is none. */
   release(): void;
 }
 
 /**
- * Holds this process' lifeline. Port 0: any that is free.
- * @throws Error when the port is taken, or no other process can be started.
+ * Opens the lifeline of this process. Port 0 selects a free port.
+ *
+ * @throws Error if the port is in use, or the helper process cannot be started.
  */
 export async function holdLifeline(host: string, port: number): Promise<Lifeline> {
   const server = createServer((socket) => socket.destroy());
@@ -56,12 +62,12 @@ export async function holdLifeline(host: string, port: number): Promise<Lifeline
   }
 }
 
-/** In a second thread, which then must live as long as the process does. */
+/** Call this from a second thread, which must then live as long as the process. */
 export async function tieLifeline(descriptor: number): Promise<void> {
   await start(descriptor);
 }
 
-/** A process that does nothing but keep `descriptor` open, until its input or the thread that calls this ends. */
+/** Spawns a process that only keeps `descriptor` open, until its input closes or the calling thread exits. */
 async function start(descriptor: number): Promise<ChildProcessByStdio<Writable, null, null>> {
   const [command, ...args] = dependentCommand('/bin/sh', ['-c', 'read -r nothing', 'trimast-lifeline']);
   const child = spawn(command, args, { stdio: ['pipe', 'ignore', 'ignore', descriptor] });
@@ -76,7 +82,7 @@ function descriptorOf(socket: Server | Writable): number {
   return fd;
 }
 
-/** The other end. `onEnded`: the line was there, is cut, and nobody holds it any more. */
+/** Watches a peer's lifeline. Calls `onEnded` when an established connection breaks and the reconnect is refused. */
 export class LifelineWatch {
   readonly port: number;
   readonly #host: string;
@@ -91,7 +97,7 @@ export class LifelineWatch {
     this.#connect(false);
   }
 
-  /** The line is there, or it is not known yet. */
+  /** Whether the watch is connected or still connecting. */
   get watching(): boolean {
     return this.#socket !== undefined || this.#timer !== undefined;
   }
@@ -120,7 +126,7 @@ export class LifelineWatch {
     socket.on('close', () => {
       if (this.#socket !== socket) return;
       this.#socket = undefined;
-      // A connection may break for many reasons; only without a holder is the next one refused.
+      // A connection can break for many reasons. Only a refused reconnect proves that the holder has exited.
       const hasty = again && performance.now() - sinceMs < steadyMs;
       if (open && hasty) this.#timer = setTimeout(() => this.#connect(true), steadyMs);
       else if (open) this.#connect(true);

@@ -1,14 +1,14 @@
 /**
- * How load balancers learn of masters that come, go and move: each answer to their health checks has the list of today, in a header such as
- * `trimast-masters: 1234 master-1=10.0.0.11:6443 master-2=10.0.0.12:6443`. The number is how far that master was when it said so: of two answers the one
- * with the higher number is newer.
+ * Tells load balancers the current list of masters. Each health check response carries a header such as
+ * `trimast-masters: 1234 master-1=10.0.0.11:6443 master-2=10.0.0.12:6443`. The number is the responding master's index,
+ * so the list with the higher number is newer.
  */
 
 export const mastersHeader = 'trimast-masters';
 
 export interface NamedMaster {
   readonly name: string;
-  /** host:port of its API. */
+  /** The `host:port` of the master's API server. */
   readonly address: string;
 }
 
@@ -21,7 +21,7 @@ export function formatMasters({ index, masters }: KnownMasters): string {
   return [index, ...masters.map(({ name, address }) => `${encodeURIComponent(name)}=${address}`)].join(' ');
 }
 
-/** Undefined for what is none. */
+/** Returns undefined if the header is missing or malformed. */
 export function parseMasters(text: string | undefined): KnownMasters | undefined {
   const [index = '', ...rest] = (text ?? '').split(' ');
   if (!/^\d+$/.test(index) || rest.length === 0) return undefined;

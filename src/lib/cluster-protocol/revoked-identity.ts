@@ -4,9 +4,9 @@ export interface RevokedIdentity {
   readonly cutoffMs: number;
 }
 
-/** A master's current list. */
+/** Provides a master's current list of revoked identities. */
 export interface RevocationSource {
-  /** The same array until something changes. */
+  /** Returns the same array instance until the list changes. */
   current(): readonly RevokedIdentity[];
   onChange(listener: () => void): void;
 }

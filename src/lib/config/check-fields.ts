@@ -1,15 +1,21 @@
-/** Compares a configuration with its fields, and makes its paths absolute. Pure but for the look whether files exist. */
+/**
+ * Validates a configuration against its field definitions, and makes its paths absolute. Its only I/O is to check that
+ * files are readable.
+ */
 import { accessSync, constants } from 'node:fs';
 import { resolve } from 'node:path';
 import { ConfigError } from './config-error.ts';
 import { describeValue, type Field, type Fields, type Value } from './fields.ts';
 
 export interface CheckOptions {
-  /** For messages. */
+  /** The file name used in messages. */
   readonly file: string;
-  /** Relative paths are relative to it. */
+  /** The base directory for relative paths. */
   readonly folder: string;
-  /** A field that this version does not know: misspelt, or of a newer version, after which an older one must start, too. */
+  /**
+   * Called for each unknown field. That is only a warning, because an older version must start with a newer version's
+   * file.
+   */
   readonly onUnknown: (message: string) => void;
 }
 
@@ -18,17 +24,17 @@ type Json = Record<string, unknown>;
 const toldAtOnce = 5;
 
 export interface FieldProblem {
-  /** Its path; empty: the configuration as a whole. */
+  /** The field's path; empty for the whole configuration. */
   readonly field: string;
-  /** Undefined: it is missing. */
+  /** The actual value; undefined if it is missing. */
   readonly found: unknown;
-  /** What there must be. */
+  /** A description of the expected value. */
   readonly wanted: string;
-  /** All of it in one sentence. */
+  /** The whole problem as one sentence. */
   readonly message: string;
 }
 
-/** @throws ConfigError with every problem, up to five */
+/** @throws ConfigError that lists up to five problems */
 export function checkFields(config: unknown, fields: Fields, options: CheckOptions): Json {
   const problems: FieldProblem[] = [];
   const checked = checkValue(config, { type: 'object', fields }, '', problems, options);
@@ -37,7 +43,7 @@ export function checkFields(config: unknown, fields: Fields, options: CheckOptio
   return checked as Json;
 }
 
-/** Every problem by itself, for who tells them in a form of their own. */
+/** Returns all problems as a list, for callers that format them themselves. */
 export function fieldProblems(config: unknown, fields: Fields, options: CheckOptions): FieldProblem[] {
   const problems: FieldProblem[] = [];
   checkValue(config, { type: 'object', fields }, '', problems, options);
@@ -107,7 +113,7 @@ function checkObject(
   for (const [name, field] of Object.entries(fields)) {
     if (found[name] !== undefined) checked[name] = checkValue(found[name], field, at(name), problems, options);
     else if (isRequired(field, found)) {
-      // A missing group is told by the fields that it must have.
+      // Report a missing object by listing its required fields.
       if (field.type === 'object') {
         checkObject({}, field.fields, at(name), problems, options);
         continue;
@@ -156,7 +162,7 @@ function short(value: unknown): string {
   return text.length > 60 ? `${text.slice(0, 57)}...` : text;
 }
 
-/** Differs by case, separators, or one letter that is wrong, missing or too many. */
+/** Whether the names differ only in case, separators, or one wrong, missing or extra letter. */
 function isLike(one: string, other: string): boolean {
   const [a, b] = [one, other].map((name) => name.toLowerCase().replace(/[^a-z\d]/g, '')) as [string, string];
   if (a === b) return true;

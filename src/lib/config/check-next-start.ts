@@ -1,10 +1,14 @@
-/** Whoever is told to begin again ends first, and with a mistake in its configuration would not come back: so that is looked for before. */
+/**
+ * Validates the configuration before a restart, because a process that exits with an invalid one would not start again.
+ */
 import { programState } from '../process/program.ts';
 import { readConfigObject } from './read-config.ts';
 
 /**
- * `read`: as a start does it. Where another version is installed, the file must only be readable: that version may know more than this one.
- * @throws Error that names the mistake
+ * `read` loads the configuration as startup does. If another version is installed, only the syntax is checked, because
+ * that version may accept values that this one does not.
+ *
+ * @throws Error that describes the problem
  */
 export function checkNextStart(
   file: string,

@@ -1,4 +1,4 @@
-/** Fields that several configuration files have. */
+/** Fields shared by several configuration files. */
 import type { TlsFiles } from '../grpc/service.ts';
 import type { FieldsOf } from './fields.ts';
 

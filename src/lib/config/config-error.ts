@@ -1,4 +1,4 @@
-/** A configuration that cannot be used: says which file, which field, and what is expected there. */
+/** An invalid configuration. The message names the file, the field and the expected value. */
 export class ConfigError extends Error {
   override readonly name = 'ConfigError';
 }

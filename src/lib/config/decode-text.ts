@@ -1,9 +1,9 @@
 /**
- * Bytes of a text file as editors save it: UTF-8 with or without a byte-order mark, or UTF-16, which Windows' tools still write. Anything else is
- * refused instead of guessed.
+ * Decodes a text file: UTF-8 with or without a byte-order mark, or UTF-16, which Windows tools still write. Other
+ * encodings are rejected rather than guessed.
  */
 
-/** @throws Error that names the line that is no UTF-8 */
+/** @throws Error that names the first line with invalid UTF-8 */
 export function decodeText(bytes: Uint8Array): string {
   const utf16 = utf16Of(bytes);
   if (utf16) return new TextDecoder(utf16).decode(bytes);
@@ -15,7 +15,7 @@ export function decodeText(bytes: Uint8Array): string {
   }
 }
 
-/** By its mark; without one, ASCII characters show it: every second byte is 0. */
+/** Detects UTF-16 by its byte-order mark, or by the zero byte of an initial ASCII character. */
 function utf16Of([first, second]: Uint8Array): 'utf-16le' | 'utf-16be' | undefined {
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le';
   if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) return 'utf-16be';

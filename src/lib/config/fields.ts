@@ -1,15 +1,16 @@
 /**
- * What a configuration file may have, as data: from it come the checks at a start and the tables of docs/reference/configuration.md.
- * {@link FieldsOf} makes the compiler compare it with the interface that the program uses.
+ * Describes the fields of a configuration file as data, which drives the startup checks and the tables in
+ * docs/reference/configuration.md. {@link FieldsOf} lets the compiler check the description against the program's
+ * interface.
  */
 
 interface About {
-  /** For users; one or two sentences. */
+  /** The description in the manual, one or two sentences. */
   readonly meaning: string;
   readonly required?: true;
-  /** For users; nothing where absence is a meaning of its own. */
+  /** The default shown in the manual. Omit it if an absent field has its own meaning. */
   readonly default?: string;
-  /** Only where a field beside it has this value. */
+  /** The field applies only if the given sibling field has the given value. */
   readonly only?: { readonly field: string; readonly is: string };
 }
 
@@ -17,12 +18,15 @@ export type Value =
   | { readonly type: 'text'; readonly values?: readonly string[] }
   /** `host:port`; IPv6 in brackets. */
   | { readonly type: 'address' }
-  /** Relative to the file. `exists`: the program cannot start without it. `besides`: other values than paths. */
+  /**
+   * A path relative to the file. `exists` requires it to be readable; `besides` matches accepted values that are not
+   * paths.
+   */
   | { readonly type: 'path'; readonly exists?: true; readonly besides?: RegExp }
   | { readonly type: 'number'; readonly min: number; readonly max: number }
   | { readonly type: 'boolean' }
   | { readonly type: 'list'; readonly of: Value; readonly notEmpty?: true }
-  /** Names that the user chooses. */
+  /** An object with user-defined keys. */
   | { readonly type: 'map'; readonly of: Value }
   | { readonly type: 'object'; readonly fields: Fields };
 
@@ -33,10 +37,10 @@ type KeysOf<T> = T extends unknown ? keyof T : never;
 /** Every field of `T` and no other. */
 export type FieldsOf<T> = Readonly<Record<KeysOf<T>, Field>>;
 
-/** For numbers without a bound that means something. */
+/** The `max` of numbers that have no meaningful upper bound. */
 export const largest = Number.MAX_SAFE_INTEGER;
 
-/** In a user's words. */
+/** Describes the expected value for an error message. */
 export function describeValue(value: Value): string {
   switch (value.type) {
     case 'text':

@@ -1,4 +1,7 @@
-/** JSON as people write it: with comments and commas too many. What is still no JSON is told with its line and the likely cause. */
+/**
+ * Parses JSON that may contain comments and trailing commas. Syntax errors are reported with their line and likely
+ * cause.
+ */
 
 /** @throws Error with line and column */
 export function parseJson(text: string): unknown {
@@ -14,10 +17,13 @@ export function parseJson(text: string): unknown {
   }
 }
 
-/** Strings, comments, spaces, and every other character by itself. */
+/** Matches a string, a comment, whitespace, or any other single character. */
 const tokens = /"(?:[^"\\\n]|\\.)*"|\/\/[^\n]*|#[^\n]*|\/\*[\s\S]*?\*\/|\s+|[\s\S]/g;
 
-/** Comments (`//`, `#`, and C's), commas before a closing bracket and strange spaces become spaces: positions stay. */
+/**
+ * Replaces comments (`//`, `#` and block comments), trailing commas and unusual whitespace with spaces, which preserves
+ * positions.
+ */
 function blankExtras(text: string): string {
   const out = [...text.matchAll(tokens)].map(([token]) => {
     if (token.startsWith('"')) return token;
@@ -43,7 +49,7 @@ const space = /\s*/y;
 const string = /"(?:[^"\\\p{Cc}]|\\(?:["\\/bfnrt]|u[\da-fA-F]{4}))*"/uy;
 const simple = /(?:-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null)(?![\w.+-])/y;
 
-/** Where it stops being JSON. The engine's own message names the place only sometimes. */
+/** Returns the offset of the first syntax error. V8's own message does not always include it. */
 function firstWrong(text: string): number {
   let at = 0;
   const skip = (pattern: RegExp): boolean => {

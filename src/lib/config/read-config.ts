@@ -1,4 +1,4 @@
-/** How every program reads its configuration file. */
+/** Reads and validates the configuration file of any Trimast program. */
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { checkFields } from './check-fields.ts';
@@ -7,12 +7,20 @@ import { decodeText } from './decode-text.ts';
 import type { Fields } from './fields.ts';
 import { parseJson } from './parse-json.ts';
 
-/** @throws ConfigError that names the file and the field. `onUnknown` gets a sentence for each field that this version does not know. */
+/**
+ * `onUnknown` receives a warning for each field that this version does not know.
+ *
+ * @throws ConfigError that names the file and the field
+ */
 export function readConfig<T>(file: string, fields: Fields, onUnknown: (message: string) => void): T {
   return checkFields(readConfigObject(file), fields, { file, folder: dirname(resolve(file)), onUnknown }) as T;
 }
 
-/** The file as it is. @throws ConfigError for one that is no JSON object */
+/**
+ * Parses the file without validating its fields.
+ *
+ * @throws ConfigError if it is not a JSON object
+ */
 export function readConfigObject(file: string): Record<string, unknown> {
   let config: unknown;
   try {

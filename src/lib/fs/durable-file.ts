@@ -78,7 +78,7 @@ export function syncPathSync(path: string): void {
   }
 }
 
-/** Removes a file or a tree. A missing one is no error. */
+/** Removes a file or a directory tree. A missing path is not an error. */
 export function removeDurablySync(path: string): void {
   rmSync(path, { recursive: true, force: true });
   if (existsSync(dirname(path))) syncDirectorySync(dirname(path));

@@ -15,10 +15,10 @@ export function refuseEmptyFiles(files: readonly (string | undefined)[]): void {
 function isEmptyFile(path: string): boolean {
   try {
     const stats = statSync(path);
-    // A pipe has no size either.
+    // A pipe also reports size 0.
     return stats.isFile() && stats.size === 0;
   } catch {
-    // The reader reports why the file is out of reach.
+    // The code that reads the file reports why it is inaccessible.
     return false;
   }
 }

@@ -1,4 +1,4 @@
-/** The system account that masters run as, and how root writes files without taking them away from it. */
+/** The system account that masters run as, and a helper that preserves its access when root writes files. */
 import { spawnSync } from 'node:child_process';
 import { fchmodSync, fchownSync, fstatSync, lstatSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
@@ -10,7 +10,7 @@ export interface Account {
   readonly gid: number;
 }
 
-/** Undefined: this host has none. */
+/** Returns undefined if the account does not exist on this host. */
 export function findMasterAccount(): Account | undefined {
   const id = (option: string) =>
     Number.parseInt(spawnSync('id', [option, masterAccountName], { encoding: 'utf8' }).stdout, 10);
@@ -19,8 +19,8 @@ export function findMasterAccount(): Account | undefined {
 }
 
 /**
- * Root is about to rename the open file `descriptor` to `path`. A running master keeps the access that it has to what
- * is there now, and owns what is new in one of its directories. Files elsewhere stay root's.
+ * Call this before root renames the open file `descriptor` to `path`. The master account keeps its access to a replaced
+ * file, and owns a new file in one of its directories. Other files remain owned by root.
  */
 export function keepMasterAccess(descriptor: number, path: string): void {
   if (process.getuid?.() !== 0) return;

@@ -1,17 +1,17 @@
-/** What is mounted where, as this process sees it: the lines of /proc/PID/mountinfo. */
+/** Reads this process's mount table from /proc/self/mountinfo. */
 import { readFile } from 'node:fs/promises';
 
 export interface MountPoint {
   /** `MAJOR:MINOR` of the file system. */
   readonly device: string;
-  /** Which of its folders or files is shown. */
+  /** The directory or file within the file system that is mounted. */
   readonly root: string;
   readonly target: string;
-  /** Of this place, such as `ro`; the file system has others. */
+  /** The per-mount options, such as `ro`. Superblock options are not included. */
   readonly options: readonly string[];
 }
 
-/** In the order in which they were mounted. */
+/** Returns the mounts in the order in which they were mounted. */
 export async function readMounts(): Promise<MountPoint[]> {
   return parseMounts(await readFile('/proc/self/mountinfo', 'utf8'));
 }
@@ -26,7 +26,7 @@ export function parseMounts(mountinfo: string): MountPoint[] {
     });
 }
 
-/** Spaces, tabs, line feeds and backslashes stand there as octal numbers. */
+/** The kernel escapes spaces, tabs, line feeds and backslashes as octal numbers. */
 function unescapePath(text: string): string {
   return text.replace(/\\([0-7]{3})/g, (_, digits: string) => String.fromCharCode(Number.parseInt(digits, 8)));
 }

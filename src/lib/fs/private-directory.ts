@@ -1,6 +1,7 @@
 /**
- * Folders and files that hold secrets are their owner's alone: 0700 and 0600. What an earlier version or a hand left open is put right at every
- * start. Links are not followed and other file systems not entered, so that nothing but our own files is touched.
+ * Restricts directories and files with secrets to their owner (0700 and 0600). Every start corrects permissions that an
+ * earlier version or an operator left too open. It does not follow links or cross file systems, so only Trimast's own
+ * files are changed.
  */
 import { chmodSync, type Dirent, lstatSync, readdirSync, type Stats } from 'node:fs';
 import { join } from 'node:path';
@@ -8,13 +9,19 @@ import { makeDirectorySync } from './durable-file.ts';
 
 const forOthers = 0o077;
 
-/** Makes the folder, or closes it where it is there. @throws Error when it cannot be made or belongs to somebody else */
+/**
+ * Creates the directory, or restricts an existing one to its owner.
+ *
+ * @throws Error if it cannot be created or its mode cannot be changed
+ */
 export function closeFolder(path: string): void {
   makeDirectorySync(path);
   close(path, lstatSync(path));
 }
 
-/** Closes a file or a folder with all that is in it. Returns what could not be closed, as `PATH: WHY`; what is missing needs nothing. */
+/**
+ * Restricts a file or a directory tree to its owner. Returns the failures as `PATH: REASON`. Missing paths are ignored.
+ */
 export function closeTree(path: string): string[] {
   const problems: string[] = [];
   const visit = (at: string, device: number | undefined): void => {

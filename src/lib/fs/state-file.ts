@@ -1,9 +1,9 @@
-/** A few facts that a program keeps over its restarts: a small file of JSON, replaced as a whole, that other users cannot read. */
+/** A small, private JSON file in which a program keeps state across restarts. It is replaced atomically. */
 import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { makeDirectorySync, replaceFileSync } from './durable-file.ts';
 
-/** Undefined: there is none, or none that can be read. What is in it is for the caller to check. */
+/** Returns undefined if the file is missing or unreadable. The caller validates the content. */
 export function readKept(file: string): unknown {
   try {
     return JSON.parse(readFileSync(file, 'utf8'));
@@ -12,7 +12,11 @@ export function readKept(file: string): unknown {
   }
 }
 
-/** On disk when the call returns. @throws Error where nothing can be written */
+/**
+ * The file is durable when the call returns.
+ *
+ * @throws Error if it cannot be written
+ */
 export function writeKept(file: string, value: unknown): void {
   makeDirectorySync(dirname(file));
   replaceFileSync(file, `${JSON.stringify(value, undefined, 2)}\n`);

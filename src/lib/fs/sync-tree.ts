@@ -5,7 +5,10 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { syncPath } from './durable-file.ts';
 
-/** Beyond this, one sync of the file system is faster, although it also waits for other programs' writes. */
+/**
+ * With more files than this, syncing the whole file system is faster, although that also waits for other programs'
+ * writes.
+ */
 const maxSingleSyncs = 100;
 
 export async function syncTree(directory: string): Promise<void> {

@@ -1,6 +1,6 @@
 /**
- * The listening side of a grpc-js server, with TLS of its own in front: a client whose certificate is not accepted is refused as before, and both sides learn
- * why (admit-client.ts). grpc-js would end the connection without a word. New connections use changed certificates.
+ * A TLS listener in front of a grpc-js server. When it refuses a client's certificate, both sides learn the reason
+ * (admit-client.ts); grpc-js would close the connection silently. New connections use reloaded certificates.
  */
 
 import type { Server } from 'node:http';
@@ -18,19 +18,19 @@ const handshakeTimeoutMs = 10_000;
 /** At most this many TLS handshakes begin in one turn of the event loop. */
 const sockets = 16;
 /**
- * Short, so that a client which gets in is served before it gives up. With a long queue, thousands of agents that connect
- * at once would all time out in it, and the server would shake hands only with clients that have left.
+ * The backlog is short so that an accepted client is served before it times out. With a long one, thousands of agents
+ * that connect at once would all time out in it, and the server would handshake only with clients that have left.
  */
 const backlog = 32 * sockets;
 
 export interface GrpcListenerOptions {
   readonly host: string;
-  /** 0: any free one. */
+  /** 0 selects a free port. */
   readonly port: number;
   readonly certificates: ReloadingCertificates;
-  /** Answers clients that speak HTTP/1.1 instead of gRPC. Absent: there are none. */
+  /** Serves clients that speak HTTP/1.1 instead of gRPC. If absent, HTTP/1.1 is not offered. */
   readonly http?: Server | undefined;
-  /** Told of each accepted gRPC connection before its first call. */
+  /** Called for each accepted gRPC connection before its first call. */
   readonly onConnection?: ((socket: TLSSocket) => void) | undefined;
   readonly logger: Pick<Logger, 'warn'>;
 }
@@ -39,7 +39,7 @@ export interface GrpcListener {
   readonly port: number;
   /** Takes over a connection that was accepted at another address. */
   accept(socket: Socket): void;
-  /** No new connections; those that are open belong to the server, which ends them. */
+  /** Stops accepting connections. Open ones belong to the gRPC server, which closes them. */
   close(): void;
 }
 

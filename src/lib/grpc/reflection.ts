@@ -1,4 +1,7 @@
-/** Answers of server reflection (grpc.reflection.v1), from file descriptors: grpcurl and its like need no proto files. */
+/**
+ * Implements gRPC server reflection (grpc.reflection.v1) from file descriptors, so that tools like grpcurl need no
+ * proto files.
+ */
 import { type DescFile, toBinary } from '@bufbuild/protobuf';
 import { type DescriptorProto, type FileDescriptorProto, FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
 import { grpcStatus } from '../lean-grpc/index.ts';
@@ -19,11 +22,11 @@ export type ReflectionAnswer =
 
 export class ReflectionIndex {
   readonly #services: readonly string[];
-  /** By the name under which others import them. */
+  /** Keyed by import path. */
   readonly #files = new Map<string, FileDescriptorProto>();
   readonly #symbols = new Map<string, FileDescriptorProto>();
 
-  /** `files`: with all that they import. `services`: those that are told; default all. */
+  /** `files` must include all their imports. `services` selects the services to list; the default is all. */
   constructor(files: Iterable<FileDescriptorProto>, services?: readonly string[]) {
     const found: string[] = [];
     for (const file of files) {
@@ -47,7 +50,7 @@ export class ReflectionIndex {
       case 'allExtensionNumbersOfType': {
         const baseTypeName = question.value;
         if (!this.#fileOf(baseTypeName)) return failure(grpcStatus.notFound, `unknown type "${baseTypeName}"`);
-        // Messages of proto3 have none.
+        // proto3 messages have no extensions.
         return { case: 'allExtensionNumbersResponse', value: { baseTypeName } };
       }
       case 'fileContainingExtension':
@@ -57,12 +60,12 @@ export class ReflectionIndex {
     }
   }
 
-  /** Of a service, message or enum, or of a method, field or value by the name of what it is in. */
+  /** Returns the file that defines a symbol. Methods, fields and enum values are found through their parent's name. */
   #fileOf(symbol: string): FileDescriptorProto | undefined {
     return this.#symbols.get(symbol) ?? this.#symbols.get(symbol.slice(0, Math.max(0, symbol.lastIndexOf('.'))));
   }
 
-  /** The file and all that it imports. */
+  /** Builds a response with the file and its transitive imports. */
   #told(file: FileDescriptorProto | undefined, what: string): ReflectionAnswer {
     if (!file) return failure(grpcStatus.notFound, `unknown ${what}`);
     const found = new Set<FileDescriptorProto>();
@@ -88,7 +91,7 @@ function failure(errorCode: number, errorMessage: string): ReflectionAnswer {
   return { case: 'errorResponse', value: { errorCode, errorMessage } };
 }
 
-/** Generated files with all that they import. */
+/** Returns the descriptors of the generated files and their transitive imports. */
 export function withImports(files: Iterable<DescFile>): FileDescriptorProto[] {
   const found = new Set<DescFile>();
   const collect = (file: DescFile) => {

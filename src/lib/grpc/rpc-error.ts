@@ -1,4 +1,4 @@
-/** Failures of gRPC calls as text, in the words that Kubernetes' own programs use for them. */
+/** Formats gRPC errors the way Kubernetes components do. */
 import { status } from '@grpc/grpc-js';
 
 const names: Readonly<Partial<Record<status, string>>> = {
@@ -20,7 +20,7 @@ const names: Readonly<Partial<Record<status, string>>> = {
   [status.UNAUTHENTICATED]: 'Unauthenticated',
 };
 
-/** What a server answered, or what stands for its answer. */
+/** A gRPC status returned by a server, or generated locally for a failed call. */
 export class RpcError extends Error {
   override readonly name = 'RpcError';
   readonly code: status;
@@ -33,7 +33,7 @@ export class RpcError extends Error {
   }
 }
 
-/** Anything that is no failure of a call stays as it is. */
+/** Wraps a gRPC call error in an RpcError. Other values are returned unchanged. */
 export function asRpcError(error: unknown): unknown {
   if (!(error instanceof Error) || !('code' in error) || typeof error.code !== 'number') return error;
   const details = 'details' in error && typeof error.details === 'string' ? error.details : error.message;

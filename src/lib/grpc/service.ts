@@ -1,4 +1,6 @@
-/** Joins protobuf-es service descriptors to @grpc/grpc-js: service definitions for servers, typed calls for clients. */
+/**
+ * Adapts protobuf-es service descriptors to @grpc/grpc-js: service definitions for servers, typed calls for clients.
+ */
 
 import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
@@ -38,7 +40,7 @@ export function methodDefinition(method: DescMethod): grpc.MethodDefinition<obje
   };
 }
 
-/** What a service must provide, method by method (local names: `lastSeen` for `LastSeen`). */
+/** The handlers of a service, keyed by local method name (`lastSeen` for `LastSeen`). */
 export type ServiceHandlers<S extends DescService> = {
   [K in keyof S['method']]: S['method'][K] extends DescMethodUnary<infer I, infer O>
     ? grpc.handleUnaryCall<MessageShape<I>, Init<O>>
@@ -61,8 +63,8 @@ const targetNameOverride = 'grpc.ssl_target_name_override';
 const addressPrefix = 'address--';
 
 /**
- * grpc-js sends the host of an address as TLS server name, but a server name must not be an IP address (RFC 6066, section 3), and
- * Node.js 26 refuses it. An IP address goes as a name that {@link clientCredentials} knows how to read back.
+ * grpc-js sends the address's host as the TLS server name, but RFC 6066, section 3 forbids IP addresses there, and
+ * Node.js 26 rejects them. An IP address is therefore encoded as a name that {@link clientCredentials} decodes.
  */
 function withServerName(address: string, options: grpc.ClientOptions): grpc.ClientOptions {
   const host = address.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1');
@@ -79,7 +81,8 @@ export class GrpcClient<S extends DescService> {
   constructor(service: S, address: string, credentials: grpc.ChannelCredentials, options: grpc.ClientOptions = {}) {
     this.#service = service;
     this.#explain = () => explainFailure(address, credentials);
-    // A host that has moved under its name is found again: by default grpc-js looks a name up every 30 s at most.
+    // Resolve names again quickly, to follow a host whose address changed. By default grpc-js waits 30 s between
+    // lookups.
     const patience = { 'grpc.dns_min_time_between_resolutions_ms': 1_000, ...withoutChannelz };
     this.#client = new grpc.Client(address, credentials, withServerName(address, { ...patience, ...options }));
   }
@@ -144,17 +147,21 @@ export class GrpcClient<S extends DescService> {
     return this.#service;
   }
 
-  /** Of the channel; asking does not make it connect. */
+  /** The channel's state. Reading it does not start a connection attempt. */
   get state(): grpc.connectivityState {
     return this.#client.getChannel().getConnectivityState(false);
   }
 
-  /** Resolves when the channel is connected. @throws Error when it is not within that time, with the reason where a certificate is it */
+  /**
+   * Resolves when the channel is connected.
+   *
+   * @throws Error on timeout, which explains the certificate problem if there is one
+   */
   ready(timeoutMs: number): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#client.waitForReady(Date.now() + timeoutMs, (error) => {
         if (!error) resolve();
-        // Nothing has failed yet. Asking for a reason would cost a busy server another handshake.
+        // Nothing has failed yet, and probing for a reason would cost a busy server another handshake.
         else if (this.state === grpc.connectivityState.CONNECTING) reject(error);
         else this.#rejectWithReason(error, reject);
       });
@@ -174,13 +181,15 @@ export class GrpcClient<S extends DescService> {
   }
 }
 
-/** gRPC's own words for a connection that came about and was not kept. A master that is not there is no such case. */
+/**
+ * Recognizes gRPC's error for a connection that was established and then dropped, as opposed to an unreachable server.
+ */
 function isHandshakeFailure({ code, details }: grpc.ServiceError): boolean {
   if (code !== grpc.status.UNAVAILABLE) return false;
   return !/ECONNREFUSED|EHOSTUNREACH|ENETUNREACH|ETIMEDOUT|ENOTFOUND/.test(details) && /No connection/.test(details);
 }
 
-/** How to find out why connections with these credentials fail. */
+/** The client identity behind each credentials object, used to diagnose connection failures. */
 const identities = new WeakMap<grpc.ChannelCredentials, () => ClientIdentity>();
 
 interface ClientIdentity {
@@ -189,7 +198,7 @@ interface ClientIdentity {
   readonly key: Buffer;
 }
 
-/** Lets {@link GrpcClient} say which certificate was the reason when a connection fails. */
+/** Lets {@link GrpcClient} report which certificate caused a connection failure. */
 export function explainWith(credentials: grpc.ChannelCredentials, identity: () => ClientIdentity): void {
   identities.set(credentials, identity);
 }
@@ -217,11 +226,11 @@ export function clientCredentials(tls: TlsFiles): grpc.ChannelCredentials {
   return credentials;
 }
 
-/** The server's certificate must name what {@link GrpcClient} was given, an IP address too. */
+/** Checks that the server's certificate names the host or IP address that {@link GrpcClient} dialed. */
 export const checkDialledIdentity: NonNullable<grpc.VerifyOptions['checkServerIdentity']> = (name, certificate) =>
   checkServerIdentity(dialledHost(name), certificate);
 
-/** As {@link checkDialledIdentity}, and the server must be a master. */
+/** Like {@link checkDialledIdentity}, and also requires the server to be a master. */
 export const checkMasterIdentity: typeof checkDialledIdentity = (name, certificate) =>
   checkMasterServer(dialledHost(name), certificate);
 
@@ -241,7 +250,10 @@ export function serverCredentials(tls: TlsFiles): grpc.ServerCredentials {
 /** The part of every grpc-js server call that {@link peerSubject} reads. */
 type AuthenticatedCall = Pick<grpc.ServerUnaryCall<unknown, unknown>, 'getAuthContext'>;
 
-/** Common name and organizations of the caller's certificate. Only behind {@link serverCredentials}, so there always is one. */
+/**
+ * Returns the common name and organizations of the caller's certificate. Use it only behind {@link serverCredentials},
+ * which requires a certificate.
+ */
 export function peerSubject(call: AuthenticatedCall): { commonName: string; organizations: string[] } {
   const subject = call.getAuthContext()?.sslPeerCertificate?.subject as
     | { CN?: string; O?: string | string[] }

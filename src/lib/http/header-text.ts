@@ -1,18 +1,22 @@
 /**
- * Text in HTTP headers. Go's programs, and so Kubernetes, send and read the bytes of UTF-8; Node.js takes each byte for a character. Pure.
+ * Converts text in HTTP headers. Go programs such as Kubernetes use UTF-8, while Node.js treats each byte as one
+ * character. Pure.
  */
 
-/** What a header that was received says. Bytes that are no UTF-8 become U+FFFD, which is part of nobody's name. */
+/** Decodes a received header value. Invalid UTF-8 becomes U+FFFD. */
 export function readHeaderText(received: string): string {
   return isAscii(received) ? received : Buffer.from(received, 'latin1').toString('utf8');
 }
 
-/** For a header that is sent. */
+/** Encodes a header value for sending. */
 export function writeHeaderText(text: string): string {
   return isAscii(text) ? text : Buffer.from(text, 'utf8').toString('latin1');
 }
 
-/** Every value of each header by itself, as the client sent it: `headers` of Node.js joins them with commas, which values may have. */
+/**
+ * Returns each header's values separately. The `headers` object of Node.js joins them with commas, which values may
+ * contain.
+ */
 export function headerValues(rawHeaders: readonly string[]): ReadonlyMap<string, readonly string[]> {
   const found = new Map<string, string[]>();
   for (let at = 0; at < rawHeaders.length; at += 2) {

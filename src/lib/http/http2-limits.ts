@@ -1,6 +1,7 @@
 /**
- * What ends a client's connection at Node.js' own HTTP/2 servers. Its limits are below what a busy controller does: 33 resets a second, where many requests
- * time out together; 100 refused streams, where those that were reset still count as open; 10 MiB (of answers that wait, too), where it lists everything.
+ * Raises the limits at which a Node.js HTTP/2 server closes a connection. A busy controller exceeds the defaults: 33
+ * resets per second when many requests time out together, 100 rejected streams when reset streams still count as open,
+ * and 10 MiB of memory when it lists everything.
  */
 export const http2SessionLimits = {
   streamResetBurst: 10_000,

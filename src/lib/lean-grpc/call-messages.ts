@@ -1,4 +1,7 @@
-/** The messages of a call, one by one: the next is taken from the other side only when the one before was dealt with. */
+/**
+ * Iterates over the messages of a call with backpressure: the next one is read only after the previous one was
+ * consumed.
+ */
 import type { Call } from './call.ts';
 
 export class CallMessages {
@@ -8,7 +11,7 @@ export class CallMessages {
   #broken: Error | undefined;
   #wake: () => void = () => undefined;
 
-  /** To be made in the call's handler, before anything can have come. */
+  /** Must be constructed in the call's handler, before any message can arrive. */
   constructor(call: Call) {
     this.#call = call;
     call.onMessage = (message) => {
@@ -23,13 +26,17 @@ export class CallMessages {
     call.onCancel = () => this.abort(new Error('the call was broken off'));
   }
 
-  /** Whoever reads gets this error. */
+  /** Makes the iterator throw `error`. */
   abort(error: Error): void {
     this.#broken ??= error;
     this.#wake();
   }
 
-  /** Ends behind the other side's last message. @throws what {@link abort} was given, or Error when the call is cancelled. */
+  /**
+   * Finishes after the client's last message.
+   *
+   * @throws the error passed to {@link abort}, or Error if the call is cancelled.
+   */
   async *[Symbol.asyncIterator](): AsyncGenerator<Uint8Array> {
     for (;;) {
       if (this.#broken) throw this.#broken;

@@ -1,5 +1,6 @@
 /**
- * One call: an HTTP/2 stream with gRPC messages on it. Handlers see it as {@link Call}; what the connection needs of it is not theirs.
+ * One gRPC call on an HTTP/2 stream. {@link Call} has the handlers' API, and a second set of methods for the connection
+ * only.
  */
 import { gunzipSync } from 'node:zlib';
 import { errorCode, messagePrefixBytes } from './frames.ts';
@@ -9,11 +10,11 @@ import type { Message } from './pieces.ts';
 import { keepPart, ServerStream } from './server-stream.ts';
 import { GrpcError, type GrpcStatus, grpcStatus, percentEncode } from './status.ts';
 
-/** What the certificate of the other side says. */
+/** The identity in the peer's certificate. */
 export interface PeerIdentity {
   readonly commonName: string;
   readonly organizations: readonly string[];
-  /** The IP address that the connection comes from. */
+  /** The peer's IP address. */
   readonly address?: string | undefined;
 }
 
@@ -21,36 +22,36 @@ export interface RequestHead {
   readonly method: string;
   readonly path: string;
   readonly timeoutMs: number | undefined;
-  /** Else it is plain HTTP. */
+  /** False for a plain HTTP request. */
   readonly isGrpc: boolean;
   readonly headers: readonly Header[];
 }
 
 export type UnaryHandler = (request: Uint8Array, call: Call) => void | Promise<void>;
-/** Sets `call.onMessage` and the like before it returns. */
+/** Must set `call.onMessage` and the other callbacks before it returns. */
 export type StreamHandler = (call: Call) => void | Promise<void>;
 
 export type Method =
   | { readonly kind: 'unary'; readonly handle: UnaryHandler }
-  /** One request, many answers. */
+  /** One request, many responses. */
   | { readonly kind: 'server-stream'; readonly handle: UnaryHandler }
   | { readonly kind: 'stream'; readonly handle: StreamHandler };
 
-/** What a call asks of its connection. */
+/** The operations that a call needs from its connection. */
 export interface CallTransport {
   readonly peer: PeerIdentity;
   readonly limits: LeanLimits;
   reply(call: Call, message: Message): void;
-  /** Puts a message on its way, or behind what waits already. False: there is more than enough of that. */
+  /** Sends or queues a message. Returns false if the queue has reached its high-water mark. */
   send(call: Call, message: Message): boolean;
-  /** False: answers of others take too much memory; {@link Call.start} follows. */
+  /** Returns false if queued responses use too much memory; the connection then calls {@link Call.start} later. */
   mayStart(call: Call): boolean;
   finish(call: Call): void;
   finishWithError(call: Call, status: GrpcStatus, message: string): void;
   resetStream(call: Call, code: number): void;
-  /** The handler took this much: the client may send it again. */
+  /** Returns `bytes` of flow-control window to the client, after the handler has consumed them. */
   credit(call: Call, bytes: number): void;
-  /** Incomplete messages, for the limit over all connections. False: too much. */
+  /** Charges bytes of incomplete messages to the limit shared by all connections. Returns false if it is exceeded. */
   account(bytes: number): boolean;
   failed(call: Call, error: unknown): void;
 }
@@ -61,13 +62,13 @@ export class Call extends ServerStream {
   readonly #transport: CallTransport;
   readonly #method: Method;
 
-  /** The other side has sent a message. Streams only. */
+  /** Called for each message from the client. Only for streaming requests. */
   onMessage: ((message: Uint8Array) => void) | undefined;
-  /** The other side will send no more. */
+  /** Called when the client has finished sending. */
   onHalfClose: (() => void) | undefined;
-  /** The call ended otherwise than by this side: cancelled, out of time, or its connection is gone. */
+  /** Called when the call is cancelled, times out or loses its connection. */
   onCancel: (() => void) | undefined;
-  /** There is room again after `send` said no. */
+  /** Called when sending can resume after `send` returned false. */
   onDrain: (() => void) | undefined;
 
   #partial: Buffer[] | undefined;
@@ -95,12 +96,12 @@ export class Call extends ServerStream {
     return this.#transport.peer;
   }
 
-  /** Of a header of the request. */
+  /** Returns the value of a request header. */
   header(name: string): string | undefined {
     return this.head.headers.find((header) => header[0] === name)?.[1];
   }
 
-  /** Aborts as {@link onCancel} is called. */
+  /** Aborts when {@link onCancel} is called. */
   get signal(): AbortSignal {
     this.#abort ??= new AbortController();
     if (this.ended && !this.#abort.signal.aborted) this.#abort.abort();
@@ -119,13 +120,13 @@ export class Call extends ServerStream {
       };
   }
 
-  /** The one answer of a unary call. */
+  /** Sends the response of a unary call. */
   reply(message: Message): void {
     if (this.ended || this.ending) return;
     this.#transport.reply(this, message);
   }
 
-  /** One of many answers. False: wait for {@link onDrain}. */
+  /** Sends one response of a stream. If it returns false, wait for {@link onDrain}. */
   send(message: Message): boolean {
     if (this.ended || this.ending) return false;
     return this.#transport.send(this, message);
@@ -141,7 +142,10 @@ export class Call extends ServerStream {
     this.#transport.finishWithError(this, status, percentEncode(message));
   }
 
-  /** With the status of a {@link GrpcError}; any other error is this program's fault, and logged. */
+  /**
+   * Fails the call with the status of a {@link GrpcError}. Any other error is a bug, and is logged and reported as
+   * INTERNAL.
+   */
   failWith(error: unknown): void {
     if (error instanceof GrpcError) this.fail(error.status, error.message);
     else {
@@ -150,7 +154,7 @@ export class Call extends ServerStream {
     }
   }
 
-  /** No more messages until {@link resume}, and soon none from the other side. */
+  /** Stops delivering messages until {@link resume}. Flow control then stops the client. */
   pause(): void {
     this.#paused = true;
   }
@@ -166,12 +170,12 @@ export class Call extends ServerStream {
     if (this.remoteEnded) this.#tellHalfClosed();
   }
 
-  /** Whoever does not take answers may ask no more. */
+  /** Whether delivery is paused. A client that does not read its responses gets no further requests processed. */
   get #isHeldBack(): boolean {
     return this.#paused || this.queuedBytes >= streamHighWaterBytes;
   }
 
-  // --- the connection's side ---
+  // --- Called by the connection ---
 
   open(): void {
     if (this.#method.kind === 'stream') this.#run(() => (this.#method.handle as StreamHandler)(this));
@@ -223,14 +227,14 @@ export class Call extends ServerStream {
     this.#abort?.abort();
   }
 
-  /** Once, after the last message. */
+  /** Calls `onHalfClose` once, after the last message was delivered. */
   #tellHalfClosed(): void {
     if (this.#isHeldBack || this.ended || this.#toldHalfClosed || this.#inbox.length > 0) return;
     this.#toldHalfClosed = true;
     this.onHalfClose?.();
   }
 
-  /** Of a call with one request, which is complete. */
+  /** Runs the handler of a single-request call, once its request is complete. */
   start(): void {
     const request = this.#request;
     this.#request = undefined;
@@ -247,7 +251,7 @@ export class Call extends ServerStream {
   }
 
   #startTimer(timeoutMs: number): void {
-    // Longer than a timer can be is as good as none.
+    // A timeout beyond the range of a timer is treated as no timeout.
     if (timeoutMs > 2 ** 31 - 1) return;
     this.#timer = setTimeout(() => {
       this.fail(grpcStatus.deadlineExceeded, 'context deadline exceeded');
@@ -256,9 +260,9 @@ export class Call extends ServerStream {
     }, timeoutMs);
   }
 
-  /** A message that did not come in exactly one frame. */
+  /** Reassembles messages that do not map to exactly one frame. */
   #assemble(bytes: Buffer, windowBytes: number): void {
-    // A message may be larger than the window: what is put together here is room again as long as the handler takes what is complete.
+    // A message may exceed the window, so partial data is credited as long as the handler consumes complete messages.
     this.#uncredited += windowBytes;
     this.#partial ??= [];
     keepPart(this.#partial, bytes);
@@ -297,7 +301,7 @@ export class Call extends ServerStream {
     this.#credit();
   }
 
-  /** Undefined: the call has failed. */
+  /** Returns undefined after failing the call. */
   #decompressed(message: Buffer): Buffer | undefined {
     const encoding = this.header('grpc-encoding') ?? 'identity';
     if (encoding !== 'gzip') {

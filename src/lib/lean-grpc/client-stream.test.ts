@@ -1,4 +1,4 @@
-/** The client of one stream, against our own server and against grpc-js. */
+/** Tests ClientStream against the lean server and against grpc-js. */
 import { createServer, type Socket } from 'node:net';
 import { setTimeout } from 'node:timers/promises';
 import * as grpc from '@grpc/grpc-js';
@@ -17,7 +17,7 @@ afterEach(() => {
 interface TestStream {
   readonly stream: ClientStream;
   readonly received: Buffer[];
-  /** Settles with how it ended. */
+  /** Resolves with the stream's final status. */
   readonly ended: Promise<GrpcError>;
   until(count: number): Promise<void>;
   drained(): Promise<void>;

@@ -33,21 +33,26 @@ const maxResponseBytes = 1 << 20;
 const highWaterBytes = 256 << 10;
 
 export interface ClientStreamOptions {
-  /** `host:port`, `[address]:port`. */
+  /** `host:port` or `[address]:port`. */
   readonly address: string;
   /** `/package.Service/Method`. */
   readonly path: string;
-  /** Absent: plain text, for tests. */
+  /** If absent, the connection is unencrypted, for tests. */
   readonly tls?: ClientTls | undefined;
   readonly onMessage: (message: Uint8Array) => void;
-  /** There is room again after {@link ClientStream.writable} was false. */
+  /** Called when {@link ClientStream.writable} becomes true again. */
   readonly onDrain: () => void;
-  /** Once, unless {@link ClientStream.close} was called before: a GrpcError with the server's status, or with UNAVAILABLE when the connection broke. */
+  /**
+   * Called once, unless {@link ClientStream.close} was called first. The error has the server's status, or UNAVAILABLE
+   * if the connection broke.
+   */
   readonly onEnd: (error: GrpcError) => void;
 }
 
 export interface ClientTls extends TlsPems {
-  /** Whether this certificate, which is of our CA, is that of who we mean; undefined: it is. */
+  /**
+   * Checks that a certificate signed by the cluster CA belongs to the intended server. Returns undefined if it does.
+   */
   readonly checkServer: (certificate: PeerCertificate) => Error | undefined;
 }
 
@@ -202,14 +207,17 @@ function decodeMessage(text: string): string {
   }
 }
 
-/** `host:port`, `[address]:port`. */
+/** Splits `host:port` or `[address]:port`. */
 export function splitTarget(address: string): { host: string; port: number } {
   const colon = address.lastIndexOf(':');
   const host = address.slice(0, colon).replace(/^\[(.*)\]$/, '$1');
   return { host, port: Number(address.slice(colon + 1)) };
 }
 
-/** Reading key and certificates costs more than dialling, and a peer that has ended is dialled again and again. */
+/**
+ * Caches the last TLS context. Parsing the key and certificates costs more than dialing, and a dead peer is redialed
+ * often.
+ */
 let last: (TlsPems & { readonly context: SecureContext }) | undefined;
 
 function contextOf({ ca, cert, key }: TlsPems): SecureContext {
@@ -223,10 +231,10 @@ function tlsOptions(host: string, port: number, { checkServer, ...pems }: Client
     host,
     port,
     secureContext: contextOf(pems),
-    // Who answers is judged by the certificate alone, whatever address was dialled.
+    // The server is identified by its certificate alone, regardless of the dialed address.
     servername: 'trimast-master',
     checkServerIdentity: (_host, certificate) => checkServer(certificate),
-    // Nothing is sent before it was looked at: `#begin` can say what is wrong with it.
+    // `#begin` verifies the certificate before anything is sent, which allows a precise error message.
     rejectUnauthorized: false,
     ALPNProtocols: ['h2'],
   };

@@ -1,9 +1,10 @@
 /**
- * The server's side of one HTTP/2 connection (RFC 9113), as far as gRPC uses it: bytes in, calls and bytes out. It knows no socket
- * and no clock but the calls' deadlines.
+ * The server side of one HTTP/2 connection (RFC 9113), limited to what gRPC needs: bytes in, calls and bytes out. It
+ * uses no socket, and no timers except the calls' deadlines.
  *
- * Everything that is answered in one turn of the event loop leaves in one write: what is to be sent is collected, `wantsFlush` is called
- * once, and the owner calls {@link flush} at the end of the turn; or as soon as what runs now is done, when every call has its answer.
+ * All output of one event loop turn is sent in a single write. The connection buffers it and calls `wantsFlush` once,
+ * and the owner calls {@link flush} at the end of the turn. If no call remains open, the connection flushes earlier, in
+ * a microtask.
  */
 import { Call, type CallTransport, type Method, type PeerIdentity, type RequestHead } from './call.ts';
 import { frameViolation, priorityBytes, settingBytes, settingViolation } from './frame-rules.ts';
@@ -39,19 +40,19 @@ import { type GrpcStatus, grpcStatus } from './status.ts';
 import { StreamIds } from './stream-ids.ts';
 
 export interface ConnectionOwner {
-  /** False: the network has enough for now; {@link ServerConnection.drained} follows. */
+  /** Returns false on backpressure; the owner then calls {@link ServerConnection.drained} later. */
   write(bytes: Buffer): boolean;
-  /** Ends the connection once what was written is sent. */
+  /** Closes the connection after the written data has been sent. */
   close(): void;
   wantsFlush(connection: ServerConnection): void;
-  /** Within a few milliseconds, if nothing else is sent before. */
+  /** Requests a flush within a few milliseconds, unless one happens earlier. */
   wantsFlushLater(connection: ServerConnection): void;
   method(path: string): Method | undefined;
-  /** Answers what is no gRPC call. */
+  /** Handles a request that is not a gRPC call. */
   http(exchange: HttpExchange): void;
   hasService(name: string): boolean;
   readonly limits: LeanLimits;
-  /** Why this peer may not call anything; undefined when it may. */
+  /** The reason why all of this peer's calls are refused; undefined if they are allowed. */
   readonly refusal: string | undefined;
   account(bytes: number): boolean;
   failed(path: string, error: unknown): void;
@@ -71,9 +72,9 @@ export class ServerConnection implements CallTransport, HttpTransport {
   readonly #ids = new StreamIds();
   readonly #responseHeaders = new ResponseHeaders();
   readonly #streams = new Map<number, ServerStream>();
-  /** With answers that wait for the network, or the connection's window; not those that wait for their own window. */
+  /** Streams with queued data that wait for the socket or the connection window, but not for their own window. */
   readonly #ready = new Set<ServerStream>();
-  /** What answers that wait take in memory, and calls that are begun when it is less. */
+  /** The memory used by queued responses, and the calls that are deferred until it drops. */
   #heldBytes = 0;
   readonly #notBegun = new Set<Call>();
   #pumping = false;
@@ -91,7 +92,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
   #headerBlock: { stream: number; flags: number; isSelfDependent: boolean; parts: Buffer[]; bytes: number } | undefined;
   #controlFrames = 0;
   #resets = 0;
-  /** Something came since the owner looked last. */
+  /** Whether data has arrived since the last `checkAlive`. */
   #heard = true;
 
   constructor(owner: ConnectionOwner, peer: PeerIdentity) {
@@ -115,12 +116,12 @@ export class ServerConnection implements CallTransport, HttpTransport {
     return this.#streams.size;
   }
 
-  /** The other side has said that it speaks HTTP/2. */
+  /** Whether the client has sent the HTTP/2 preface. */
   get greeted(): boolean {
     return this.#greeted;
   }
 
-  // --- from the owner ---
+  // --- Called by the owner ---
 
   receive(chunk: Buffer): void {
     if (this.#closed) return;
@@ -166,13 +167,13 @@ export class ServerConnection implements CallTransport, HttpTransport {
     if (this.#streams.size === 0) this.flush();
   };
 
-  /** The network takes more. */
+  /** Resumes sending after the socket has drained. */
   drained(): void {
     this.#networkFull = false;
     this.#pumpAll();
   }
 
-  /** The connection is gone. */
+  /** Cancels all streams after the connection was lost. */
   lost(): void {
     this.#closed = true;
     for (const stream of this.#streams.values()) stream.close(true);
@@ -181,7 +182,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
     this.#notBegun.clear();
   }
 
-  /** No new calls; those that run may end. */
+  /** Refuses new calls, and closes the connection once the running calls finish. */
   drain(): void {
     if (this.#closed || this.#draining) return;
     this.#draining = true;
@@ -190,7 +191,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
     this.#closeIfDrained();
   }
 
-  /** Whether anything came since the last call; if not, asks the other side for a sign of life. */
+  /** Returns whether data has arrived since the last check. If not, sends a ping. */
   checkAlive(): boolean {
     const heard = this.#heard;
     this.#heard = false;
@@ -206,7 +207,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
     this.#resets = 0;
   }
 
-  // --- from the streams ---
+  // --- Called by the streams ---
 
   reply(call: Call, message: Message): void {
     const bytes = messagePrefixBytes + message.length;
@@ -247,7 +248,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
     return call.queuedBytes < streamHighWaterBytes;
   }
 
-  /** At once, in one frame. */
+  /** Whether `bytes` can be sent immediately in a single frame. */
   #fits(stream: ServerStream, bytes: number): boolean {
     return bytes <= maxFrameBytes && bytes <= stream.window && bytes <= this.#window && !this.#networkFull;
   }
@@ -298,7 +299,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
     this.#owner.failed(call.head.path, error);
   }
 
-  // --- frames in ---
+  // --- Incoming frames ---
 
   #frame(type: number, flags: number, stream: number, buffer: Buffer, start: number, end: number): void {
     if (this.#headerBlock && (type !== frameType.continuation || stream !== this.#headerBlock.stream)) {
@@ -331,7 +332,8 @@ export class ServerConnection implements CallTransport, HttpTransport {
         break;
       case frameType.ping:
         if (!(flags & flag.ack) && this.#mayAsk()) {
-          // Clients ask with nearly every call, to measure bandwidth; the answer goes along with that of the call.
+          // Clients ping with nearly every call to measure bandwidth, so the ack is sent together with the call's
+          // response.
           this.#out.ping(buffer.subarray(start, end), true);
           if (!this.#flushWanted) this.#owner.wantsFlushLater(this);
         }
@@ -340,7 +342,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
         if (dependency(buffer, start) === stream) this.#goAway(errorCode.protocol, 'a stream depends on itself');
         break;
       default:
-        // The client's GOAWAY and unknown frame types change nothing here.
+        // Ignore the client's GOAWAY and unknown frame types.
         break;
     }
   }
@@ -539,7 +541,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
     }
   }
 
-  // --- frames out ---
+  // --- Outgoing frames ---
 
   #sendReset(id: number, code: number): void {
     this.#ids.resetHere(id);
@@ -573,7 +575,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
     if (!stream.remoteEnded) this.#sendReset(stream.id, errorCode.none);
     this.#wantFlush();
     this.#forget(stream, false);
-    // Nobody is left for whose answer it would be worth to wait.
+    // No other call is open, so there are no further responses to batch.
     if (this.#streams.size === 0) queueMicrotask(this.#flushNow);
   }
 
@@ -584,9 +586,12 @@ export class ServerConnection implements CallTransport, HttpTransport {
     this.#ready.add(stream);
   }
 
-  /** Sends what waits as far as the windows and the network take it: a frame of each stream by turns, so that nobody waits behind a large answer. */
+  /**
+   * Sends queued data as far as the windows and the socket allow. Streams send one frame each in turn, so a large
+   * response does not block the others.
+   */
   #pumpAll(): void {
-    // Whoever is told that there is room sends more: its turn comes in the loop that is under way.
+    // A drain callback may send more and reenter here; the running loop picks up that data.
     if (this.#pumping) return;
     this.#pumping = true;
     try {
@@ -607,7 +612,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
     try {
       bytes = stream.take(Math.min(maxFrameBytes, stream.window, this.#window));
     } catch (error) {
-      // The rest of the answer cannot be made.
+      // Producing the rest of the response failed.
       this.#heldBytes += stream.heldBytes;
       this.#owner.failed(`stream ${stream.id}`, error);
       this.resetStream(stream, errorCode.internal);
@@ -650,8 +655,8 @@ export class ServerConnection implements CallTransport, HttpTransport {
   }
 
   /**
-   * Frames that must be answered cost the client nothing; so they are counted, but for those that go along with calls: clients measure the
-   * bandwidth with a ping whenever something arrives, and everything that is sent to them starts the count again.
+   * Limits frames that require an ack, since they cost the client nothing. Sending a response resets the count, because
+   * clients measure bandwidth with a ping whenever data arrives.
    */
   #mayAsk(): boolean {
     if (++this.#controlFrames <= maxControlFrames) return true;
@@ -674,7 +679,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
   }
 }
 
-/** The stream that the priority fields at `start` name. */
+/** Returns the stream dependency in the priority fields at `start`. */
 function dependency(buffer: Buffer, start: number): number {
   return buffer.readUInt32BE(start) & maxWindowBytes;
 }

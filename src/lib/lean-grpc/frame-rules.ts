@@ -1,4 +1,4 @@
-/** The connection errors of RFC 9113, section 6, that a server can tell from one frame alone. */
+/** The connection errors of RFC 9113, section 6, that a server can detect from a single frame. */
 import { errorCode, flag, frameType, maxFrameBytes, maxWindowBytes, setting } from './frames.ts';
 
 export type Violation = readonly [code: number, reason: string];

@@ -42,11 +42,11 @@ export const setting = {
 
 export const preface: Buffer = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
 export const frameHeaderBytes = 9;
-/** HTTP/2's default, which we neither raise nor use more of. */
+/** The HTTP/2 default, used in both directions. */
 export const maxFrameBytes = 16_384;
 export const defaultWindowBytes = 65_535;
 export const maxWindowBytes = 2 ** 31 - 1;
-/** A flag and the length, before every gRPC message. */
+/** The compression flag and the length that precede every gRPC message. */
 export const messagePrefixBytes = 5;
 
 const initialBytes = 1_024;
@@ -60,12 +60,12 @@ export class FrameWriter {
     return this.#length;
   }
 
-  /** What was written, which is the caller's from now on. */
+  /** Returns the written bytes and passes their ownership to the caller. */
   take(): Buffer {
     const taken = this.#buffer.subarray(0, this.#length);
-    // Small answers of a few calls share a buffer of Node's pool; the rest of a large one goes on being used.
+    // Keep using the rest of the buffer if enough is left. Small buffers come from Node's pool.
     const rest = this.#buffer.length - this.#length;
-    // After much there is often as much again: then the next need not grow to it.
+    // A large write is often followed by another, so preallocate that size.
     const nextBytes = this.#length > largeBytes ? this.#length + largeBytes : initialBytes;
     this.#buffer = rest >= initialBytes ? this.#buffer.subarray(this.#length) : Buffer.allocUnsafe(nextBytes);
     this.#length = 0;
@@ -77,7 +77,7 @@ export class FrameWriter {
     this.#bytes(block);
   }
 
-  /** A whole message in one frame: prefix and message together at most {@link maxFrameBytes}. */
+  /** Writes a whole message as one frame. Prefix and message together must not exceed {@link maxFrameBytes}. */
   message(stream: number, message: Uint8Array): void {
     this.#header(messagePrefixBytes + message.length, frameType.data, 0, stream);
     const buffer = this.#buffer;
@@ -128,7 +128,7 @@ export class FrameWriter {
     this.#bytes(text);
   }
 
-  /** Makes room for the whole frame. */
+  /** Writes the frame header and reserves space for the payload. */
   #header(length: number, type: number, flags: number, stream: number): void {
     this.reserve(frameHeaderBytes + length);
     const buffer = this.#buffer;
@@ -152,7 +152,7 @@ export class FrameWriter {
     this.#length += bytes.length;
   }
 
-  /** Who knows how much comes saves that the buffer grows step by step, and is copied each time. */
+  /** Reserves `size` more bytes. Reserving up front avoids repeated growing and copying. */
   reserve(size: number): void {
     const needed = this.#length + size;
     if (needed <= this.#buffer.length) return;

@@ -1,8 +1,8 @@
 /**
- * HPACK (RFC 7541): decoding of requests, and the few header blocks that a gRPC server sends.
+ * HPACK (RFC 7541): decodes request headers, and encodes the few header blocks that a gRPC server sends.
  *
- * A client sends the same headers again and again, as references to a table that both sides keep. A block that changes nothing in the
- * table is therefore remembered with its meaning, until the table changes.
+ * Clients repeat the same headers as references into the dynamic table. The decoder therefore caches the result of each
+ * block that does not modify the table, until the table changes.
  */
 import { decodeHuffman } from './huffman.ts';
 import { maxCachedHeaderBlocks, maxHeaderBytes } from './limits.ts';
@@ -28,7 +28,7 @@ export class HpackError extends Error {
   override readonly name = 'HpackError';
 }
 
-/** `T` is what the connection makes of a block's headers. */
+/** `T` is the connection's interpretation of a header block. */
 export class HpackDecoder<T> {
   readonly #interpret: (headers: readonly Header[]) => T;
   /** Newest first. */
@@ -43,7 +43,7 @@ export class HpackDecoder<T> {
     this.#interpret = interpret;
   }
 
-  /** @throws HpackError: the connection is beyond repair. */
+  /** @throws HpackError, after which the connection must be closed. */
   decode(block: Buffer): T {
     const key = block.toString('latin1');
     const known = this.#cache.get(key);
@@ -143,7 +143,7 @@ export class HpackDecoder<T> {
   }
 }
 
-/** A literal that neither side remembers, with a name that neither knows. */
+/** Encodes a literal header field without indexing, with a literal name. */
 export function encodeLiteral(name: string, value: string): Buffer {
   return Buffer.concat([Buffer.from([0]), encodeString(name), encodeString(value)]);
 }
@@ -163,22 +163,25 @@ function encodeInteger(value: number, prefixBits: number): Buffer {
 }
 
 const contentType = Buffer.from('application/grpc', 'latin1');
-/** `content-type: application/grpc`, which both sides then remember. */
+/** `content-type: application/grpc`, added to the dynamic table. */
 const rememberContentType = Buffer.concat([Buffer.from([0x40 | 31, contentType.length]), contentType]);
-/** `grpc-status: 0`, likewise. */
+/** `grpc-status: 0`, added to the dynamic table. */
 const rememberStatusOk = Buffer.concat([Buffer.from([0x40]), encodeString('grpc-status'), encodeString('0')]);
 const plainContentType = Buffer.concat([Buffer.from([0x0f, 31 - 15, contentType.length]), contentType]);
 const httpOk = Buffer.from([0x88]);
 const emptyTable = Buffer.from([0x20]);
 
-/** The blocks of one connection's answers. With the client's table each is two bytes or fewer from the second time on. */
+/** Encodes the response headers of one connection. With the dynamic table, a repeated block takes at most two bytes. */
 export class ResponseHeaders {
   #table = true;
   #resize = false;
   #sentContentType = false;
   #sentStatusOk = false;
 
-  /** The client remembers less than HTTP/2's default: then it need not remember anything, and is told so. */
+  /**
+   * Stops using the dynamic table and signals a table size of 0. Called if the client's table is smaller than the
+   * default.
+   */
   disableTable(): void {
     this.#resize = true;
     this.#table = false;
@@ -194,12 +197,12 @@ export class ResponseHeaders {
     return this.#sentStatusOk ? headAfterStatus : headBeforeStatus;
   }
 
-  /** Of a plain HTTP answer. */
+  /** Returns the headers of a plain HTTP response. */
   plain(status: number, type: string): Buffer {
     return this.#resized(encodeLiteral(':status', String(status)), encodeLiteral('content-type', type));
   }
 
-  /** Only after {@link head}. */
+  /** Must be called after {@link head}. */
   trailersOk(): Buffer {
     if (!this.#table) return this.#resized(encodeLiteral('grpc-status', '0'));
     if (!this.#sentStatusOk) {
@@ -209,7 +212,7 @@ export class ResponseHeaders {
     return statusOkReference;
   }
 
-  /** `accepted`: the encodings of messages that are understood, for whoever sent another. */
+  /** `accepted` lists the supported message encodings, for a client that used another. */
   trailersError(status: number, message: string, accepted?: string): Buffer {
     const more = accepted === undefined ? [] : [encodeLiteral('grpc-accept-encoding', accepted)];
     return this.#resized(encodeLiteral('grpc-status', String(status)), encodeLiteral('grpc-message', message), ...more);

@@ -1,5 +1,6 @@
 /**
- * A plain HTTP request at a port that speaks gRPC: over HTTP/2 as a stream beside the calls (`http-stream.ts`), over HTTP/1.1 through Node.js' own server.
+ * A plain HTTP request on a gRPC port. Over HTTP/2 it is a stream next to the calls (`http-stream.ts`); over HTTP/1.1
+ * it goes through the Node.js server.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { PeerIdentity } from './call.ts';
@@ -7,20 +8,23 @@ import { maxHttpBodyBytes } from './limits.ts';
 
 export interface HttpExchange {
   readonly method: string;
-  /** With the query. */
+  /** Includes the query string. */
   readonly path: string;
   readonly peer: PeerIdentity;
-  /** Why this peer may not call anything; undefined when it may. */
+  /** The reason why all of this peer's requests are refused; undefined if they are allowed. */
   readonly refusal: string | undefined;
-  /** The request's body, read once. Rejects when it is larger than {@link maxHttpBodyBytes}, or the client is gone. */
+  /**
+   * Reads the request body; call it once. Rejects if the body exceeds {@link maxHttpBodyBytes} or the client
+   * disconnects.
+   */
   body(): Promise<Buffer>;
-  /** Before anything is written. */
+  /** Sends the response headers. Must be called before `write`. */
   begin(status: number, contentType: string): void;
-  /** False: wait for `onDrain`. */
+  /** If this returns false, wait for `onDrain`. */
   write(bytes: Uint8Array): boolean;
   end(): void;
   onDrain: (() => void) | undefined;
-  /** The client went before the end. */
+  /** Called if the client disconnects before the response is complete. */
   onCancel: (() => void) | undefined;
   readonly ended: boolean;
 }
@@ -35,7 +39,7 @@ export class BodyTooLarge extends Error {
   }
 }
 
-/** A whole answer. */
+/** Sends a complete response. */
 export function respond(exchange: HttpExchange, status: number, contentType: string, text: string): void {
   exchange.begin(status, contentType);
   exchange.write(Buffer.from(text));

@@ -1,17 +1,17 @@
-/** A plain HTTP request on an HTTP/2 connection of gRPC. */
+/** A plain HTTP request on an HTTP/2 connection of the gRPC server. */
 import type { PeerIdentity, RequestHead } from './call.ts';
 import { BodyTooLarge, type HttpExchange } from './http-exchange.ts';
 import { maxHttpBodyBytes, streamHighWaterBytes } from './limits.ts';
 import { keepPart, ServerStream } from './server-stream.ts';
 
-/** What it asks of its connection. */
+/** The operations that an HttpStream needs from its connection. */
 export interface HttpTransport {
   readonly peer: PeerIdentity;
   sendHead(stream: HttpStream, status: number, contentType: string): void;
   sendBytes(stream: HttpStream, bytes: Uint8Array): void;
   finish(stream: HttpStream): void;
   credit(stream: HttpStream, bytes: number): void;
-  /** Incomplete bodies, for the limit over all connections. False: too much. */
+  /** Charges bytes of incomplete bodies to the limit shared by all connections. Returns false if it is exceeded. */
   account(bytes: number): boolean;
 }
 
@@ -34,7 +34,7 @@ export class HttpStream extends ServerStream implements HttpExchange {
     this.method = method;
     this.path = path;
     this.refusal = refusal;
-    // Whoever does not ask for it does not want to know.
+    // Avoid an unhandled rejection if the handler never reads the body.
     this.#body.promise.catch(() => undefined);
   }
 

@@ -1,4 +1,4 @@
-/** HPACK's Huffman code (RFC 7541, appendix B). It is canonical, so the length of each symbol's code says it all. */
+/** HPACK's Huffman code (RFC 7541, appendix B). The code is canonical, so the code lengths define it completely. */
 
 /** Code lengths of the symbols 0 to 255, one digit each in base 36. The end-of-string symbol has 30 bits, all ones. */
 const codeLengths =
@@ -6,7 +6,7 @@ const codeLengths =
   'kmkkmmmnmnnnnnonoomnonnnnlmnmnnomlkmmnnlnmmolmnnllmlnmnnkmmmnmmnqqkjmnmpqqqrrqopjlqrrqrollqqsrrrkoklmllnmmppooqnqrqqrrrrrsrrrrrq';
 
 interface Level {
-  /** The first code of this length, and where its symbol stands in `symbols`. */
+  /** The first code of this length, and the index of its symbol in `symbols`. */
   readonly firstCode: number;
   readonly firstSymbol: number;
   readonly count: number;
@@ -23,7 +23,7 @@ for (let length = 0, code = 0; length <= 30; length++) {
   code += ofLength.length;
 }
 
-/** Undefined for what no encoder would have written. */
+/** Returns undefined for an invalid encoding. */
 export function decodeHuffman(bytes: Uint8Array): string | undefined {
   let text = '';
   let code = 0;

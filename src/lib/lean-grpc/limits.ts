@@ -1,45 +1,50 @@
-/** Every bound of lean gRPC, in one place; a server may have others in {@link LeanLimits}. */
+/** All limits of the lean gRPC server. A server can override those in {@link LeanLimits}. */
 
-/** Of one request message: etcd's 1.5 MiB and its allowance of 512 KiB for what surrounds it. */
+/** The maximum size of a request message: etcd's 1.5 MiB plus its 512 KiB allowance for overhead. */
 export const maxMessageBytes = 2 * 1024 * 1024;
-/** Connections at a time; one more is closed at once. */
+/** The maximum number of open connections. Further ones are closed immediately. */
 export const maxConnections = 10_000;
-/** Open calls of one connection; one more is refused (REFUSED_STREAM), which clients take as "wait and try again". */
+/** The maximum number of open calls per connection. Further ones get REFUSED_STREAM, which clients retry. */
 export const maxStreamsPerConnection = 10_000;
-/** What clients have sent of messages that are not complete, all connections together. */
+/** The maximum total size of incomplete request messages across all connections. */
 export const maxPartialBytes = 256 * 1024 * 1024;
-/** Decoded headers of one call. */
+/** The maximum size of a call's decoded headers. */
 export const maxHeaderBytes = 16 * 1024;
-/** Header blocks are remembered per connection, since clients repeat them. */
+/** The number of header blocks cached per connection. */
 export const maxCachedHeaderBlocks = 64;
-/** Unsent answers of one stream; a handler that has a choice waits until less is there (`Call.onDrain`). */
+/** With this many unsent bytes on a stream, its handler should wait for `Call.onDrain`. */
 export const streamHighWaterBytes = 256 * 1024;
-/** What unsent answers of one connection take in memory; then calls wait before they are begun. Large answers are made as they are sent. */
+/**
+ * When a connection's unsent responses use this much memory, new calls are deferred. Large responses are generated as
+ * they are sent.
+ */
 export const maxConnectionOutputBytes = 64 * 1024 * 1024;
-/** The largest answer: what etcd sends, and its clients take. */
+/** The maximum response size, the same as in etcd and its clients. */
 export const maxAnswerBytes = 2 ** 31 - 1;
-/** What the network has not taken of heads, ends and pings; then nothing more is read from this client. */
+/** When this many bytes wait in the socket's write buffer, the server stops reading from the client. */
 export const maxUnreadBytes = 4 * 1024 * 1024;
-/** Of a plain HTTP request: a message in JSON, with its bytes in base64. */
+/** The maximum body of a plain HTTP request, sized for a JSON message with base64-encoded bytes. */
 export const maxHttpBodyBytes = 4 * 1024 * 1024;
-/** Messages of one stream that its handler has not taken; then the client may send no more. */
+/** The flow-control window of a stream: how much a client may send ahead of the handler. */
 export const streamWindowBytes = maxMessageBytes + 64 * 1024;
-/** A client may send this much before it is told that it was received. */
+/** The flow-control window of a connection. */
 export const connectionWindowBytes = 8 * 1024 * 1024;
 /** A connection that has not begun to speak HTTP/2 after this time is closed. */
 export const handshakeTimeoutMs = 10_000;
-/** A silent connection is asked for a sign of life after this time, and closed when none comes within the other. */
+/** A silent connection is pinged after the interval, and closed if it does not respond within the timeout. */
 export const keepaliveIntervalMs = 120_000;
 export const keepaliveTimeoutMs = 20_000;
-/** Pings (and other frames that ask for an answer) without any data in between, per {@link strikeWindowMs}. */
+/**
+ * The maximum number of pings and other frames that need an ack, with no data in between, per {@link strikeWindowMs}.
+ */
 export const maxControlFrames = 1_000;
 /**
- * Streams that a client opens and resets before they are answered, per {@link strikeWindowMs}: the "rapid reset" attack. An honest client with 1,000 calls
- * at a time resets so many when each is given up after 100 ms.
+ * The maximum number of streams that a client may reset before their response, per {@link strikeWindowMs}, against the
+ * "rapid reset" attack. A client with 1,000 concurrent calls that each time out after 100 ms stays below it.
  */
 export const maxResets = 200_000;
 export const strikeWindowMs = 10_000;
-/** What a server sets as it needs it. */
+/** The limits that each server can configure. */
 export interface LeanLimits {
   readonly maxMessageBytes: number;
   readonly maxConnections: number;
@@ -65,7 +70,7 @@ export const defaultLimits: LeanLimits = {
   keepaliveTimeoutMs,
 };
 
-/** An answer that nobody waits for may wait this long for one to go along with. */
+/** How long a non-urgent frame may wait to be sent together with other output. */
 export const laterMs = 3;
-/** How long calls may go on after the server was told to stop. */
+/** How long running calls may continue after `stop`. */
 export const drainMs = 1_000;

@@ -1,4 +1,4 @@
-/** What waits to be sent on one stream, in order; of a message in pieces only the piece that is next is there. */
+/** The send queue of one stream. For a lazily generated message, only the next chunk is in memory. */
 import { isPieces, type Message } from './pieces.ts';
 
 export class Outbox {
@@ -6,9 +6,9 @@ export class Outbox {
   #current: Uint8Array | undefined;
   #pieces: Iterator<Uint8Array> | undefined;
   #heldByPieces = 0;
-  /** To be sent. */
+  /** The number of bytes still to send. */
   bytes = 0;
-  /** In memory because of that. */
+  /** The memory that the queue occupies. */
   heldBytes = 0;
 
   push(message: Message): void {
@@ -17,7 +17,7 @@ export class Outbox {
     this.heldBytes += heldBy(message);
   }
 
-  /** Up to `max` of the bytes that are next. Only when there are any. They hold until the next call. */
+  /** Returns up to `max` of the next bytes, which are valid until the next call. The queue must not be empty. */
   take(max: number): Uint8Array {
     const current = this.#current ?? this.#next();
     const taken = current.length <= max ? current : current.subarray(0, max);

@@ -1,12 +1,12 @@
 /**
- * A message that is larger than is good to have in memory at once: its length is known, its bytes are made as the other side takes them. What it is made
- * from must not change meanwhile.
+ * A message too large to hold in memory at once. Its length is known, and its bytes are generated as the client reads
+ * them. The source data must not change meanwhile.
  */
 export interface Pieces {
   readonly length: number;
-  /** About what it keeps in memory until it is sent. */
+  /** The approximate memory that the message retains until it is sent. */
   readonly heldBytes: number;
-  /** Each holds until the next is asked for. */
+  /** Each chunk is valid until the next one is requested. */
   read(): Iterator<Uint8Array>;
 }
 

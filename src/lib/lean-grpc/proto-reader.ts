@@ -5,7 +5,7 @@ export class ProtoReader {
   #bytes: Buffer;
   #position = 0;
   #end = 0;
-  /** Of the field that {@link next} found. */
+  /** The number of the field that {@link next} found. */
   field = 0;
   #wireType = 0;
 
@@ -14,7 +14,7 @@ export class ProtoReader {
     this.#end = bytes.length;
   }
 
-  /** Goes to the next field. The one before must have been read or skipped. */
+  /** Advances to the next field. The previous one must have been read or skipped. */
   next(): boolean {
     if (this.#position === this.#end) return false;
     const tag = this.uint32();
@@ -24,12 +24,12 @@ export class ProtoReader {
     return true;
   }
 
-  /** The field carries a length: bytes, a message, or packed numbers. */
+  /** Whether the field is length-delimited: bytes, a message, or packed numbers. */
   get isBytes(): boolean {
     return this.#wireType === 2;
   }
 
-  /** A whole number up to 2^32 - 1; of a longer one, the lower bits. */
+  /** Reads a varint and returns its low 32 bits. */
   uint32(): number {
     let value = 0;
     for (let shift = 0; shift < 70; shift += 7) {
@@ -44,7 +44,7 @@ export class ProtoReader {
     return this.number() !== 0;
   }
 
-  /** An int64 as a number: exact up to 2^53, and beyond in the right order of magnitude. */
+  /** Reads an int64 as a number, which is exact up to 2^53 and rounded beyond. */
   number(): number {
     const first = this.#bytes[this.#position];
     if (first !== undefined && first < 0x80 && this.#position < this.#end) {
@@ -56,7 +56,7 @@ export class ProtoReader {
       const byte = this.#bytes[position++]!;
       value += (byte & 0x7f) * shift;
       if (byte >= 0x80) {
-        // Large, or negative.
+        // A large or negative value needs the BigInt path.
         if (shift >= 2 ** 42) break;
         continue;
       }
@@ -66,7 +66,7 @@ export class ProtoReader {
     return Number(BigInt.asIntN(64, this.#int64()));
   }
 
-  /** An int64. */
+  /** Reads an int64. */
   bigint(): bigint {
     return this.#int64();
   }
@@ -87,19 +87,19 @@ export class ProtoReader {
     return malformed('a number of more than ten bytes');
   }
 
-  /** A view of the message, not a copy. */
+  /** Returns a view into the message, not a copy. */
   bytes(): Buffer {
     const start = this.#length();
     return this.#bytes.subarray(start, this.#position);
   }
 
-  /** Each byte as one character. */
+  /** Reads bytes as a string with one character per byte. */
   byteString(): string {
     const start = this.#length();
     return this.#bytes.toString('latin1', start, this.#position);
   }
 
-  /** Reads a message within this one. */
+  /** Reads a nested message. */
   message<T>(read: (reader: ProtoReader) => T): T {
     const start = this.#length();
     const outerEnd = this.#end;
@@ -131,7 +131,7 @@ export class ProtoReader {
     }
   }
 
-  /** Returns where the bytes begin; they end at the position. */
+  /** Skips a length-delimited value and returns its start offset. */
   #length(): number {
     if (this.#wireType !== 2) malformed(`field ${this.field} has wire type ${this.#wireType}`);
     const length = this.uint32();

@@ -1,16 +1,16 @@
 import type { Message, Pieces } from './pieces.ts';
 
-/** Lengths below it take one byte. */
+/** Lengths below this take one byte. */
 const shortLength = 0x80;
-/** In which a number becomes bytes: several times as fast as Buffer's own methods for 64 bits. */
+/** Scratch space for encoding 64-bit numbers, several times faster than Buffer's methods. */
 const eight = new DataView(new ArrayBuffer(8));
 
 /**
- * Writes protobuf's wire format without a schema. One writer is used again and again: {@link finish} gives a view that holds until the next
- * message begins.
+ * Writes protobuf's wire format without a schema. The writer is reusable: the view from {@link finish} is valid until
+ * the next message begins.
  */
 export class ProtoWriter {
-  /** What {@link later} was given, and behind how many of the bytes here it stands. */
+  /** The deferred fields passed to {@link later}, each with its offset in the buffer. */
   #later: { position: number; readonly pieces: Pieces }[] = [];
   #buffer: Buffer = Buffer.allocUnsafe(4_096);
   #length = 0;
@@ -25,7 +25,10 @@ export class ProtoWriter {
     return this;
   }
 
-  /** Fields that are written when the message is sent: then it is to be had from {@link finishLarge} only. */
+  /**
+   * Adds fields that are generated when the message is sent. The message must then be completed with
+   * {@link finishLarge}.
+   */
   later(pieces: Pieces): void {
     this.#later.push({ position: this.#length, pieces });
   }
@@ -35,7 +38,7 @@ export class ProtoWriter {
     if (this.#later.length === 0) return written;
     const later = this.#later;
     this.#later = [];
-    // The message outlives the next one that is begun here.
+    // Copy the bytes, because this message may still be queued when the writer is reused.
     const own = Buffer.from(written);
     return {
       length: later.reduce((sum, { pieces }) => sum + pieces.length, own.length),
@@ -54,7 +57,7 @@ export class ProtoWriter {
 
   finish(): Uint8Array {
     const written = this.#buffer.subarray(0, this.#length);
-    // A very large message does not stay allocated.
+    // Release the buffer after a very large message.
     if (this.#buffer.length > 1 << 20) this.#buffer = Buffer.allocUnsafe(4_096);
     return written;
   }
@@ -66,7 +69,7 @@ export class ProtoWriter {
     this.varint(value);
   }
 
-  /** Also when it is 0, as a member of a oneof. */
+  /** Writes the number even if it is 0, as a oneof member requires. */
   explicitNumber(field: number, value: number): void {
     this.#tag(field, 0);
     this.varint(value);
@@ -92,7 +95,7 @@ export class ProtoWriter {
     this.raw(value);
   }
 
-  /** A string each of whose characters is one byte. */
+  /** Writes a string in which each character is one byte. */
   byteString(field: number, value: string): void {
     if (value.length === 0) return;
     this.#tag(field, 2);
@@ -105,7 +108,7 @@ export class ProtoWriter {
     if (value !== '') this.explicitText(field, value);
   }
 
-  /** Also when it is empty, as a member of a oneof. */
+  /** Writes the string even if it is empty, as a oneof member requires. */
   explicitText(field: number, value: string): void {
     this.#tag(field, 2);
     if (value.length < shortLength && this.#writeAscii(value)) return;
@@ -115,7 +118,10 @@ export class ProtoWriter {
     this.#length += this.#buffer.write(value, this.#length, 'utf8');
   }
 
-  /** With its length. False: it has other characters, and nothing is written. For short texts, two calls of native code take longer. */
+  /**
+   * Writes the length and bytes of a short ASCII string, which is faster than two native calls. For other strings it
+   * writes nothing and returns false.
+   */
   #writeAscii(value: string): boolean {
     const { length } = value;
     this.#reserve(1 + length);
@@ -144,7 +150,7 @@ export class ProtoWriter {
     this.#length = this.#buffer.writeDoubleLE(value, this.#length);
   }
 
-  /** A message within this one; also an empty one is written. Returns what {@link close} wants. */
+  /** Starts a nested message, which is written even if empty. Returns the offset to pass to {@link close}. */
   open(field: number): number {
     this.#tag(field, 2);
     this.#reserve(1);
@@ -165,7 +171,7 @@ export class ProtoWriter {
     this.#length = start + lengthBytes - 1 + here;
   }
 
-  /** Of what stands behind `start`. */
+  /** Returns the size of the deferred fields at or after `start`. */
   #laterBytes(start: number): number {
     return this.#later.reduce((sum, { position, pieces }) => (position >= start ? sum + pieces.length : sum), 0);
   }
@@ -216,7 +222,7 @@ export class ProtoWriter {
   }
 }
 
-/** Of a number from 0 to 2^53. */
+/** Returns the encoded size of a number from 0 to 2^53. */
 export function varintBytes(value: number): number {
   let bytes = 1;
   for (let rest = value; rest >= 0x80; rest = Math.floor(rest / 0x80)) bytes++;

@@ -1,10 +1,10 @@
-/** What a block of request headers means, and whether it is well-formed (RFC 9113, sections 8.2 and 8.3). */
+/** Interprets a block of request headers and checks that it is well-formed (RFC 9113, sections 8.2 and 8.3). */
 import type { RequestHead } from './call.ts';
 import type { Header } from './hpack.ts';
 import { parseTimeoutMs } from './status.ts';
 
 export interface HeaderBlock extends RequestHead {
-  /** Where the block may appear. Undefined: it is malformed anywhere. */
+  /** Where the block may appear; undefined if it is malformed. */
   readonly validAs: 'request' | 'trailers' | undefined;
   readonly contentLength: number | undefined;
 }
@@ -35,7 +35,7 @@ function validAs(headers: readonly Header[]): HeaderBlock['validAs'] {
   for (const [position, [name, value]] of headers.entries()) {
     if (/[\0\r\n]/.test(value)) return undefined;
     if (pseudoHeaders.has(name)) {
-      // Each comes once, and before all other fields.
+      // Each pseudo-header must appear once, before all other fields.
       if (position !== pseudo.length || pseudo.includes(name) || (value === '' && name !== ':authority'))
         return undefined;
       pseudo.push(name);

@@ -1,4 +1,4 @@
-/** What a connection keeps of each stream that it answers on: a gRPC call, or a plain HTTP request. */
+/** The connection's state for each stream, which is a gRPC call or a plain HTTP request. */
 import { defaultWindowBytes } from './frames.ts';
 import { Outbox } from './outbox.ts';
 import type { Message } from './pieces.ts';
@@ -26,13 +26,13 @@ export function keepPart(parts: Buffer[], bytes: Buffer): void {
 export abstract class ServerStream {
   abstract readonly isGrpc: boolean;
   readonly id: number;
-  /** So much more may be sent on it. */
+  /** The remaining send window, in bytes. */
   window = defaultWindowBytes;
   #outbox: Outbox | undefined;
   headSent = false;
-  /** How it ends when nothing waits to be sent any more. */
+  /** The status to send once the queue is empty. */
   ending: Ending | undefined;
-  /** What is still to come of the request's `content-length`, if it has one. */
+  /** The bytes of the request's `content-length` that have not arrived yet. */
   expectedBytes: number | undefined;
   remoteEnded = false;
   ended = false;
@@ -41,12 +41,12 @@ export abstract class ServerStream {
     this.id = id;
   }
 
-  /** Answers that wait for the client. */
+  /** The response bytes that are waiting to be sent. */
   get queuedBytes(): number {
     return this.#outbox?.bytes ?? 0;
   }
 
-  /** What they take of this machine's memory. */
+  /** The memory that the queued responses occupy. */
   get heldBytes(): number {
     return this.#outbox?.heldBytes ?? 0;
   }
@@ -56,15 +56,15 @@ export abstract class ServerStream {
     this.#outbox.push(message);
   }
 
-  /** Of what waits. */
+  /** Takes the next bytes from the send queue. */
   take(maxBytes: number): Uint8Array {
     return this.#outbox!.take(maxBytes);
   }
 
-  /** Some of the request's bytes. `windowBytes`: what they count for flow control. */
+  /** Receives request data. `windowBytes` is its size for flow control, including padding. */
   abstract receive(bytes: Buffer, windowBytes: number): void;
   abstract halfClosed(): void;
-  /** Nothing waits to be sent any more. */
+  /** Called when the send queue becomes empty. */
   abstract drained(): void;
   /** The connection calls it once, when nothing of this stream will follow in either direction. */
   abstract close(cancelled: boolean): void;

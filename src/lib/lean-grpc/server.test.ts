@@ -126,7 +126,7 @@ describe('calls of grpc-js', () => {
         call.onCancel = cancelled.resolve;
       },
     });
-    // The handler must have heard of the call before its deadline: that is connected first, and long enough.
+    // The handler must see the call before its deadline, so connect first and use a generous deadline.
     await unary('Echo', Buffer.alloc(1));
     await expect(unary('Never', Buffer.alloc(1), { deadline: Date.now() + 1_000 })).rejects.toMatchObject({
       code: grpc.status.DEADLINE_EXCEEDED,
@@ -222,7 +222,7 @@ describe('back-pressure', () => {
       const small = request(session, '/test.Test/Echo', { last: true, body: 'small' });
       expect(String(Buffer.concat(await small.toArray()))).toContain('small');
     }
-    // Nobody reads it yet.
+    // The client has not read the large response yet.
     expect(made).toBeLessThan(pieces / 10);
     let received = 0;
     for await (const chunk of large) received += chunk.length;
@@ -345,7 +345,7 @@ describe('bad input', () => {
         call.onCancel = () => open_--;
       },
     });
-    // A client that does not keep to the limit that it was told.
+    // This client ignores the advertised stream limit.
     const socket = connectTcp(port, '127.0.0.1');
     const received: Buffer[] = [];
     socket.on('data', (chunk: Buffer) => received.push(chunk));
@@ -442,7 +442,7 @@ function request(
   return stream;
 }
 
-/** A frame as a client that does not keep to the rules may send it. */
+/** Builds a raw frame, so that tests can violate the protocol. */
 function rawFrame(type: number, flags: number, stream: number, payload: Buffer): Buffer {
   const head = Buffer.alloc(9);
   head.writeUIntBE(payload.length, 0, 3);
@@ -482,7 +482,7 @@ async function until(condition: () => boolean): Promise<void> {
   while (!condition()) await new Promise((resolve) => setTimeout(resolve, 5));
 }
 
-/** Until a while passes in which nothing could still be on its way. */
+/** Waits long enough for data in flight to arrive. */
 async function settle(): Promise<void> {
   for (let turn = 0; turn < 50; turn++) await new Promise((resolve) => setTimeout(resolve, 4));
 }

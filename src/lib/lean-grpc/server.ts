@@ -1,6 +1,6 @@
 /**
- * A gRPC server over HTTP/2 with mutual TLS (or, for tests, without), for services where the cost of a call matters: one object per call,
- * no streams of Node.js but the socket's, one write per connection and turn of the event loop.
+ * A gRPC server over HTTP/2 with mutual TLS (optional in tests), for services where the cost per call matters. It uses
+ * one object per call, no Node.js streams except the socket, and one write per connection and event loop turn.
  */
 
 import { readFileSync } from 'node:fs';
@@ -27,27 +27,27 @@ import {
 } from './limits.ts';
 
 export interface LeanServerOptions {
-  /** By path: `/package.Service/Method`. */
+  /** Keyed by path: `/package.Service/Method`. */
   readonly methods: ReadonlyMap<string, Method>;
   /** PEM files. Clients must have a certificate of this CA. Absent: plain text, for tests. */
   readonly tls?: { readonly caFile: string; readonly certFile: string; readonly keyFile: string } | TlsPems | undefined;
   readonly limits?: Partial<LeanLimits> | undefined;
   /**
-   * Sockets that listen on the port, where the system spreads connections over several. Node.js accepts one connection per listening socket
-   * and turn of the event loop: of a hundred clients that come to a busy server at once, the last would wait for a hundred turns. Default 1.
+   * The number of listening sockets on the port. Node.js accepts one connection per listening socket and event loop
+   * turn, so with one socket the last of a hundred simultaneous clients waits a hundred turns. Default: 1.
    */
   readonly acceptors?: number | undefined;
-  /** Why the holder of this certificate may not call anything; undefined when it may. */
+  /** Returns the reason to refuse all calls of this peer, or undefined to allow them. */
   readonly refuse?: (peer: PeerIdentity) => string | undefined;
-  /** Hears of clients whose certificate is not accepted, and of those that do not accept ours. Default: nobody does. */
+  /** Logs certificate rejections by either side. By default they are not logged. */
   readonly refusals?: RefusalLog | undefined;
-  /** Answers plain HTTP requests, over HTTP/2 and then over HTTP/1.1 too. Absent: they are told that this port speaks gRPC. */
+  /** Handles plain HTTP requests, and enables HTTP/1.1. If absent, such requests get status 415. */
   readonly http?: HttpHandler | undefined;
-  /** A handler threw something that is no GrpcError. */
+  /** Called when a handler throws anything other than a GrpcError. */
   readonly onFailure: (path: string, error: unknown) => void;
 }
 
-/** PEM. */
+/** PEM-encoded certificates and key. */
 export interface TlsPems {
   readonly ca: Buffer;
   readonly cert: Buffer;
@@ -62,7 +62,7 @@ interface Peer {
 }
 
 const nobody: PeerIdentity = { commonName: '', organizations: [] };
-/** Time in which a client whose certificate is not accepted hears why. */
+/** How long a client with a rejected certificate stays connected, so that it can receive the reason. */
 const refusalMs = 2_000;
 const backlogPerSocket = 1_024;
 
@@ -70,11 +70,11 @@ export class LeanServer {
   readonly #options: LeanServerOptions;
   readonly #services: ReadonlySet<string>;
   readonly #server: Server | TlsServer;
-  /** Listen beside it, and hand over what they accept. */
+  /** Additional listeners on the same port, which pass their connections to `#server`. */
   readonly #acceptors: Server[] = [];
   readonly #limits: LeanLimits;
   readonly #refusals: RefusalLog;
-  /** PEM of the authorities whose clients are served. */
+  /** The PEM of the CAs whose client certificates are accepted. */
   #ca: Buffer | undefined;
   readonly #peers = new Set<Peer>();
   readonly #sockets = new Set<Socket>();
@@ -114,13 +114,13 @@ export class LeanServer {
     this.#server.on('connection', (socket: Socket) => this.#accepted(socket));
   }
 
-  /** New connections use these. Only of a server with TLS. */
+  /** Sets the certificates for new connections. Only valid for a TLS server. */
   setCertificates(pems: TlsPems): void {
     this.#ca = pems.ca;
     (this.#server as TlsServer).setSecureContext({ ...pems, ...serverTls() });
   }
 
-  /** Connections that speak HTTP/2 (or may still begin to). */
+  /** The number of open connections, including those still in the handshake. */
   get connections(): number {
     return this.#sockets.size;
   }
@@ -143,7 +143,7 @@ export class LeanServer {
     this.#server.emit('connection', socket);
   }
 
-  /** Ends everything at once. */
+  /** Closes the listeners and all connections immediately. */
   close(): void {
     this.#stopping = true;
     for (const timer of this.#timers) clearInterval(timer);
@@ -151,7 +151,7 @@ export class LeanServer {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  /** Lets running calls end for a moment, streams included. */
+  /** Shuts down gracefully: running calls and streams get `drainMs` to finish. */
   async stop(): Promise<void> {
     this.#stopping = true;
     for (const timer of this.#timers) clearInterval(timer);
@@ -177,7 +177,7 @@ export class LeanServer {
     socket.on('error', () => socket.destroy());
   }
 
-  /** Who shows no certificate of ours may call nothing: whatever it calls, it is told why, and then its connection ends. */
+  /** A client without an accepted certificate gets the reason in response to every call, and is then disconnected. */
   #secured(socket: TLSSocket): void {
     const problem = admitClient(socket, this.#ca!, this.#refusals);
     if (socket.alpnProtocol === notesProtocol) return;
@@ -196,7 +196,7 @@ export class LeanServer {
     else this.#sniff(socket, identity, refusal);
   }
 
-  /** The client has not said which HTTP it speaks: its first bytes do. */
+  /** Detects the HTTP version from the first bytes, unless ALPN selected HTTP/2. */
   #sniff(socket: Socket, identity: PeerIdentity, refusal: string | undefined): void {
     const { http } = this.#options;
     if (!http) {
@@ -259,10 +259,10 @@ export class LeanServer {
     });
     socket.on('drain', () => {
       socket.resume();
-      // In a turn of its own: a network that takes everything at once must not keep others waiting until a large answer is sent.
+      // Resume in a new turn, so that a large response on a fast network does not block other work.
       setImmediate(() => connection.drained());
     });
-    // `end` of the other side: HTTP/2 has no half-open connections.
+    // HTTP/2 has no half-open connections, so close when the client does.
     socket.on('end', () => socket.end());
     socket.on('error', () => socket.destroy());
     socket.once('close', () => {
@@ -296,7 +296,7 @@ export class LeanServer {
     const nowMs = performance.now();
     const { keepaliveIntervalMs, keepaliveTimeoutMs } = this.#limits;
     for (const peer of this.#peers) {
-      // The interval of asking may be longer than that of waiting for the answer.
+      // This runs once per timeout period, but starts a check only once per keepalive interval.
       if (peer.silentSinceMs === undefined) {
         if (Math.floor(nowMs / keepaliveTimeoutMs) % (keepaliveIntervalMs / keepaliveTimeoutMs) !== 0) continue;
         if (!peer.connection.checkAlive()) peer.silentSinceMs = nowMs;
@@ -319,7 +319,7 @@ export class LeanServer {
   }
 }
 
-/** So that no client takes a 200 for an answer (gRPC's PROTOCOL-HTTP2). */
+/** Responds with 415, so that a non-gRPC client does not mistake a 200 for success (gRPC's PROTOCOL-HTTP2). */
 function refuseHttp(exchange: HttpExchange): void {
   respond(exchange, 415, 'text/plain', 'this port speaks gRPC: calls have the content type application/grpc\n');
 }
@@ -332,7 +332,7 @@ function pemsOf(tls: NonNullable<LeanServerOptions['tls']>): TlsPems {
 function identityOf(socket: TLSSocket): PeerIdentity {
   const subject = socket.getPeerCertificate().subject as { CN?: string; O?: string | string[] } | undefined;
   const organizations = subject?.O === undefined ? [] : Array.isArray(subject.O) ? subject.O : [subject.O];
-  // A socket for both families says `::ffff:10.0.0.1`.
+  // A dual-stack socket reports IPv4 addresses as `::ffff:10.0.0.1`.
   const address = socket.remoteAddress?.replace(/^::ffff:/, '');
   return { commonName: subject?.CN ?? '', organizations, address };
 }

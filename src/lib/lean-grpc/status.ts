@@ -31,7 +31,7 @@ export class GrpcError extends Error {
   }
 }
 
-/** As the header `grpc-message` wants it: printable ASCII as it is, everything else as %XX of its UTF-8 bytes. */
+/** Encodes the `grpc-message` header: printable ASCII stays, and other UTF-8 bytes become %XX. */
 export function percentEncode(message: string): string {
   if (/^[ -$&-~]*$/.test(message)) return message;
   let encoded = '';
@@ -44,7 +44,7 @@ export function percentEncode(message: string): string {
 
 const unitMs: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1_000, m: 1, u: 1e-3, n: 1e-6 };
 
-/** The header `grpc-timeout`; undefined when it is malformed. */
+/** Parses the `grpc-timeout` header. Returns undefined if it is malformed. */
 export function parseTimeoutMs(value: string): number | undefined {
   const match = /^(\d{1,8})([HMSmun])$/.exec(value);
   return match ? Number(match[1]) * unitMs[match[2]!]! : undefined;

@@ -1,6 +1,6 @@
-/** The states of the streams of a connection that are not open (RFC 9113, section 5.1), in bounded memory. */
+/** Tracks the state of a connection's idle and closed streams (RFC 9113, section 5.1) in bounded memory. */
 
-/** Of older resets only the highest stream ID is kept. */
+/** For older resets, only the highest stream ID is kept. */
 const maxRememberedResets = 256;
 
 export class StreamIds {
@@ -12,7 +12,7 @@ export class StreamIds {
     this.#highest = id;
   }
 
-  /** The client has not opened it. Even IDs are the server's, which opens none. */
+  /** Whether the client has not opened the stream yet. Even IDs belong to the server, which opens none. */
   isIdle(id: number): boolean {
     return id > this.#highest || id % 2 === 0;
   }
@@ -25,7 +25,7 @@ export class StreamIds {
     this.#highestForgotten = Math.max(this.#highestForgotten, oldest!);
   }
 
-  /** The client may have sent frames on such a stream before it learned of the reset. */
+  /** Whether this server may have reset the stream, in which case the client's frames may still be in flight. */
   mayBeResetHere(id: number): boolean {
     return id <= this.#highestForgotten || this.#reset?.has(id) === true;
   }

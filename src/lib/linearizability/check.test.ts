@@ -1,4 +1,4 @@
-/** Histories as they come from real clients: times with fractions, conditions that did not hold, outcomes that nobody knows. */
+/** Tests with histories like those of real clients: fractional times, failed conditions and unknown outcomes. */
 import { describe, expect, test } from 'vitest';
 import { Prng } from '../prng.ts';
 import { checkLinearizability, type Input, type Operation } from './check.ts';
@@ -6,8 +6,9 @@ import { checkLinearizability, type Input, type Operation } from './check.ts';
 const key = 'k';
 
 /**
- * One operation for each word: `A:0-10:w=x` is client A writing x from 0 to 10 ms. `r=x` reads x (`r=-`: nothing), `c=x>y` changes x to y, `n=x` creates,
- * `u=x` updates, `d` deletes. A `!` behind it: the condition did not hold. A `?`: nobody knows.
+ * Parses one operation per word: `A:0-10:w=x` is client A writing x from 0 to 10 ms. `r=x` reads x (`r=-` reads
+ * nothing), `c=x>y` changes x to y, `n=x` creates, `u=x` updates, `d` deletes. A trailing `!` marks a failed condition,
+ * and `?` an unknown outcome.
  */
 function history(text: string): Operation[] {
   return text
@@ -98,7 +99,10 @@ test('a search without end is given up and said to be undecided', () => {
   expect(verdict.result).toBe('undecided');
 });
 
-/** Operations that really happened at one moment each, within what their clients saw; some outcomes are then forgotten. */
+/**
+ * Generates a linearizable history: each operation takes effect at one instant within its interval. Some outcomes are
+ * then made unknown.
+ */
 function simulate(prng: Prng, count: number): Operation[] {
   let state: string | undefined;
   const operations: Operation[] = [];

@@ -1,13 +1,17 @@
 /**
- * Is there an order of these operations that a single, correct key-value map could have run them in, each between its call and its return?
- * The search is that of Wing and Gong with Lowe's memo of (what is done, state); an operation whose outcome is unknown may have
- * happened at any time after its call, or never. Pure: simulated and real histories are judged by the same code.
+ * Checks whether a history is linearizable: whether a single key-value map could have executed the operations in some
+ * order, each between its call and its return. It uses the Wing and Gong search with Lowe's memoization of (completed
+ * operations, state). An operation with an unknown outcome may take effect at any time after its call, or never. Pure,
+ * so simulated and real histories use the same code.
  *
- * Keys that no operation uses together are judged apart (a history is linearizable exactly when its part for every key is).
- * The search is bounded; a part that exceeds the bound is `undecided`, never `ok`.
+ * Keys that share no operation are checked separately, since a history is linearizable exactly when each partition is.
+ * The search is bounded; a partition that exceeds the bound is `undecided`, never `ok`.
  */
 
-/** What a key holds; undefined: nothing. Values should be unique per write, else mistakes can hide. */
+/**
+ * The value of a key, or undefined if it is absent. Each write should use a unique value, or violations can go
+ * unnoticed.
+ */
 export type Value = string | undefined;
 
 export type Step =
@@ -17,7 +21,7 @@ export type Step =
 
 export type Compare =
   | { readonly key: string; readonly value: Value }
-  /** Whether it is there, whatever it holds. */
+  /** Compares only whether the key exists. */
   | { readonly key: string; readonly exists: boolean };
 
 /** Steps run in order, and see what earlier ones of the same transaction wrote. */
@@ -32,17 +36,17 @@ export interface TransactionInput {
 export type Input = Step | TransactionInput;
 
 export interface Output {
-  /** Of a transaction: which branch ran. Ignored otherwise. */
+  /** For a transaction, whether the `success` branch ran. Ignored otherwise. */
   readonly succeeded?: boolean | undefined;
-  /** What the `get` steps that ran have found, in order. Undefined: not known, anything will do. */
+  /** The results of the executed `get` steps, in order. If undefined, any result is accepted. */
   readonly values?: readonly Value[] | undefined;
 }
 
 export interface Operation {
-  /** For the story only. */
+  /** Used only in the report. */
   readonly client: number | string;
   readonly call: number;
-  /** Undefined: the outcome is unknown (no answer, or one that does not say); `output` is ignored then. */
+  /** Undefined if the outcome is unknown (no response, or an ambiguous one); `output` is then ignored. */
   readonly return: number | undefined;
   readonly input: Input;
   readonly output?: Output | undefined;
@@ -50,16 +54,16 @@ export interface Operation {
 
 export interface Verdict {
   readonly result: 'ok' | 'violation' | 'undecided';
-  /** Of a violation: its keys, the longest order that was found, and what could not come after it. */
+  /** For a violation: its keys, the longest valid order found, and the operations that could not follow it. */
   readonly keys?: readonly string[] | undefined;
   readonly order?: readonly Operation[] | undefined;
   readonly stuck?: readonly Operation[] | undefined;
-  /** Why, as text for people. Empty when ok. */
+  /** A human-readable explanation. Empty if the result is `ok`. */
   readonly story: string;
 }
 
 export interface LinearizabilityOptions {
-  /** States that one part's search may visit; default 500,000. */
+  /** The maximum number of states searched per partition. Default: 500,000. */
   readonly maxStates?: number | undefined;
 }
 
@@ -83,7 +87,7 @@ interface Part {
   readonly operations: Operation[];
 }
 
-/** Operations by groups of keys that some operation uses together. */
+/** Partitions the operations so that keys used by the same operation stay together. */
 function partition(operations: readonly Operation[]): Part[] {
   const parent = new Map<string, string>();
   const find = (key: string): string => {
@@ -108,12 +112,12 @@ function partition(operations: readonly Operation[]): Part[] {
   return [...groups.values()];
 }
 
-/** One value per key of the part, in the order of its keys. Replaced, never changed. */
+/** One value per key of the partition, in the order of its keys. Immutable. */
 type State = readonly Value[];
 
 interface Frame {
   readonly state: State;
-  /** In a chain of unknown operations: the state in which it began. */
+  /** Within a chain of operations with unknown outcome, the state before the chain. */
   readonly chainFrom: State | undefined;
   /** Operations that may come next, completed ones first. */
   readonly candidates: readonly number[];
@@ -126,17 +130,17 @@ class Search {
   readonly #part: Part;
   readonly #maxStates: number;
   readonly #slots: ReadonlyMap<string, number>;
-  /** Completed operations by call, then the unknown ones by call. */
+  /** The completed operations, then those with unknown outcome, each sorted by call time. */
   readonly #operations: readonly Operation[];
   readonly #completed: number;
   readonly #done: Uint8Array;
   readonly #seen = new Set<string>();
   #doneCompleted = 0;
-  /** Every completed operation before it is done. */
+  /** All completed operations before this index have been applied. */
   #low = 0;
-  /** Ascending. */
+  /** The indexes of the applied operations with unknown outcome, in ascending order. */
   readonly #unknownDone: number[] = [];
-  /** Unknown puts whose value no read found and no compare names. */
+  /** Puts with unknown outcome whose value appears in no read and no compare. */
   readonly #unseen = new Set<number>();
 
   constructor(part: Part, maxStates: number) {
@@ -145,7 +149,7 @@ class Search {
     this.#slots = new Map(part.keys.map((key, slot) => [key, slot]));
     const byCall = (a: Operation, b: Operation) => a.call - b.call;
     const completed = part.operations.filter((operation) => operation.return !== undefined).sort(byCall);
-    // What has no answer and changes nothing is never needed.
+    // A read with unknown outcome constrains nothing, so it is dropped.
     const unknown = part.operations.filter(({ return: end, input }) => end === undefined && writes(input)).sort(byCall);
     this.#operations = [...completed, ...unknown];
     this.#completed = completed.length;
@@ -190,7 +194,7 @@ class Search {
     const known = at < this.#completed;
     const state = this.#apply(frame.state, operation, known);
     if (!state) return undefined;
-    // An unknown operation without effect is as good as none.
+    // An operation with unknown outcome that changes nothing can be skipped.
     if (!known && same(state, frame.state)) return undefined;
     if (this.#part.keys.length === 1) {
       if (known && frame.chainFrom && this.#apply(frame.chainFrom, operation, true)) return undefined;
@@ -208,8 +212,9 @@ class Search {
   }
 
   /**
-   * Over one key, an unknown operation is only of use right before one that needs it: what does not need it either overwrites
-   * it unseen or can come first. And of those whose value nobody ever saw, the first is as good as any.
+   * Prunes single-key searches. An operation with unknown outcome is tried only directly before one that depends on it;
+   * any other operation either overwrites it or can be ordered first. Puts whose value was never observed are
+   * interchangeable, so only the first is tried.
    */
   #isOfUse(at: number, state: State, { state: before, chainFrom, candidates }: Frame): boolean {
     if (this.#unseen.has(at) && candidates.some((other) => other < at && this.#unseen.has(other))) return false;
@@ -232,7 +237,7 @@ class Search {
       firstReturn = Math.min(firstReturn, operation.return!);
       candidates.push(at);
     }
-    // The one that returned first is most often the one that came first.
+    // Try the earliest return first, because that operation most likely took effect first.
     candidates.sort((a, b) => this.#operations[a]!.return! - this.#operations[b]!.return!);
     for (let at = this.#completed; at < this.#operations.length; at++) {
       if (this.#operations[at]!.call > firstReturn) break;
@@ -271,7 +276,7 @@ class Search {
     return JSON.stringify([this.#low, above, this.#unknownDone, state, chainFrom]);
   }
 
-  /** The state after the operation; undefined when it could not have answered as it did. */
+  /** Returns the state after the operation, or undefined if its recorded output is impossible in this state. */
   #apply(state: State, { input, output }: Operation, known: boolean): State | undefined {
     let steps: readonly Step[];
     if (input.type === 'transaction') {

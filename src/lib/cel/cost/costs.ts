@@ -5,7 +5,7 @@ import { isOptional, sameType } from '../types.ts';
 import { ListValue, MapValue, OpaqueValue, sizeOf, type Value } from '../values.ts';
 import { exactly, multiply, patternFactor, plus, type Range, stringFactor, times } from './range.ts';
 
-/** Reads an argument from end to end, `passes` times; the result is as long as it where `keepsSize`. */
+/** The cost of reading an argument `passes` times. With `keepsSize`, the result has the argument's size. */
 export function traversal(argument: number, options: { passes?: number; keepsSize?: boolean } = {}): CallCost {
   const factor = (options.passes ?? 1) * stringFactor;
   return {
@@ -17,7 +17,7 @@ export function traversal(argument: number, options: { passes?: number; keepsSiz
   };
 }
 
-/** A pattern over a text: text × pattern, as linear-time matching costs. */
+/** The cost of linear-time pattern matching: string length × pattern length. */
 export function matching(result?: (text: Range) => Range): CallCost {
   return {
     estimate([text, pattern]) {
@@ -30,7 +30,7 @@ export function matching(result?: (text: Range) => Range): CallCost {
   };
 }
 
-/** Looks at each element of a list once (or at each letter of a text). */
+/** The cost of visiting each element of a list, or each character of a string, once. */
 export const scan: CallCost = {
   estimate([list]) {
     if (list?.type.kind !== 'list') return { cost: times(sizeOr(list), stringFactor) };
@@ -58,7 +58,7 @@ function traverse(value: Value): number {
   return 1;
 }
 
-/** Both are compared up to the end of the shorter one. */
+/** The cost of a comparison, which stops at the end of the shorter operand. */
 export const comparison: CallCost = {
   estimate([left, right]) {
     const max = Math.min(sizeOr(left).max, sizeOr(right).max);
@@ -67,7 +67,10 @@ export const comparison: CallCost = {
   actual: ([left, right]) => Math.ceil(Math.min(sizeOf(left!), sizeOf(right!)) * stringFactor),
 };
 
-/** As `comparison`, but values of the libraries' own types (addresses, quantities) are small. Upstream counts only `==` like that, not `!=`. */
+/**
+ * Like `comparison`, but library types such as addresses and quantities count as small. Kubernetes applies this only to
+ * `==`, not to `!=`.
+ */
 export const equality: CallCost = {
   estimate(args) {
     const [left, right] = args;
@@ -78,7 +81,7 @@ export const equality: CallCost = {
   actual: (args, result) => (args[0] instanceof OpaqueValue ? 1 : comparison.actual(args, result)),
 };
 
-/** Both are copied. */
+/** The cost of copying both operands. */
 export const concatenation: CallCost = {
   estimate([left, right]) {
     const size = plus(sizeOr(left), sizeOr(right));

@@ -1,6 +1,6 @@
 /**
- * What an expression can cost at the least and at the most, from its text and what is known of sizes: rules of Kubernetes'
- * limits, which decide whether a rule may be written into a CustomResourceDefinition at all.
+ * Estimates the minimum and maximum cost of an expression from its syntax and the known sizes. It follows the
+ * Kubernetes rules, because the estimate decides whether a CustomResourceDefinition accepts a validation rule.
  */
 import type { Call, Comprehension, Expression, ListLiteral, MapLiteral } from '../ast.ts';
 import type { Checked } from '../checker.ts';
@@ -12,8 +12,8 @@ import { codePoints, type Value } from '../values.ts';
 import { exactly, multiply, nothing, plus, type Range, union, unknownRange } from './range.ts';
 
 /**
- * Sizes of what a path leads to: elements of a list or map, letters of a text. Paths start with a variable; `@items`,
- * `@keys` and `@values` lead into lists and maps. Undefined: unknown.
+ * Returns the size of the list, map or string at a path, or undefined if it is unknown. A path starts with a variable;
+ * `@items`, `@keys` and `@values` descend into lists and maps.
  */
 export type SizeOf = (path: readonly string[]) => Range | undefined;
 
@@ -109,7 +109,7 @@ class Estimator {
     return plus(sum, best ?? nothing);
   }
 
-  /** `a[0]` leads to an item of `a`. */
+  /** Records the path of an index expression such as `a[0]`, and returns the element's size if it is known. */
   #indexed(call: Call, overload: Overload, [container]: readonly Expression[]): Range | undefined {
     if (overload.id !== 'index_list' && overload.id !== 'index_map') return undefined;
     const step = overload.id === 'index_list' ? '@items' : '@values';

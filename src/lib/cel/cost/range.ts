@@ -1,4 +1,4 @@
-/** The least and the most that something can be; what cannot be told has no end. */
+/** A lower and an upper bound. An unknown upper bound is infinity. */
 
 export interface Range {
   readonly min: number;
@@ -8,7 +8,7 @@ export interface Range {
 export const unknownRange: Range = { min: 0, max: Number.POSITIVE_INFINITY };
 export const nothing: Range = { min: 0, max: 0 };
 
-/** Costs of a tenth for each letter, a quarter for each letter of a pattern, as Kubernetes counts. */
+/** As in Kubernetes, a string costs 0.1 per character, and a pattern 0.25. */
 export const stringFactor = 0.1;
 export const patternFactor = 0.25;
 
@@ -33,7 +33,7 @@ export function union(a: Range, b: Range): Range {
   return { min: Math.min(a.min, b.min), max: Math.max(a.max, b.max) };
 }
 
-/** Nothing, however often, is nothing. */
+/** Multiplies so that zero times infinity is zero. */
 function product(a: number, b: number): number {
   return a === 0 || b === 0 ? 0 : a * b;
 }

@@ -1,6 +1,9 @@
-/** Numbers as Go prints them. */
+/** Formats numbers like Go. */
 
-/** The shortest text that reads back the same; an exponent from 1e6 and below 1e-4, of two digits at least. */
+/**
+ * Returns the shortest string that parses to the same value. From 1e6 up and below 1e-4, it uses an exponent of at
+ * least two digits.
+ */
 export function formatDouble(value: number): string {
   if (Number.isNaN(value)) return 'NaN';
   if (!Number.isFinite(value)) return value > 0 ? '+Inf' : '-Inf';
@@ -11,7 +14,7 @@ export function formatDouble(value: number): string {
   return `${mantissa}e${exponent < 0 ? '-' : '+'}${String(Math.abs(exponent)).padStart(2, '0')}`;
 }
 
-/** `1.500000e+03` */
+/** Formats like `1.500000e+03`. */
 export function formatScientific(value: number, digits: number): string {
   const [mantissa = '', exponent = '0'] = value.toExponential(digits).split('e');
   const number = Number(exponent);

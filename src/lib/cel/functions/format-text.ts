@@ -1,4 +1,4 @@
-/** `"%s has %d".format([a, b])`: s, d, f, e, x, X, o, b and %%. */
+/** Implements `"%s has %d".format([a, b])` with the verbs s, d, f, e, x, X, o, b and %%. */
 import { CelEvaluationError } from '../errors.ts';
 import { isDuration, isTimestamp } from '../time.ts';
 import { ListValue, MapValue, nameOfType, TypeValue, Uint, type Value } from '../values.ts';

@@ -1,4 +1,4 @@
-/** The extension libraries of lists and sets, and the list functions that Kubernetes had before them. */
+/** The CEL list and set extensions, and the older Kubernetes list functions. */
 import { scan } from '../cost/costs.ts';
 import { CelEvaluationError } from '../errors.ts';
 import { type CallCost, fn, type Library, method, type Overload, sizeOr } from '../overload.ts';

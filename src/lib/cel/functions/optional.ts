@@ -3,7 +3,7 @@ import { CelEvaluationError } from '../errors.ts';
 import { fn, type Library, method } from '../overload.ts';
 import { ArrayList, ListValue, MapValue, none, Optional, Uint, type Value } from '../values.ts';
 
-/** What is there, or none: of a map (or object) by key, of a list by index, through an optional value. */
+/** Looks up a map key, object field or list index, unwrapping an optional container. Returns `none` if it is absent. */
 export function lookUp(container: Value, key: Value): Optional {
   if (container instanceof Optional) return container.value === undefined ? none : lookUp(container.value, key);
   if (container instanceof MapValue) {

@@ -1,11 +1,15 @@
-/** Patterns in RE2's language: matched in linear time, whatever they are. */
+/** Regular expressions in RE2 syntax, which always match in linear time. */
 import { RE2JS } from 're2js';
 import { CelEvaluationError } from '../errors.ts';
 
 const maxCached = 512;
 const cache = new Map<string, RE2JS>();
 
-/** Compiled, and kept for the next time. @throws CelEvaluationError where RE2 cannot read it. */
+/**
+ * Compiles the pattern and caches the result.
+ *
+ * @throws CelEvaluationError if the pattern is not valid RE2
+ */
 export function compilePattern(pattern: string): RE2JS {
   const known = cache.get(pattern);
   if (known) return known;
@@ -24,7 +28,7 @@ export function matchesPattern(text: string, pattern: string): boolean {
   return compilePattern(pattern).matcher(text).find();
 }
 
-/** At most `limit` matches, all where it is negative. */
+/** Returns at most `limit` matches, or all of them if `limit` is negative. */
 export function findAll(text: string, pattern: string, limit: number): string[] {
   const matcher = compilePattern(pattern).matcher(text);
   const found: string[] = [];

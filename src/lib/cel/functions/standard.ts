@@ -1,4 +1,4 @@
-/** Operators and functions of CEL's own definition. */
+/** The standard operators and functions of CEL. */
 import { comparison, concatenation, equality, matching, traversal } from '../cost/costs.ts';
 import { exactly, multiply, stringFactor, times } from '../cost/range.ts';
 import { CelEvaluationError } from '../errors.ts';
@@ -50,7 +50,10 @@ function checkedInstant(nanos: bigint): Timestamp {
   return new Timestamp(nanos);
 }
 
-/** Negative, zero, positive. NaN is neither, and every comparison with it false. */
+/**
+ * Returns a negative number, zero or a positive number. Returns NaN if an operand is NaN, which makes every comparison
+ * false.
+ */
 export function compareValues(a: Value, b: Value): number {
   if (typeof a === 'string' && typeof b === 'string') return compareTexts(a, b);
   const left = comparable(a);
@@ -69,7 +72,7 @@ function comparable(value: Value): bigint | number | Uint8Array {
   throw new CelEvaluationError('no such overload');
 }
 
-/** By code point, as Go compares UTF-8. */
+/** Compares UTF-8 bytes like Go, which gives code point order. */
 function compareTexts(a: string, b: string): number {
   if (a === b) return 0;
   return Buffer.compare(Buffer.from(a), Buffer.from(b));
@@ -160,7 +163,10 @@ function joinBytes(a: Uint8Array, b: Uint8Array): Uint8Array {
   return new Uint8Array(Buffer.concat([a, b]));
 }
 
-/** Of lists that are sets, or like maps, the right one adds what the left lacks and replaces what it has. */
+/**
+ * Concatenates lists. For set and map lists it merges instead: `b` adds missing items and replaces those with the same
+ * key.
+ */
 function addLists(a: ListValue, b: ListValue): ListValue {
   if (a instanceof ArrayList && a.growing) {
     for (const item of b) a.items.push(item);
@@ -259,7 +265,7 @@ const texts: readonly Overload[] = [
       Math.ceil(codePoints(text as string) * stringFactor) * Math.ceil(codePoints(part as string) * stringFactor),
   }),
   method('matches', 'matches_string', 'string, string -> bool', matchesPattern, matching()),
-  // Upstream estimates `matches(a, b)` as cheap, other than `a.matches(b)`: definitions count on that.
+  // Kubernetes estimates `matches(a, b)` as cheap, unlike `a.matches(b)`, and existing CRDs rely on that.
   fn('matches', 'matches', 'string, string -> bool', matchesPattern, { ...matching(), estimate: () => undefined }),
 ];
 
@@ -369,7 +375,7 @@ const conversions: readonly Overload[] = [
   fn('duration', 'int64_to_duration', 'int -> duration', (nanos: bigint) => new Duration(nanos)),
 ];
 
-/** These are decided by the evaluator itself, which does not always look at every operand. */
+/** A placeholder for the operators that the evaluator implements itself because they short-circuit. */
 function decided(): Value {
   throw new CelEvaluationError('no such overload');
 }

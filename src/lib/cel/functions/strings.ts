@@ -1,4 +1,4 @@
-/** The extension library of texts, in its second version. */
+/** Version 2 of the CEL string extensions. */
 import { scan, traversal } from '../cost/costs.ts';
 import { exactly, multiply, plus, type Range, stringFactor, times } from '../cost/range.ts';
 import { CelEvaluationError } from '../errors.ts';
@@ -117,7 +117,10 @@ const replaceCost = {
   }),
 };
 
-/** As long as it can get, and as short: every occurrence replaced where that makes the text longer or shorter. */
+/**
+ * Returns the size bounds of a `replace` result, assuming the most replacements where they lengthen or shorten the
+ * string.
+ */
 function replacedSize(text: Range, part: Range, by: Range): Range {
   const longest =
     part.min === 0

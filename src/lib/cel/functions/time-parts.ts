@@ -1,4 +1,4 @@
-/** Parts of timestamps, in UTC or a named zone, and of durations. */
+/** Accessors for the components of timestamps (in UTC or a given time zone) and of durations. */
 import { CelEvaluationError } from '../errors.ts';
 import { method, type Overload } from '../overload.ts';
 import { type Duration, floorDivide, type Timestamp } from '../time.ts';
@@ -33,7 +33,7 @@ function offsetMinutes(epochMs: number, zone: string): number {
   return match ? (match[1] === '-' ? -1 : 1) * (Number(match[2]) * 60 + Number(match[3])) : 0;
 }
 
-/** A date whose UTC parts are those of the zone. */
+/** Returns a Date whose UTC fields show the local time in the zone. */
 function inZone(timestamp: Timestamp, zone = 'UTC'): Date {
   const epochMs = Number(floorDivide(timestamp.nanos, ms));
   return new Date(epochMs + offsetMinutes(epochMs, zone) * 60_000);
