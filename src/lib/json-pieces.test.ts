@@ -4,7 +4,7 @@ import { jsonPieces } from './json-pieces.ts';
 
 const value = fc.oneof(fc.jsonValue(), fc.constant({ missing: undefined, list: [undefined, 1], empty: {}, none: [] }));
 
-test('the pieces together are what JSON.stringify gives', () => {
+test('the concatenated chunks equal the output of JSON.stringify', () => {
   fc.assert(
     fc.property(value, fc.integer({ min: 0, max: 4 }), (any, depth) => {
       expect([...jsonPieces(any, depth)].join('')).toBe(JSON.stringify(any));
@@ -12,7 +12,7 @@ test('the pieces together are what JSON.stringify gives', () => {
   );
 });
 
-test('each element of a list within an object is a piece of its own at depth 2', () => {
+test('at depth 2, each element of a list inside an object is a separate chunk', () => {
   expect([...jsonPieces({ a: [{ b: 1 }, { c: [2] }] }, 2)]).toEqual([
     '{"a":',
     '[',

@@ -11,7 +11,7 @@ const env = { ...process.env, ROUND: String(round + 1) };
 if (round < 20) process.execve(process.execPath, [process.execPath, ...process.execArgv], env);
 `;
 
-test('what is said last is written, however quickly the process image is replaced', () => {
+test('writes the last log line even if the process image is replaced immediately', () => {
   const args = ['--no-warnings', '--input-type=module', '--eval', program];
   const output = execFileSync(process.execPath, args, { env: { ...process.env, ROUND: '1' } }).toString();
   const lines = output.trim().split('\n');

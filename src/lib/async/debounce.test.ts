@@ -8,7 +8,7 @@ function lullOf(clock: ManualClock) {
   return { lull, timesMs };
 }
 
-it('comes once, when nothing has happened for a while', () => {
+it('fires once, after a quiet period', () => {
   const clock = new ManualClock();
   const { lull, timesMs } = lullOf(clock);
   lull.disturb();
@@ -23,7 +23,7 @@ it('comes once, when nothing has happened for a while', () => {
   expect(timesMs).toEqual([1_220]);
 });
 
-it('waits as long as somebody asks for, also from before', () => {
+it('honors a custom quiet period, even one requested before the timer starts', () => {
   const clock = new ManualClock();
   const { lull, timesMs } = lullOf(clock);
   lull.disturb(200);
@@ -35,7 +35,7 @@ it('waits as long as somebody asks for, also from before', () => {
   expect(timesMs).toEqual([200, 1_350]);
 });
 
-it('waits while others are busy, though not for ever', () => {
+it('waits while the process is busy, up to the maximum delay', () => {
   const clock = new ManualClock();
   const timesMs: number[] = [];
   const isBusy = () => clock.monotonicMs() < 150 || clock.monotonicMs() > 1_000;
@@ -53,7 +53,7 @@ it('waits while others are busy, though not for ever', () => {
   expect(timesMs).toEqual([200, 1_351]);
 });
 
-it('does not wait for ever, and begins anew afterwards', () => {
+it('fires at the maximum delay, and then starts over', () => {
   const clock = new ManualClock();
   const { lull, timesMs } = lullOf(clock);
   for (let i = 0; i < 16; i++) {
@@ -66,7 +66,7 @@ it('does not wait for ever, and begins anew afterwards', () => {
   expect(timesMs).toEqual([350, 700]);
 });
 
-it('asks whether others are busy also when its timer comes a hair early', () => {
+it('checks isBusy even if the timer fires slightly early', () => {
   class EarlyClock extends ManualClock {
     override setTimer(delayMs: number, callback: () => void) {
       return super.setTimer(delayMs - 0.5, callback);

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, vi } from 'vitest';
 import { LoopLoad } from './loop-load.ts';
 
-it('tells a loop without a pause from one that sleeps', async () => {
+it('distinguishes a busy event loop from an idle one', async () => {
   const load = new LoopLoad();
   expect(load.isBusy).toBe(false);
   await vi.waitFor(async () => {

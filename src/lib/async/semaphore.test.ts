@@ -3,7 +3,7 @@ import { Semaphore } from './semaphore.ts';
 
 const tick = () => new Promise((resolve) => setImmediate(resolve));
 
-it('Semaphore lets some go on at a time, in order; who gives up waiting takes no turn', async () => {
+it('Semaphore limits concurrency, keeps order, and skips aborted waiters', async () => {
   const turns = new Semaphore(2);
   const begun: string[] = [];
   const ends = new Map<string, () => void>();

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { backlogsDone, Slices } from './time-slices.ts';
 
-test('long work lets others have their turn', async () => {
+test('long work yields to the event loop', async () => {
   const slices = new Slices();
   let turns = 0;
   const timer = setInterval(() => turns++, 1);
@@ -14,7 +14,7 @@ test('long work lets others have their turn', async () => {
   expect(turns).toBeGreaterThan(1);
 });
 
-test('a slice begins anew after each pause', async () => {
+test('a new slice starts after each yield', async () => {
   const slices = new Slices();
   while (!slices.due);
   await slices.next();
@@ -31,7 +31,7 @@ async function ownTime() {
   return time;
 }
 
-test('a slice is as long as others have kept the thread, up to a limit', async () => {
+test('a slice lasts as long as other work occupied the thread, within limits', async () => {
   const time = await ownTime();
   const sliceAfter = async (othersMs: number) => {
     const slices = new Slices();
@@ -45,7 +45,7 @@ test('a slice is as long as others have kept the thread, up to a limit', async (
   expect([await sliceAfter(0), await sliceAfter(20), await sliceAfter(1_000)]).toEqual([4, 20, 50]);
 });
 
-test('loops share one slice of each turn, and all of them go on', async () => {
+test('loops share one slice per turn, and all make progress', async () => {
   const time = await ownTime();
   let turn = 0;
   let isCounting = true;
@@ -83,7 +83,7 @@ function longWork(turns: number, options?: { isBacklog: boolean }) {
   return work;
 }
 
-test('who gathers waits for a backlog, and not for other long work', async () => {
+test('backlogsDone waits for a backlog, but not for other long work', async () => {
   const backlog = longWork(20, { isBacklog: true });
   const other = longWork(100);
   await backlogsDone(Number.POSITIVE_INFINITY);
@@ -92,7 +92,7 @@ test('who gathers waits for a backlog, and not for other long work', async () =>
   await other.ended;
 });
 
-test('who gathers goes on when its time is over', async () => {
+test('backlogsDone resolves when its time limit passes', async () => {
   const backlog = longWork(20, { isBacklog: true });
   await backlogsDone(0);
   expect(backlog.done).toBeLessThan(20);

@@ -24,7 +24,7 @@ async function run(...names: string[]): Promise<string[][]> {
 
 const many = (flow: string, count: number) => Array.from({ length: count }, (_, index) => `${flow}-${index}`);
 
-it('lets a few callers go on at once, in every turn', async () => {
+it('admits a few callers without waiting in every turn', async () => {
   const queue = new TurnQueue();
   for (let turn = 0; turn < 5; turn++) {
     expect(many('a', 20).map(() => queue.enter('a'))).toEqual(Array(20).fill(undefined));
@@ -32,7 +32,7 @@ it('lets a few callers go on at once, in every turn', async () => {
   }
 });
 
-it('counts a costly caller for many', () => {
+it('counts a caller by its cost', () => {
   const queue = new TurnQueue();
   expect(queue.enter('a', 500)).toBeUndefined();
   expect(queue.enter('a')).toBeInstanceOf(Promise);

@@ -3,13 +3,13 @@ import { evictOldest } from './evict-oldest.ts';
 
 const numbers = (count: number, first = 0) => Array.from({ length: count }, (_, index) => first + index);
 
-it('leaves alone what fits', () => {
+it('evicts nothing within the capacity', () => {
   const set = new Set(numbers(32));
   evictOldest(set, 32);
   expect([...set]).toEqual(numbers(32));
 });
 
-it('forgets the oldest, and more than it has to', () => {
+it('evicts a batch of the oldest keys', () => {
   const map = new Map(numbers(33).map((key) => [key, `of ${key}`]));
   const forgotten: unknown[] = [];
   evictOldest(map, 32, (key) => forgotten.push(map.get(key)));

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { GenerationalCache } from './generational-cache.ts';
 
-test('what is asked for stays, what is not goes, and no more than the budget is kept', () => {
+test('keeps recently read entries, evicts others, and stays within the budget', () => {
   const cache = new GenerationalCache<number, string>(10);
   cache.set(0, 'zero', 1);
   for (let key = 1; key <= 100; key++) {

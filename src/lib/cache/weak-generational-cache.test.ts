@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { WeakGenerationalCache } from './weak-generational-cache.ts';
 
-test('what is asked for stays, what is not goes, and no more than the budget is kept', () => {
+test('keeps recently read entries, evicts others, and stays within the budget', () => {
   const cache = new WeakGenerationalCache<object, string>(10);
   const keys = Array.from({ length: 101 }, (_, index) => ({ index }));
   cache.set(keys[0]!, 'first', 1);
@@ -14,7 +14,7 @@ test('what is asked for stays, what is not goes, and no more than the budget is 
   expect(kept).toContain(keys[100]);
 });
 
-test('the last value that was set is the one, also when what was set before is forgotten', () => {
+test('returns the latest value of a key, even after its earlier values are evicted', () => {
   const cache = new WeakGenerationalCache<object, number>(4);
   const key = {};
   for (let times = 0; times < 50; times++) {

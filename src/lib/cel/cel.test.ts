@@ -131,7 +131,7 @@ describe('variables', () => {
     ).toBe(true);
   });
 
-  it('what is not there is an error that says so', () => {
+  it('reports missing keys, bad indexes and invalid operations as errors', () => {
     expect(fault('self.name', { self: {} })).toBe('no such key: name');
     expect(fault('any.a.b', { any: { a: {} } })).toBe('no such key: b');
     expect(fault('any[3]', { any: [1] })).toBe('index out of bounds: 3');
@@ -141,7 +141,7 @@ describe('variables', () => {
     expect(fault('optional.none().value()')).toBe('optional.none() dereference');
   });
 
-  it('lists that are sets have no order, and those that are maps are merged by key', () => {
+  it('set lists ignore order, and map lists merge by key', () => {
     const item = structType(
       'item',
       new Map([
@@ -166,14 +166,14 @@ describe('variables', () => {
   });
 });
 
-describe('objects that expressions build', () => {
+describe('object literals', () => {
   const types = [structType('Spec', specFields), { ...structType('any.Thing', new Map()), open: true }];
   const structs = (name: string) => types.find((type) => type.name === name);
   const building = { variables: { any: dynType }, structs };
   const build = (expression: string, any: unknown = null) => compile(expression, building).evaluate({ any });
   const problem = (expression: string) => () => compile(expression, building);
 
-  it('have the names of their JSON, and are values like any other', () => {
+  it('use JSON field names and behave like other values', () => {
     expect(build('Spec{name: "x", a__dash__b: "y", tags: any, ?on: optional.none()}', ['t'])).toEqual({
       name: 'x',
       'a-b': 'y',
@@ -186,7 +186,7 @@ describe('objects that expressions build', () => {
     ]);
   });
 
-  it('fields are checked by type, but for those of an open one', () => {
+  it('have their fields type-checked, unless the type is open', () => {
     expect(problem('Spec{nme: "x"}')).toThrow("<input>:1:9: undefined field 'nme'");
     expect(problem('Spec{name: 1}')).toThrow("expected type of field 'name' is 'string' but provided type is 'int'");
     expect(problem('Other{}')).toThrow("undeclared reference to 'Other'");
@@ -195,8 +195,8 @@ describe('objects that expressions build', () => {
   });
 });
 
-describe('what does not compile', () => {
-  it('shows the place', () => {
+describe('compile errors', () => {
+  it('show the position in the source', () => {
     expect(compileFault('self.foo == 1')).toBe("ERROR: <input>:1:5: undefined field 'foo'\n | self.foo == 1\n | ....^");
     expect(compileFault('bar')).toBe(
       "ERROR: <input>:1:1: undeclared reference to 'bar' (in container '')\n | bar\n | ^",
@@ -216,7 +216,7 @@ describe('what does not compile', () => {
     expect(compileFault('self.name.matches("[")')).toContain('invalid matches argument');
   });
 
-  it('syntax', () => {
+  it('include syntax errors', () => {
     expect(compileFault('1 +')).toContain("ERROR: <input>:1:4: Syntax error: mismatched input '<EOF>' expecting");
     expect(compileFault('(1')).toContain("Syntax error: mismatched input '<EOF>' expecting ')'");
     expect(compileFault('1 2')).toContain("mismatched input '2' expecting <EOF>");
@@ -230,7 +230,7 @@ describe('what does not compile', () => {
   });
 });
 
-it('fields that are called like reserved words are found by that name and by their own', () => {
+it('a field named like a reserved word is accessible by its plain and its escaped name', () => {
   const type = structType('Meta', new Map([['__namespace__', { type: stringType, jsonName: 'namespace' }]]));
   const holds = (rule: string) => compile(rule, { variables: { self: type } }).evaluate({ self: { namespace: 'a' } });
   expect(holds("self.namespace == 'a' && self.__namespace__ == 'a' && has(self.namespace)")).toBe(true);
@@ -239,7 +239,7 @@ it('fields that are called like reserved words are found by that name and by the
 });
 
 describe('costs', () => {
-  it('an evaluation ends when its budget is used up', () => {
+  it('evaluation stops when its budget is used up', () => {
     const expression = compile('any.all(x, any.all(y, any.all(z, x + y + z >= 0)))', environment);
     const any = Array.from({ length: 500 }, (_, index) => index);
     expect(() => expression.evaluate({ any })).toThrow(CelBudgetError);
@@ -248,11 +248,11 @@ describe('costs', () => {
     );
   });
 
-  it('a pattern that backtracking would never finish is matched at once', () => {
+  it('matches a pattern that would cause catastrophic backtracking', () => {
     expect(evaluate('any.matches("^(a+)+$")', { any: `${'a'.repeat(200)}!` })).toBe(false);
   });
 
-  it('estimates follow the sizes that are known', () => {
+  it('estimates use the known sizes', () => {
     const rule = compile('self.tags.all(t, t.startsWith("a"))', environment);
     const sizes = (path: readonly string[]) => ({ min: 0, max: path.at(-1) === '@items' ? 10 : 100 });
     expect(rule.estimateCost(sizes)).toEqual({ min: 3, max: 503 });

@@ -57,7 +57,7 @@ test('the lifeline of a killed process is cut before its own sockets are closed'
   expect(first.filter((one) => one === 'lifeline').length).toBeGreaterThanOrEqual(5);
 }, 60_000);
 
-test('a line that only breaks is taken up again', async () => {
+test('reconnects when only the connection breaks', async () => {
   const sockets: Socket[] = [];
   const port = await freePort();
   const server = createServer((socket) => sockets.push(socket)).listen(port, ownHost);
@@ -74,7 +74,7 @@ test('a line that only breaks is taken up again', async () => {
   expect(line.watching).toBe(false);
 });
 
-test('a server that closes every connection is not called in a busy loop', async () => {
+test('does not reconnect in a busy loop to a server that closes every connection', async () => {
   let calls = 0;
   const server = createServer((socket) => {
     calls++;
@@ -88,13 +88,13 @@ test('a server that closes every connection is not called in a busy loop', async
   expect(line.watching).toBe(true);
 });
 
-test('a port that is taken is an error', async () => {
+test('holdLifeline fails if the port is in use', async () => {
   const lifeline = await holdLifeline('127.0.0.1', 0);
   onTestFinished(() => lifeline.release());
   await expect(holdLifeline('127.0.0.1', lifeline.port)).rejects.toThrow('EADDRINUSE');
 });
 
-test('where nobody holds a line there is no end of it', async () => {
+test('does not report an exit for a lifeline that it never reached', async () => {
   const lifeline = await holdLifeline(ownHost, await freePort());
   const first = watch(lifeline.port);
   await new Promise((resolve) => setTimeout(resolve, 50));

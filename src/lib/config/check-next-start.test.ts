@@ -7,7 +7,7 @@ import { checkNextStart } from './check-next-start.ts';
 const folder = mkdtempSync(join(tmpdir(), 'trimast-next-start-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-test('a mistake is found, of another version only one that none could read', () => {
+test('checkNextStart validates the file, but checks only its syntax if another version is installed', () => {
   const file = join(folder, 'master.json');
   writeFileSync(file, '{"mode":"new"}');
   const read = () => {

@@ -48,7 +48,7 @@ test.each<[string, string | Uint8Array]>([
   ['CRLF', text.replace(', ', ',\r\n')],
   ['spaces that do not break', `${text.slice(0, 8)}\u00a0${text.slice(8)}`],
   ['comments and a comma too many', `// who\n${text.slice(0, -2)}, /* } */ }, # last\n }`],
-])('works: %s', (_, content) => {
+])('accepts %s', (_, content) => {
   expect(read(content).config).toEqual(plain);
 });
 
@@ -70,7 +70,7 @@ test.each<[string | Uint8Array, string]>([
   ['name: x\nport: 1\n', 'it looks like YAML'],
   ['[]', 'expected a JSON object'],
   [Buffer.from('{\n"name": "Z\u00fcrich"}', 'latin1'), 'line 2 has characters that are no UTF-8'],
-])('no JSON: %j', (content, message) => {
+])('rejects invalid JSON: %j', (content, message) => {
   expect(() => read(content)).toThrow(message);
   expect(() => read(content)).toThrow(file());
 });
@@ -86,11 +86,11 @@ test.each<[object, string]>([
   [{ name: 'x', runtime: {} }, 'runtime.kind is missing, but must be "real" or "hollow"'],
   [{ name: 'x', runtime: { kind: 'real' } }, 'runtime.socket is missing, but must be a path'],
   [{ name: 'x', labels: { a: 1 } }, 'labels.a is 1, but must be a text'],
-])('refused: %j', (config, message) => {
+])('rejects invalid fields: %j', (config, message) => {
   expect(() => read(JSON.stringify(config))).toThrow(`${file()}: ${message}`);
 });
 
-test('a file that does not exist is named with its field, and several problems at once', () => {
+test('names the field of a missing file, and reports several problems at once', () => {
   const message = `caFile is ${join(folder, 'no.crt')}, which does not exist; labels is 1`;
   expect(() => read('{"name": "x", "caFile": "no.crt", "labels": 1}')).toThrow(message);
 });
@@ -100,7 +100,7 @@ test('paths are relative to the file', () => {
   expect(config).toMatchObject({ caFile: join(folder, 'ca.crt'), to: 's3://b/p' });
 });
 
-test('a field that this version does not know is told and stays', () => {
+test('warns about an unknown field and keeps it', () => {
   const { config, unknown } = read('{"name": "x", "prot": 1, "port2": 1, "fromTheFuture": {"a": 1}}');
   expect(config).toMatchObject({ fromTheFuture: { a: 1 } });
   const told = (rest: string) => `${file()}: ${rest}`;

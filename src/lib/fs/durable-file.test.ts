@@ -83,7 +83,7 @@ test.each([makeDirectory, makeDirectorySync])('%o syncs the parent of each new d
   expect(synced()).toEqual(['a/b', 'a', '.']);
 });
 
-test('removeDurablySync syncs the parent, and accepts a missing one', () => {
+test('removeDurablySync syncs the parent, and accepts a missing path', () => {
   fs.mkdirSync(join(dir, 'a/b'), { recursive: true });
   removeDurablySync(join(dir, 'a'));
   removeDurablySync(join(dir, 'a/b'));
@@ -96,7 +96,7 @@ test('a new CA is on disk, with the certificate last, since that marks it as com
   expect(synced()).toEqual(['.', ...files.flatMap((name) => [`pki/${name}.tmp`, 'pki'])]);
 });
 
-test('keys that a power cut left empty are named with the cause, and are not replaced', async () => {
+test('keys left empty by a power cut are reported with the cause, and are not replaced', async () => {
   for (const name of ['ca.crt', 'ca.key', 'service-account.key']) fs.writeFileSync(join(dir, name), '');
   await expect(new PkiDirectory(dir).init('test')).rejects.toThrow(/service-account\.key.* empty.*power cut.*Restore/);
   await expect(new PkiDirectory(dir).ensure('a', { commonName: 'a' } as never)).rejects.toThrow(/ca\.key are empty/);

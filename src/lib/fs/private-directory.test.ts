@@ -13,7 +13,7 @@ beforeEach(() => {
 afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
 describe('closeFolder', () => {
-  it('makes a closed folder, and closes one that is open', () => {
+  it('creates a directory with mode 0700, and restricts an existing one', () => {
     closeFolder(join(dir, 'new/deep'));
     mkdirSync(join(dir, 'old'));
     chmodSync(join(dir, 'old'), 0o755);
@@ -23,7 +23,7 @@ describe('closeFolder', () => {
 });
 
 describe('closeTree', () => {
-  it('closes all that is inside, and nothing that a link leads to', () => {
+  it('restricts the whole tree, but does not follow links', () => {
     mkdirSync(join(dir, 'data/log'), { recursive: true });
     mkdirSync(join(dir, 'other'));
     for (const path of ['data/log/1.sst', 'data/run.sh', 'other/file']) writeFileSync(join(dir, path), '');
@@ -36,7 +36,7 @@ describe('closeTree', () => {
     expect([mode('other'), mode('other/file')]).toEqual([0o755, 0o644]);
   });
 
-  it('needs nothing where nothing is', () => {
+  it('accepts a missing path', () => {
     expect(closeTree(join(dir, 'missing'))).toEqual([]);
   });
 });

@@ -4,7 +4,7 @@ import * as grpc from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
 import { createGrpcServer } from './server.ts';
 
-test('a client that gives up many calls keeps its connection', async () => {
+test('a client that cancels many calls keeps its connection', async () => {
   const server = createGrpcServer({});
   const port = await new Promise<number>((resolve, reject) =>
     server.bindAsync('127.0.0.1:0', grpc.ServerCredentials.createInsecure(), (error, bound) =>

@@ -16,7 +16,7 @@ test('node-http does not load undici, an import of node:http does', () => {
   expect(undiciAfter('node:http')).toBe('true\n');
 });
 
-test('nothing that runs imports more than types from node:http', () => {
+test('production code imports only types from node:http', () => {
   const offenders = globSync('**/*.ts', { cwd: sources }).filter((file) => {
     if (/\.test\.ts$|(^|\/)testing\//.test(file)) return false;
     return /^import (?!type\b)[^;]*?from 'node:http';$/m.test(readFileSync(join(sources, file), 'utf8'));

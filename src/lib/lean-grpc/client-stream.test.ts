@@ -137,7 +137,7 @@ for (const [name, start] of servers)
     expect(received.every((message, position) => message.every((byte) => byte === position + 1))).toBe(true);
   });
 
-test('much is written at once, and what is not taken is told', async () => {
+test('reports backpressure after a large write, and then drains', async () => {
   const { stream, until, drained } = open(await leanServer(), '/test.Test/Echo');
   for (let round = 0; round < 5; round++) {
     for (let count = 0; count < 100; count++) stream.write(Buffer.alloc(20_000, count));
@@ -148,7 +148,7 @@ test('much is written at once, and what is not taken is told', async () => {
   await until(500);
 });
 
-test('the status of the server, with its message', async () => {
+test("reports the server's status and message", async () => {
   const { stream, ended } = open(await leanServer(), '/test.Test/Fail');
   stream.flush();
   expect(await ended).toMatchObject({ status: grpcStatus.dataLoss, message: 'verloren: „ä%“' });
@@ -181,7 +181,7 @@ test('an idle connection stays open', async () => {
   expect(await Promise.race([until(1), ended])).toBeUndefined();
 });
 
-test('nobody listens, the connection breaks, garbage comes', async () => {
+test('fails when the connection is refused, breaks, or returns garbage', async () => {
   const raw = (talk: (socket: Socket) => void): Promise<number> =>
     new Promise((resolve) => {
       const server = createServer((socket) => {
@@ -201,7 +201,7 @@ test('nobody listens, the connection breaks, garbage comes', async () => {
   });
 });
 
-test('a server that falls silent is given up', async () => {
+test('closes the connection to a silent server', async () => {
   const server = createServer((socket) => {
     socket.on('error', () => undefined);
     socket.resume();

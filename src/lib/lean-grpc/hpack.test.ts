@@ -22,7 +22,7 @@ test('requests with Huffman code and a growing table (RFC 7541, C.4)', () => {
   ]);
 });
 
-test('a block that refers to the table is read anew when the table has changed', () => {
+test('decodes a repeated block again after the dynamic table has changed', () => {
   const one = decoder();
   const block = hex('be');
   one.decode(hex('40 01 61 01 31'));
@@ -38,7 +38,7 @@ test.each([
   ['Huffman padding of zeros', '40 01 61 81 00'],
   ['a table that is larger than agreed', '3f e2 1f'],
   ['a number without an end', 'ff ff ff ff ff ff ff ff'],
-])('%s ends the connection', (_what, block) => {
+])('%s is a decoding error', (_what, block) => {
   expect(() => decoder().decode(hex(block))).toThrow(HpackError);
 });
 
@@ -48,7 +48,7 @@ test('headers that are too long are refused', () => {
   expect(() => one.decode(Buffer.alloc(64, 0xbe))).toThrow('headers of more than');
 });
 
-test('answers: the second time is two bytes and one, also when the first ones were errors', () => {
+test('response headers and OK trailers become table references after their first use, even after errors', () => {
   const client = decoder();
   const headers = new ResponseHeaders();
   const expected: Header[] = [

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { ProtoReader } from './proto-reader.ts';
 import { ProtoWriter } from './proto-writer.ts';
 
-test('texts are whole, short and long, ASCII and not', () => {
+test('round-trips short and long strings, ASCII and non-ASCII', () => {
   const texts = ['', 'a', 'aä', '\x7f\x80', 'b'.repeat(127), 'b'.repeat(128), `${'c'.repeat(126)}€`, 'ä'.repeat(5_000)];
   const writer = new ProtoWriter().begin();
   for (const text of texts) writer.explicitText(1, text);
@@ -12,7 +12,7 @@ test('texts are whole, short and long, ASCII and not', () => {
   expect(read).toEqual(texts);
 });
 
-test('fixed numbers have all of their bits', () => {
+test('fixed64 writes all 64 bits', () => {
   const written = new ProtoWriter().begin();
   written.fixed64(1, 0x0102_0304_0506_0708n);
   written.fixed64(1, -2n);

@@ -76,8 +76,8 @@ afterEach(async () => {
   await server.stop();
 });
 
-describe('calls of grpc-js', () => {
-  test('unary, also many at once and large ones', async () => {
+describe('with a grpc-js client', () => {
+  test('serves unary calls, including concurrent and large ones', async () => {
     const large = Buffer.alloc(maxMessageBytes, 7);
     const answers = await Promise.all([
       unary('Echo', large),
@@ -89,7 +89,7 @@ describe('calls of grpc-js', () => {
     expect(String(answers.at(-1))).toBe('request 199');
   });
 
-  test('errors carry code and message, whatever characters are in it; a bug tells nothing', async () => {
+  test("returns an error's code and Unicode message, but hides the details of a bug", async () => {
     await expect(unary('Fail', Buffer.alloc(1))).rejects.toMatchObject({
       code: grpc.status.NOT_FOUND,
       details: 'nicht gefunden: "ä%"\n',
@@ -99,7 +99,7 @@ describe('calls of grpc-js', () => {
     expect(failures.map(String)).toEqual(['Error: a secret']);
   });
 
-  test('unknown methods and services are told apart', async () => {
+  test('distinguishes unknown methods from unknown services', async () => {
     await expect(unary('Nothing', Buffer.alloc(1))).rejects.toMatchObject({
       code: grpc.status.UNIMPLEMENTED,
       details: 'unknown method Nothing for service test.Test',
@@ -110,7 +110,7 @@ describe('calls of grpc-js', () => {
     await expect(other).rejects.toMatchObject({ details: 'unknown service other.Service' });
   });
 
-  test('a message above the limit is refused, and the connection goes on', async () => {
+  test('refuses an oversized message and keeps the connection', async () => {
     await expect(unary('Echo', Buffer.alloc(maxMessageBytes + 1))).rejects.toMatchObject({
       code: grpc.status.RESOURCE_EXHAUSTED,
       details: `grpc: received message larger than max (${maxMessageBytes + 1} vs. ${maxMessageBytes})`,
@@ -118,7 +118,7 @@ describe('calls of grpc-js', () => {
     expect(String(await unary('Echo', Buffer.from('still here')))).toBe('still here');
   });
 
-  test('a deadline ends the call and tells the handler', async () => {
+  test('a deadline fails the call and notifies the handler', async () => {
     const cancelled = Promise.withResolvers<void>();
     methods.set('/test.Test/Never', {
       kind: 'unary',
@@ -154,7 +154,7 @@ describe('calls of grpc-js', () => {
     expect([received, status.code]).toEqual([sizes, grpc.status.OK]);
   });
 
-  test('an answer on a stream does not wait for the next one', async () => {
+  test('flushes each streamed response without waiting for the next', async () => {
     const stream = client.makeBidiStreamRequest('/test.Test/EchoStream', bytes, bytes);
     for (const word of ['one', 'two', 'three']) {
       stream.write(Buffer.from(word));
@@ -164,7 +164,7 @@ describe('calls of grpc-js', () => {
     await once(stream.resume(), 'status');
   });
 
-  test('a stream of answers to one request', async () => {
+  test('streams many responses to one request', async () => {
     const stream = client.makeServerStreamRequest('/test.Test/Count', bytes, bytes, Buffer.from([100]));
     const numbers = (await stream.toArray()).map((message) => message[0]);
     expect(numbers).toEqual(Array.from({ length: 100 }, (_, index) => index));
@@ -172,7 +172,7 @@ describe('calls of grpc-js', () => {
 });
 
 describe('back-pressure', () => {
-  test('a client that does not read holds back a handler that asks', async () => {
+  test('a client that does not read pauses a handler that checks the result of send', async () => {
     let sent = 0;
     methods.set('/test.Test/Count', {
       kind: 'server-stream',
@@ -201,7 +201,7 @@ describe('back-pressure', () => {
     expect([sent, received]).toEqual([200, 200 * 100_005]);
   });
 
-  test('small answers do not wait behind a large one, which is made as it is sent', async () => {
+  test('small responses do not wait behind a large one, which is generated lazily', async () => {
     const pieces = 4_000;
     let made = 0;
     methods.set('/test.Test/Large', {
@@ -229,7 +229,7 @@ describe('back-pressure', () => {
     expect(received).toBe(pieces * 16_384 + 5);
   });
 
-  test('with much that is not read, calls wait instead of being cut off', async () => {
+  test('defers new calls while many responses are unread', async () => {
     const answer = Buffer.alloc(1 << 20);
     let begun = 0;
     methods.set('/test.Test/Large', {
@@ -276,7 +276,7 @@ describe('back-pressure', () => {
 });
 
 describe('bad input', () => {
-  test('bytes that are no HTTP/2 are answered by closing', async () => {
+  test('closes a connection that does not speak HTTP/2', async () => {
     const socket = connectTcp(port, '127.0.0.1');
     socket.write('GET / HTTP/1.1\r\nHost: x\r\n\r\n');
     socket.resume();
@@ -317,7 +317,7 @@ describe('bad input', () => {
     expect(frameTypes(Buffer.concat(chunks)).at(-1)).toBe(7);
   });
 
-  test('pings beside calls, with which clients measure the bandwidth, are no flood', async () => {
+  test('does not count bandwidth pings between calls as a flood', async () => {
     const socket = connectTcp(port, '127.0.0.1');
     const chunks: Buffer[] = [];
     socket.on('data', (chunk: Buffer) => chunks.push(chunk));
@@ -336,7 +336,7 @@ describe('bad input', () => {
     socket.destroy();
   });
 
-  test('streams beyond the limit are refused, the others stay, and nothing is left when the client goes', async () => {
+  test('refuses streams beyond the limit, keeps the others, and cancels them when the client disconnects', async () => {
     let open_ = 0;
     methods.set('/test.Test/EchoStream', {
       kind: 'stream',
@@ -361,7 +361,7 @@ describe('bad input', () => {
     expect(String(await unary('Echo', Buffer.from('fine')))).toBe('fine');
   });
 
-  test('a request that is no gRPC call is no success', async () => {
+  test('rejects a non-gRPC request with status 415', async () => {
     const stream = open().request({ ':method': 'GET', ':path': '/test.Test/Echo' });
     stream.end();
     const [headers] = await once(stream, 'response');
@@ -369,7 +369,7 @@ describe('bad input', () => {
     expect(String(Buffer.concat(await stream.toArray()))).toContain('this port speaks gRPC');
   });
 
-  test('a message in gzip is read, one that is too large then or in another form refused', async () => {
+  test('accepts gzip messages, and refuses oversized ones and other encodings', async () => {
     const ask = async (body: Buffer, encoding: string) => {
       const stream = open().request({
         ':method': 'POST',
@@ -394,7 +394,7 @@ describe('bad input', () => {
   });
 });
 
-test('a client without a header table', async () => {
+test('serves a client without a header table', async () => {
   const session = open({ headerTableSize: 0 });
   for (const text of ['one', 'two']) {
     const stream = request(session, '/test.Test/Echo', { last: true, body: text });
@@ -405,7 +405,7 @@ test('a client without a header table', async () => {
   }
 });
 
-test('draining: what runs may end, nothing new begins', async () => {
+test('stop lets running calls finish and refuses new ones', async () => {
   const started = Promise.withResolvers<Call>();
   methods.set('/test.Test/Never', { kind: 'unary', handle: (_request, call) => started.resolve(call) });
   const running = unary('Never', Buffer.from('x'));
@@ -487,21 +487,24 @@ async function settle(): Promise<void> {
   for (let turn = 0; turn < 50; turn++) await new Promise((resolve) => setTimeout(resolve, 4));
 }
 
-test.runIf(process.platform === 'linux')('several sockets listen on one port, and nobody else does', async () => {
-  const options = { methods: new Map<string, Method>(), acceptors: 4, onFailure: () => undefined };
-  const port = await freePort();
-  const own = new LeanServer(options);
-  expect(await own.listen(ownHost, port)).toBe(port);
-  const greeted = Array.from({ length: 16 }, async () => {
-    const socket = connectTcp({ host: ownHost, port });
-    socket.write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
-    await once(socket, 'data');
-    socket.destroy();
-  });
-  await Promise.all(greeted);
-  await expect(new LeanServer(options).listen(ownHost, port)).rejects.toMatchObject({ code: 'EADDRINUSE' });
-  await own.stop();
-  const next = new LeanServer(options);
-  expect(await next.listen(ownHost, port)).toBe(port);
-  next.close();
-});
+test.runIf(process.platform === 'linux')(
+  'several sockets listen on one port, and a second server cannot bind it',
+  async () => {
+    const options = { methods: new Map<string, Method>(), acceptors: 4, onFailure: () => undefined };
+    const port = await freePort();
+    const own = new LeanServer(options);
+    expect(await own.listen(ownHost, port)).toBe(port);
+    const greeted = Array.from({ length: 16 }, async () => {
+      const socket = connectTcp({ host: ownHost, port });
+      socket.write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
+      await once(socket, 'data');
+      socket.destroy();
+    });
+    await Promise.all(greeted);
+    await expect(new LeanServer(options).listen(ownHost, port)).rejects.toMatchObject({ code: 'EADDRINUSE' });
+    await own.stop();
+    const next = new LeanServer(options);
+    expect(await next.listen(ownHost, port)).toBe(port);
+    next.close();
+  },
+);

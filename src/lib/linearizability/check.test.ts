@@ -56,7 +56,7 @@ function inputOf(verb: string, argument: string): Input {
 
 const verdictOf = (text: string) => checkLinearizability(history(text)).result;
 
-describe('histories that are fine', () => {
+describe('linearizable histories', () => {
   test.each([
     ['nothing', 'A:0-1:r=-'],
     ['one after the other', 'A:0-1:w=x A:2-3:r=x A:4-5:w=y A:6-7:r=y'],
@@ -93,7 +93,7 @@ describe('known-bad histories', () => {
   ])('%s', (_, text) => expect(verdictOf(text)).toBe('violation'));
 });
 
-test('a search without end is given up and said to be undecided', () => {
+test('reports undecided when the search exceeds its bound', () => {
   const text = Array.from({ length: 40 }, (_, i) => `C${i}:0-9:w=v${i}`).join(' ');
   const verdict = checkLinearizability(history(`${text} A:10-11:r=nothing`), { maxStates: 5_000 });
   expect(verdict.result).toBe('undecided');
@@ -124,7 +124,7 @@ function simulate(prng: Prng, count: number): Operation[] {
   return operations;
 }
 
-test('what a correct register did is always accepted, also with forgotten outcomes', () => {
+test('accepts every history of a correct register, even with unknown outcomes', () => {
   for (let seed = 1; seed <= 100; seed++) {
     expect(checkLinearizability(simulate(new Prng(seed), 120)).result, `seed ${seed}`).toBe('ok');
   }
