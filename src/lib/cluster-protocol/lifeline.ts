@@ -78,7 +78,7 @@ async function start(descriptor: number): Promise<ChildProcessByStdio<Writable, 
 
 function descriptorOf(socket: Server | Writable): number {
   const { fd } = (socket as unknown as { _handle: { fd: number } })._handle;
-  if (!(fd >= 0)) throw new Error('a socket has no descriptor here');
+  if (!(fd >= 0)) throw new Error('the socket has no file descriptor');
   return fd;
 }
 

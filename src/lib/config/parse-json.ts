@@ -88,13 +88,13 @@ function cause(text: string, at: number): string {
   if (text.trim() === '') return 'the file is empty';
   if (character === undefined) return 'the file ends too early: a bracket is not closed';
   if (/[\u2018-\u201f\u00ab\u00bb]/.test(character)) return `typographic quotation marks (${character}): use "`;
-  if (character === "'") return 'texts stand between " and "';
-  if (/^\s*[\w.-]+\s*:/.test(text)) return 'this is no JSON, which begins with { (it looks like YAML)';
+  if (character === "'") return 'strings must be in double quotes (")';
+  if (/^\s*[\w.-]+\s*:/.test(text)) return 'this is not JSON, which begins with { (it looks like YAML)';
   const rest = text.slice(at);
-  if (/^"[^"\n]*(?:\n|$)/.test(rest)) return 'a text is not closed by "';
-  if (/^"(?:[^"\\\n]|\\.)*\\[^"\\/bfnrtu]/.test(rest)) return 'a text has a single \\: write \\\\';
+  if (/^"[^"\n]*(?:\n|$)/.test(rest)) return 'a string has no closing "';
+  if (/^"(?:[^"\\\n]|\\.)*\\[^"\\/bfnrtu]/.test(rest)) return 'a string has a single \\: write \\\\';
   if (/^["{[]/.test(rest)) return `${character} is not expected here: a comma or a colon is missing before it`;
   const word = /^[\w$.+-]+/.exec(rest)?.[0];
-  if (word) return `${word} is not expected here: names and texts stand between " and "`;
+  if (word) return `${word} is not expected here: names and strings must be in double quotes (")`;
   return `${JSON.stringify(character)} is not expected here`;
 }

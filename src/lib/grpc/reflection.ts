@@ -56,7 +56,7 @@ export class ReflectionIndex {
       case 'fileContainingExtension':
         return failure(grpcStatus.notFound, `no extensions of "${question.value.containingType}" here`);
       case undefined:
-        return failure(grpcStatus.invalidArgument, 'the request asks for nothing: set one of message_request');
+        return failure(grpcStatus.invalidArgument, 'the request is empty: set one of message_request');
     }
   }
 

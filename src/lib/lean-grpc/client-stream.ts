@@ -134,7 +134,7 @@ export class ClientStream {
     const onError = (error: Error) => this.#end(grpcStatus.unavailable, error.message, error);
     session.on('error', onError);
     session.on('goaway', (_code, _lastStream, reason?: Buffer) =>
-      this.#end(grpcStatus.unavailable, `the other side goes away: ${reason?.toString('latin1') || 'no reason'}`),
+      this.#end(grpcStatus.unavailable, `the server sent GOAWAY: ${reason?.toString('latin1') || 'no reason'}`),
     );
     const head = { ':method': 'POST', ':path': path, ':authority': address };
     const call = session.request({ ...head, 'content-type': 'application/grpc', te: 'trailers' });

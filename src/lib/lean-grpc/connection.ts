@@ -415,7 +415,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
   #continuation(flags: number, part: Buffer): void {
     const block = this.#headerBlock;
     if (!block) {
-      this.#goAway(errorCode.protocol, 'a continuation of nothing');
+      this.#goAway(errorCode.protocol, 'a CONTINUATION frame without a header block');
       return;
     }
     block.parts.push(Buffer.from(part));
