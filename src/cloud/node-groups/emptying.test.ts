@@ -62,7 +62,7 @@ it('empties as many nodes as the others have room for, together', async () => {
 it.each([
   ['a budget that is spent', {}, [budget('strict', 0)], 'PodDisruptionBudget strict does not let pod default/p go'],
   ['two budgets', {}, [budget('x', 1), budget('y', 1)], 'pod default/p has more than one PodDisruptionBudget'],
-  ['no controller', { ownerReferences: [] }, [], 'pod default/p has no controller that would make it anew'],
+  ['no controller', { ownerReferences: [] }, [], 'pod default/p has no controller that would recreate it'],
   [
     'a wish of its own',
     { annotations: { 'cluster-autoscaler.kubernetes.io/safe-to-evict': 'false' } },

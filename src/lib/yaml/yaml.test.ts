@@ -95,7 +95,7 @@ o'
 test.each([
   ['a:\u00a01\nb: 2', 'line 1 has a character that looks like a space and is none (U+00A0)'],
   ['a:\n \u3000b: 1\n  c: 2', 'line 2 has a character that looks like a space and is none (U+3000)'],
-  ['```yaml\na: 1\n```', 'line 1 is a fence of Markdown'],
+  ['```yaml\na: 1\n```', 'line 1 is a Markdown code fence'],
   ['a: [\u00a0', 'at line 1'],
 ])('%j is refused with the cause', (text, message) => {
   expect(() => readYaml(text)).toThrow(message);
