@@ -13,19 +13,19 @@ export function createLogger(component: string): Logger {
 
 let output: ReturnType<typeof pino.destination> | undefined;
 
-/** Writes what has been logged and not written yet. At an orderly exit that happens by itself; before `execve` it must be asked for. */
+/** Writes buffered log lines. A normal exit does this automatically, but `execve` does not. */
 export function flushLog(): void {
   output?.flushSync();
 }
 
 /**
- * For what is said right before `execve`: a line is written when the call returns. What the logger itself has just begun to write is on its way in
- * another thread, which ends with this process image; {@link flushLog} does not wait for it.
+ * Returns a synchronous logger for messages right before `execve`. The normal logger writes on another thread, which
+ * `execve` kills, and {@link flushLog} does not wait for writes in progress.
  */
 export function lastWords(logger: Logger): Logger {
   flushLog();
   return pino({ level: logger.level, base: logger.bindings() }, pino.destination({ fd: 1, sync: true }));
 }
 
-/** Swallows everything; for tests. */
+/** Discards all output; for tests. */
 export const silentLogger: Logger = pino({ level: 'silent' });

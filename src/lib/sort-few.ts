@@ -1,7 +1,10 @@
-/** Beyond these, insertion takes longer. */
+/** Above this length, insertion sort is slower than the built-in sort. */
 const few = 16;
 
-/** As `items.sort(compare)`, which takes a kilobyte of memory and a microsecond before it begins, however few there are. */
+/**
+ * Like `items.sort(compare)`, but faster for short arrays: the built-in sort has a fixed cost of a kilobyte and a
+ * microsecond.
+ */
 export function sortFew<T>(items: T[], compare: (a: T, b: T) => number): T[] {
   if (items.length > few) return items.sort(compare);
   for (let next = 1; next < items.length; next++) {

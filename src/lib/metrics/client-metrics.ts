@@ -1,4 +1,4 @@
-/** Calls of the API, under client-go's names: whoever calls counts here. */
+/** Metrics of outgoing API requests, under client-go's names. */
 import { metrics } from './registry.ts';
 
 const requests = metrics.counter({
@@ -16,9 +16,9 @@ const durations = metrics.histogram({
 export interface ClientCall {
   readonly host: string;
   readonly method: string;
-  /** As of HTTP; `<error>` without an answer. */
+  /** The HTTP status code, or `<error>` if there was no response. */
   readonly code: string;
-  /** By `performance.now()`; absent for a call that goes on. */
+  /** The start time from `performance.now()`. Absent for long-running requests, whose duration is not recorded. */
   readonly startedMs?: number;
 }
 

@@ -1,4 +1,4 @@
-/** Health checks as numbers, for goals of availability (Kubernetes, "Component SLIs"). */
+/** Exposes health check results as metrics for availability SLOs (Kubernetes, "Component SLIs"). */
 import { MetricsRegistry } from './registry.ts';
 
 export interface HealthResult {

@@ -1,9 +1,9 @@
 /**
- * Counters, gauges and histograms for Prometheus. A child (one set of label values) is looked up value by value and is a plain object after that;
- * who is on a hot path keeps it. Label sets beyond {@link maxChildren} share one child, so that nothing grows without bounds.
+ * Prometheus counters, gauges and histograms. Each set of label values has a child object, which callers on a hot path
+ * should keep to avoid the lookup. Label sets beyond {@link maxChildren} share one child, which bounds memory.
  */
 
-/** Of one metric. */
+/** The maximum number of label sets per metric. */
 export const maxChildren = 5_000;
 const overflowValue = 'other';
 
@@ -15,7 +15,7 @@ export interface Described {
   readonly labels?: readonly string[] | undefined;
 }
 
-/** A line in the text form: name suffix, labels, value. */
+/** Emits one line of the text format: name suffix, labels and value. */
 export type EmitSample = (suffix: string, labels: string, value: number) => void;
 
 export interface Metric extends Described {
@@ -26,7 +26,7 @@ export interface Metric extends Described {
 
 export type Series = readonly [values: readonly string[], value: number | Observations];
 
-/** Where label values lead. */
+/** A node of the trie that maps label values to children. */
 interface Branch<Child> {
   child: Child | undefined;
   next: Map<string, Branch<Child>> | undefined;
@@ -47,7 +47,7 @@ abstract class Family<Child extends Value | Observations> {
 
   protected abstract create(): Child;
 
-  /** Values in the order of the labels. */
+  /** Returns the child for these values, given in the order of the labels. */
   with(...values: readonly string[]): Child {
     const known = this.#find(values);
     if (known) return known;
@@ -126,7 +126,7 @@ export const nativeZeroThreshold = 2 ** -20;
 
 /** The exponential buckets of a native histogram. */
 export class NativeBuckets {
-  /** By index; only those with observations. */
+  /** Counts by bucket index, only for buckets with observations. */
   readonly counts = new Map<number, number>();
   zeroCount = 0;
 
@@ -147,7 +147,7 @@ export interface HistogramDescribed extends Described {
 
 export class Observations {
   readonly bounds: readonly number[];
-  /** One per bound, not cumulated, and one for what is larger than all. */
+  /** Non-cumulative counts: one per bound, plus one for larger values. */
   readonly counts: Float64Array;
   readonly native: NativeBuckets | undefined;
   sum = 0;
@@ -199,7 +199,7 @@ export class Histogram extends Family<Observations> implements Metric {
   }
 }
 
-/** What is known only when somebody asks. */
+/** A metric whose values are read at collection time. */
 export class Sampled implements Metric {
   readonly name: string;
   readonly help: string;

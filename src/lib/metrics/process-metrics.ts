@@ -1,4 +1,4 @@
-/** What every process tells of itself; read when somebody asks. */
+/** Registers the standard process metrics, which are read at collection time. */
 import { readdirSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import type { MetricsRegistry } from './registry.ts';
@@ -35,7 +35,7 @@ function openFiles(): number | undefined {
   try {
     return readdirSync('/proc/self/fd').length;
   } catch {
-    // Only Linux tells.
+    // Only Linux has /proc/self/fd.
     return undefined;
   }
 }

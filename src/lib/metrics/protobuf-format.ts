@@ -1,4 +1,4 @@
-/** Prometheus' protobuf exposition: `io.prometheus.client.MetricFamily` messages, each behind its length. */
+/** The Prometheus protobuf exposition format: length-prefixed `io.prometheus.client.MetricFamily` messages. */
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import { type Metric, type NativeBuckets, nativeSchema, nativeZeroThreshold, type Observations } from './metric.ts';
 

@@ -19,7 +19,10 @@ export class MetricsRegistry {
     return this.#keep(new Histogram(described));
   }
 
-  /** `read` runs at every collection; of the same name the last one counts. `signal` removes it, and frees what it reads. */
+  /**
+   * `read` runs at every collection. A later metric with the same name replaces this one. Aborting `signal` unregisters
+   * it.
+   */
   sampled(
     described: Described & { readonly type: 'counter' | 'gauge' },
     read: () => Iterable<readonly [values: readonly string[], value: number]>,
@@ -48,12 +51,12 @@ export class MetricsRegistry {
       metric.collect((suffix, labels, value) => {
         lines.push(`${metric.name}${suffix}${labels === '' ? '' : `{${labels}}`} ${value}`);
       });
-      // What has never happened is not told.
+      // Omit metrics that have no samples.
       if (lines.length === before + 2) lines.length = before;
     }
     return `${lines.join('\n')}\n`;
   }
 }
 
-/** Of this process. */
+/** The registry of this process. */
 export const metrics = new MetricsRegistry();

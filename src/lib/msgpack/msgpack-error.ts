@@ -1,4 +1,4 @@
-/** Bytes that are no MessagePack, or more than is taken. */
+/** The input is not valid MessagePack, or exceeds a limit. */
 export class MsgpackError extends Error {
   override readonly name = 'MsgpackError';
 }

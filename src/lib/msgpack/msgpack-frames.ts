@@ -1,19 +1,19 @@
 /**
- * Cuts a stream of MessagePack into its outermost values. It only counts how many values are still to come, so a value that arrives in many pieces
- * is walked once, and nothing is made of it before it is whole.
+ * Splits a MessagePack stream into its top-level values. It only counts the nested values still to come, so a value
+ * that arrives in many chunks is scanned once, and is not decoded until it is complete.
  */
 import { MsgpackError } from './msgpack-error.ts';
 
-/** Within a value: small ones take far more memory than their bytes. */
+/** The maximum number of nested values per message. Decoded small values take far more memory than their encoding. */
 const maxValues = 4_000_000;
 
 export class MsgpackFrames {
   readonly #maxBytes: number;
   #buffer: Buffer = Buffer.alloc(0);
   #length = 0;
-  /** Up to here it is walked; beyond what has arrived, where a long text or binary ends. */
+  /** The scan position. Inside a long string or binary, it points past the received data. */
   #at = 0;
-  /** Values to come until the outermost is whole. */
+  /** The number of values still needed to complete the top-level value. */
   #missing = 1;
   #values = 0;
 
@@ -21,12 +21,17 @@ export class MsgpackFrames {
     this.#maxBytes = maxBytes;
   }
 
-  /** Bytes of a value that is not whole yet. */
+  /** The buffered bytes of an incomplete value. */
   get waitingBytes(): number {
     return this.#length;
   }
 
-  /** The values that are whole now; each is a view that holds until the next piece comes. @throws MsgpackError */
+  /**
+   * Yields the values that are now complete. Each is a view into a reused buffer, so decode it before iterating
+   * further.
+   *
+   * @throws MsgpackError
+   */
   *push(piece: Buffer): Generator<Buffer> {
     this.#append(piece);
     let start = 0;
@@ -63,7 +68,7 @@ export class MsgpackFrames {
     this.#length = needed;
   }
 
-  /** True: one value ends at `#at`. */
+  /** Returns true if a complete top-level value ends at `#at`. */
   #walk(): boolean {
     while (this.#missing > 0) {
       if (this.#at >= this.#length) return false;
@@ -81,7 +86,7 @@ export class MsgpackFrames {
   }
 }
 
-/** Of what says how long a value is. */
+/** Returns the size of the length field for a type byte. */
 function lengthBytesOf(type: number): number {
   if (type >= 0xc4 && type <= 0xc6) return 1 << (type - 0xc4);
   if (type >= 0xc7 && type <= 0xc9) return 1 << (type - 0xc7);
@@ -93,7 +98,7 @@ function lengthBytesOf(type: number): number {
 function payloadBytes(type: number, length: number): number {
   if (type >= 0xa0 && type <= 0xbf) return type & 0x1f;
   if ((type >= 0xc4 && type <= 0xc6) || (type >= 0xd9 && type <= 0xdb)) return length;
-  // Extensions have their type before their bytes.
+  // An extension has a type byte before its data.
   if (type >= 0xc7 && type <= 0xc9) return length + 1;
   if (type >= 0xd4 && type <= 0xd8) return (1 << (type - 0xd4)) + 1;
   if (type === 0xca) return 4;

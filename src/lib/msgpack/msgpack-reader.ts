@@ -1,4 +1,4 @@
-/** Reads MessagePack values out of bytes that are all there ({@link MsgpackFrames} waits for them). */
+/** Decodes MessagePack values from a complete buffer. {@link MsgpackFrames} provides such buffers from a stream. */
 import { MsgpackError } from './msgpack-error.ts';
 
 export interface MsgpackExtension {
@@ -10,7 +10,7 @@ export interface MsgpackMap {
   readonly [name: string]: MsgpackValue;
 }
 
-/** Whole numbers beyond 2^53 are bigints. */
+/** Integers beyond 2^53 are bigints. */
 export type MsgpackValue =
   | string
   | number
@@ -23,9 +23,9 @@ export type MsgpackValue =
   | MsgpackMap;
 
 const maxDepth = 64;
-/** Of one outermost value. A byte on the wire can become an object, so the size of the input is no bound. */
+/** The memory limit per top-level value. One input byte can become an object, so the input size does not bound it. */
 const maxMemoryBytes = 128 * 2 ** 20;
-/** Estimates, without the content of texts. */
+/** Estimated sizes, excluding the content of strings. */
 const memoryBytes = { value: 32, view: 120, map: 200 } as const;
 
 export class MsgpackReader {
@@ -34,7 +34,10 @@ export class MsgpackReader {
   #at = 0;
   #memoryBytes = 0;
 
-  /** `bytes`: for programs that send what is no text as one; names of a map are strings in any case. */
+  /**
+   * With `texts` set to `bytes`, strings are returned as Buffers, for senders that put binary data in them. Map keys
+   * are always strings.
+   */
   constructor(bytes: Buffer, texts: 'strings' | 'bytes' = 'strings') {
     this.#bytes = bytes;
     this.#texts = texts;
@@ -44,20 +47,28 @@ export class MsgpackReader {
     return this.#at === this.#bytes.length;
   }
 
-  /** Whether the next value is a text or binary. */
+  /** Whether the next value is a string or binary. */
   get isAtBytes(): boolean {
     const type = this.#bytes[this.#at] ?? 0;
     return (type >= 0xa0 && type <= 0xbf) || (type >= 0xc4 && type <= 0xc6) || (type >= 0xd9 && type <= 0xdb);
   }
 
-  /** Reads only the head of an array, and returns its size. Undefined: the value is no array. @throws MsgpackError */
+  /**
+   * Reads only an array's header and returns its size, or undefined if the value is not an array.
+   *
+   * @throws MsgpackError
+   */
   enterArray(): number | undefined {
     const type = this.#unsigned(1);
     if (type >= 0x90 && type <= 0x9f) return type & 0x0f;
     return type === 0xdc || type === 0xdd ? this.#unsigned(type === 0xdc ? 2 : 4) : undefined;
   }
 
-  /** Binary values are views of the bytes. @throws MsgpackError */
+  /**
+   * Binary values are views into the input.
+   *
+   * @throws MsgpackError
+   */
   read(depth = 0): MsgpackValue {
     if (depth > maxDepth) throw new MsgpackError(`more than ${maxDepth} values within each other`);
     if (depth === 0) this.#memoryBytes = 0;
@@ -145,7 +156,7 @@ export class MsgpackReader {
 
   #map(size: number, depth: number): MsgpackMap {
     this.#charge(memoryBytes.map);
-    // Without a prototype, `__proto__` is a name like any other.
+    // Without a prototype, `__proto__` is an ordinary key.
     const map: Record<string, MsgpackValue> = Object.create(null);
     for (let index = 0; index < size; index++) {
       const name = scalarText(this.read(depth + 1), 'the key of a map');

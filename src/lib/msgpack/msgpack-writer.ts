@@ -1,6 +1,7 @@
 /**
- * Writes MessagePack (github.com/msgpack/msgpack) into one buffer, value after value. Containers say first how many values follow.
- * Texts get the shortest header that surely fits, so that they are encoded only once; readers take any.
+ * Encodes MessagePack (github.com/msgpack/msgpack) values one after another into a buffer. A container starts with its
+ * element count. A string gets the shortest header that is certain to fit, so it is encoded only once; decoders accept
+ * any header size.
  */
 const largestKept = 1 << 20;
 
@@ -12,7 +13,7 @@ export class MsgpackWriter {
     return this.#length;
   }
 
-  /** What was written since {@link take}, in memory of its own; the writer begins anew. */
+  /** Returns a copy of the written bytes and resets the writer. */
   take(): Buffer {
     const written = Buffer.from(this.#buffer.subarray(0, this.#length));
     this.#length = 0;
@@ -30,7 +31,7 @@ export class MsgpackWriter {
 
   text(value: string): void {
     const { length } = value;
-    // UTF-8 takes at most three bytes for each unit of a string.
+    // UTF-8 takes at most three bytes per UTF-16 code unit.
     this.#reserve(length * 3 + 5);
     const header = length <= 10 ? 1 : length <= 85 ? 2 : length <= 21_845 ? 3 : 5;
     const bytes = this.#buffer.write(value, this.#length + header, 'utf8');
@@ -47,7 +48,7 @@ export class MsgpackWriter {
     this.raw(value);
   }
 
-  /** Whole numbers up to 2^53 as such, others as doubles. */
+  /** Writes safe integers as integers, and other numbers as doubles. */
   number(value: number): void {
     this.#reserve(9);
     if (!Number.isSafeInteger(value) || Object.is(value, -0)) {
@@ -74,7 +75,7 @@ export class MsgpackWriter {
     this.#buffer[this.#length++] = 0xc0;
   }
 
-  /** An extension of eight bytes, as two numbers of 32 bits. */
+  /** Writes an 8-byte extension from two 32-bit numbers. */
   extension8(type: number, high: number, low: number): void {
     this.#reserve(10);
     this.#buffer[this.#length] = 0xd7;
@@ -83,14 +84,14 @@ export class MsgpackWriter {
     this.#length = this.#buffer.writeUInt32BE(low, this.#length + 6);
   }
 
-  /** Values that are encoded already. */
+  /** Appends values that are already encoded. */
   raw(values: Uint8Array): void {
     this.#reserve(values.length);
     this.#buffer.set(values, this.#length);
     this.#length += values.length;
   }
 
-  /** A length in 1, 2 or 4 bytes, behind the type that stands for it. */
+  /** Writes the type byte followed by a length of 1, 2 or 4 bytes. */
   #sized(firstType: number, lengthBytes: number, length: number): void {
     this.#buffer[this.#length] = firstType + (lengthBytes === 4 ? 2 : lengthBytes - 1);
     this.#buffer.writeUIntBE(length, this.#length + 1, lengthBytes);

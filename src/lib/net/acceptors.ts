@@ -14,7 +14,7 @@ export interface AcceptorOptions {
 }
 
 /**
- * Returns the further sockets, which hand their connections to `server`. The caller closes them with it.
+ * Returns the additional listeners, which pass their connections to `server`. The caller closes them together with it.
  *
  * @throws Error when the address cannot be bound
  */
@@ -23,7 +23,8 @@ export async function listenWithAcceptors(server: Server, options: AcceptorOptio
   const sockets = port !== 0 && process.platform === 'linux' ? options.sockets : 1;
   const reusePort = sockets > 1;
   if (reusePort) {
-    // A port that others may share is not refused when it is taken, so that is found out first.
+    // With `reusePort`, binding succeeds even if another such server has the port, so first check with an exclusive
+    // bind.
     const probe = createServer((socket) => server.emit('connection', socket));
     await listening(probe, { host, port });
     probe.close();

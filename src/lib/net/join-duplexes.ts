@@ -1,12 +1,12 @@
-/** Makes two byte streams one: what comes out of either goes into the other, with back-pressure, until both are closed. */
+/** Pipes two byte streams into each other, with backpressure, until both are closed. */
 import type { Duplex } from 'node:stream';
 
-/** How long a side may take, once the other has gone, to read what is still on its way and to close. */
+/** After one side closes, how long the other may take to read the remaining data and close. */
 const lingerMs = 5_000;
 
 /**
- * Resolves when both are closed, which follows from the closing of either. An end of one direction is passed on and leaves the other
- * open. Bytes that arrived before an end or a close are still delivered. Errors of a side are its end.
+ * Resolves when both streams are closed; closing either one closes the other. A half-close is forwarded and leaves the
+ * other direction open. Data that arrived before an end or close is still delivered. An error closes its stream.
  */
 export async function joinDuplexes(left: Duplex, right: Duplex): Promise<void> {
   await Promise.all([carry(left, right), carry(right, left)]);
@@ -29,8 +29,8 @@ function carry(from: Duplex, to: Duplex): Promise<void> {
 }
 
 /**
- * Ends a side gently. To destroy a socket at once would throw away what it has not sent; to destroy one with unread input makes the
- * kernel reset the connection, upon which the peer throws away what it has not read.
+ * Closes a stream gracefully. Destroying a socket at once would discard unsent data. With unread input, the kernel
+ * would also reset the connection, and the peer would discard what it has not read yet.
  */
 function leave(side: Duplex): void {
   if (side.destroyed) return;

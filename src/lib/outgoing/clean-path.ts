@@ -1,4 +1,7 @@
-/** A URL's path as Go's `path.Clean` leaves it, which is how Kubernetes calls webhooks: one slash at a time, no dots, none at the end. Pure. */
+/**
+ * Cleans a URL path like Go's `path.Clean`, as Kubernetes does for webhooks: removes repeated and trailing slashes, and
+ * resolves dot segments. Pure.
+ */
 export function cleanPath(path: string): string {
   const parts: string[] = [];
   for (const part of path.split('/')) {

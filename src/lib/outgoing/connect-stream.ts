@@ -1,4 +1,7 @@
-/** A connection for protocols that are not HTTP, with or without TLS. They never go through a proxy: those of the environment are for HTTP. */
+/**
+ * Opens a TCP or TLS connection for protocols other than HTTP. It never uses a proxy, because the proxy variables apply
+ * only to HTTP.
+ */
 import { isIP } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { dial, type Reach, secure } from './dial.ts';
@@ -9,13 +12,13 @@ const defaultConnectTimeoutMs = 10_000;
 export interface StreamOptions extends Reach {
   readonly host: string;
   readonly port: number;
-  /** With TLS, believing whom it says; without it in plain text. */
+  /** Enables TLS with these trust settings. If absent, the connection is unencrypted. */
   readonly tls?: Trust | undefined;
   /** The name that the certificate must have; default: the host. */
   readonly serverName?: string | undefined;
-  /** What is spoken inside of TLS (ALPN); default: nothing is said. */
+  /** The ALPN protocols to offer. Default: none. */
   readonly protocols?: readonly string[] | undefined;
-  /** TCP and TLS together. Default 10,000. */
+  /** The timeout for TCP and TLS setup together. Default: 10,000. */
   readonly connectTimeoutMs?: number | undefined;
 }
 

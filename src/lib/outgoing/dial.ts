@@ -1,4 +1,4 @@
-/** A connection to a host and port: straight, or through the proxy that the environment names. */
+/** Connects to a host and port, directly or through an HTTP proxy. */
 import { type BlockList, isIP, type LookupFunction } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
@@ -10,7 +10,9 @@ export interface Destination {
   readonly host: string;
   readonly port: number;
   readonly protocol: 'tcp' | 'udp';
-  /** A proxy makes the connection, so the route is only checked. The name may be one that only the proxy knows. */
+  /**
+   * Whether a proxy makes the connection, so that the route is only checked. The name may resolve only at the proxy.
+   */
   readonly isProxied?: boolean | undefined;
 }
 
@@ -20,17 +22,21 @@ export interface Route {
   readonly port: number;
 }
 
-/** What names mean and what may be reached, where that is not what the machine says. */
+/** Overrides name resolution, and restricts the addresses that may be reached. */
 export interface Reach {
-  /** Finds the address of a name; default: the system. */
+  /** Resolves host names. Default: the system resolver. */
   readonly lookup?: LookupFunction | undefined;
-  /** Addresses that are refused, whatever name leads there. Through a proxy, that one decides. */
+  /** Addresses that are refused, whichever name resolves to them. Not applied to connections through a proxy. */
   readonly forbidden?: BlockList | undefined;
-  /** Decides where a connection goes, in place of `lookup`. @throws Error for a destination that is not allowed */
+  /**
+   * Chooses the addresses and port for a destination, instead of `lookup`.
+   *
+   * @throws Error for a destination that is not allowed
+   */
   readonly route?: ((destination: Destination) => Promise<Route>) | undefined;
 }
 
-/** @throws Error of the system, or one that says what the proxy answered */
+/** @throws Error from the system, or with the proxy's response status */
 export async function dial(
   host: string,
   port: number,
@@ -40,7 +46,7 @@ export async function dial(
 ): Promise<Duplex> {
   if (route && !proxy) {
     const chosen = await route({ host, port, protocol: 'tcp' });
-    // The addresses that were checked are the ones that are dialed: a second lookup might give others.
+    // Dial exactly the addresses that were checked, because a second lookup might return others.
     const target = isIP(host) === 0 ? host : chosen.addresses[0]!;
     return dial(target, chosen.port, undefined, signal, { lookup: fixedLookup(chosen), forbidden });
   }
@@ -63,7 +69,7 @@ function fixedLookup({ addresses }: Route): LookupFunction {
     process.nextTick(() => (options.all ? callback(null, all) : callback(null, all[0]!.address, all[0]!.family)));
 }
 
-/** TLS over a connection that is there. */
+/** Starts TLS on an existing connection. */
 export async function secure(socket: Duplex, options: ConnectionOptions, signal: AbortSignal): Promise<Duplex> {
   try {
     return await connected(connectTls({ ALPNProtocols: ['http/1.1'], ...options, socket }), 'secureConnect', signal);
@@ -73,7 +79,7 @@ export async function secure(socket: Duplex, options: ConnectionOptions, signal:
   }
 }
 
-/** `Basic …` for the name and password in a proxy's URL. */
+/** Returns the `Proxy-Authorization` header for the credentials in a proxy URL. */
 export function proxyAuthorization({ username, password }: URL): Record<string, string> {
   if (username === '') return {};
   const pair = `${decodeURIComponent(username)}:${decodeURIComponent(password)}`;
@@ -81,7 +87,7 @@ export function proxyAuthorization({ username, password }: URL): Record<string, 
 }
 
 function connected(socket: Duplex, event: string, signal: AbortSignal): Promise<Duplex> {
-  // Whoever takes it over listens for errors only a moment later.
+  // Avoid an unhandled error before the caller attaches its own listener.
   socket.on('error', () => undefined);
   const { promise, resolve, reject } = Promise.withResolvers<Duplex>();
   const aborted = () => reject(signal.reason);

@@ -1,12 +1,12 @@
 /**
- * The certificates that this machine trusts, from where Go's programs (and so Kubernetes) look for them, besides those that Node.js brings along:
- * a company's own authority is in the former only, and a machine without any has the latter.
+ * Loads the root CAs from the locations that Go programs such as Kubernetes use, plus those bundled with Node.js. A
+ * company's private CA is only in the former, and a machine without a CA bundle has only the latter.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { getCACertificates } from 'node:tls';
 
-/** Of Debian, Fedora, openSUSE, RHEL and Alpine; the first that is there counts. */
+/** The bundle paths of Debian, Fedora, openSUSE, RHEL and Alpine. The first that exists is used. */
 const files = [
   '/etc/ssl/certs/ca-certificates.crt',
   '/etc/pki/tls/certs/ca-bundle.crt',
@@ -18,7 +18,7 @@ const files = [
 const folders = ['/etc/ssl/certs', '/etc/pki/tls/certs'];
 const certificate = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 
-/** PEM, each once. `SSL_CERT_FILE` and `SSL_CERT_DIR` name other places. */
+/** Returns the distinct certificates as PEM. `SSL_CERT_FILE` and `SSL_CERT_DIR` override the locations. */
 export function machineRoots(env: NodeJS.ProcessEnv = process.env): string[] {
   const found = new Set(getCACertificates('default').map((one) => one.trim()));
   const add = (text: string | undefined) => {
@@ -39,7 +39,7 @@ function contentOf(file: string): string | undefined {
   }
 }
 
-/** Without the names by hash under which OpenSSL finds the same files again. */
+/** Lists the files, skipping OpenSSL's hash-named links to the same certificates. */
 function namesIn(folder: string): string[] {
   try {
     return readdirSync(folder).filter((name) => !/^[0-9a-f]{8}\.\d+$/.test(name));

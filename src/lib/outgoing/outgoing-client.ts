@@ -1,6 +1,7 @@
 /**
- * The way out to services of others: webhooks, identity providers, storage. It believes whom the machine believes (or whom it is told to), goes through
- * the proxy that the environment names, keeps connections, and gives up on a service that cannot be reached or falls silent, not on one that is slow.
+ * The HTTP client for external services such as webhooks, identity providers and storage. It trusts the machine's CAs
+ * or the configured ones, honors the proxy variables and reuses connections. It times out on an unreachable or silent
+ * service, but not on a slow one.
  */
 import type { Agent as AgentType, ClientRequest, IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
@@ -17,17 +18,17 @@ const defaultSilenceMs = 60_000;
 const defaultMaxSockets = 32;
 const maxIdleSockets = 8;
 const keepAliveMs = 30_000;
-/** Of a body that is sent, so that it can be seen moving. */
+/** A request body is written in chunks of this size, so that the idle timeout sees progress. */
 const pieceBytes = 64 * 1024;
 
 export interface OutgoingOptions extends Trust, Reach {
-  /** Makes the connections instead of the network: to something inside of the cluster. */
+  /** Replaces the dialer, for example to reach a service inside the cluster. */
   readonly connect?: ((signal: AbortSignal) => Promise<Duplex>) | undefined;
-  /** At a time; more requests wait. Default 32. */
+  /** The maximum number of concurrent connections per host; further requests wait. Default: 32. */
   readonly maxSockets?: number | undefined;
-  /** TCP, proxy and TLS together. Default 10,000. */
+  /** The timeout for TCP, proxy and TLS setup together. Default: 10,000. */
   readonly connectTimeoutMs?: number | undefined;
-  /** Where proxies are named; default: that of the process. */
+  /** The source of the proxy variables. Default: `process.env`. */
   readonly env?: NodeJS.ProcessEnv | undefined;
 }
 
@@ -36,9 +37,9 @@ export interface OutgoingRequest {
   readonly url: URL;
   readonly headers?: Readonly<Record<string, string>> | undefined;
   readonly body?: Uint8Array | undefined;
-  /** Of the whole exchange, the answer's body too. */
+  /** Aborts the whole exchange, including the response body. */
   readonly signal?: AbortSignal | undefined;
-  /** The service may say and take nothing for so long. Default 60,000. */
+  /** The idle timeout: how long the service may neither send nor accept data. Default: 60,000. */
   readonly silenceMs?: number | undefined;
 }
 
@@ -49,11 +50,16 @@ export class OutgoingClient {
 
   constructor(options: OutgoingOptions = {}) {
     this.#options = options;
-    // What is no certificate is said at once. The machine's take a while to read, and may never be needed.
+    // Report invalid configured certificates immediately. The machine's CAs load lazily, because that is slow and may
+    // be unnecessary.
     if (options.ca !== undefined || options.identity) this.#context = trustContext(options);
   }
 
-  /** The answer, whatever its status. @throws Error with the system's code, or the signal's reason */
+  /**
+   * Returns the response, whatever its status.
+   *
+   * @throws Error with the system's code, or the signal's reason
+   */
   async send(outgoing: OutgoingRequest): Promise<IncomingMessage> {
     const { url } = outgoing;
     const { route } = this.#options;
@@ -66,7 +72,7 @@ export class OutgoingClient {
       try {
         return await answerTo(asked, outgoing);
       } catch (error) {
-        // A kept connection may have been closed by the other side just now: then nothing was asked.
+        // Retry once if the server had just closed a reused connection.
         if (attempt > 1 || !asked.reusedSocket || (error as { code?: string }).code !== 'ECONNRESET') throw error;
       }
     }
@@ -85,7 +91,7 @@ export class OutgoingClient {
     const proxy = this.#proxyOf(url);
     const isSecure = url.protocol === 'https:';
     const path = `${url.pathname}${url.search}`;
-    // Without TLS the proxy is asked for the whole URL.
+    // For plain HTTP, the request goes to the proxy with an absolute URL.
     const plainProxy = isSecure ? undefined : proxy;
     const at = plainProxy ?? url;
     const all: Record<string, string | number> = { host: url.host };
@@ -120,7 +126,7 @@ export class OutgoingClient {
     const late = Object.assign(new Error(`no connection within ${connectTimeoutMs / 1000} s`), { code: 'ETIMEDOUT' });
     const timer = setTimeout(() => limit.abort(late), connectTimeoutMs);
     try {
-      // Without TLS it is the proxy itself that is connected to.
+      // For plain HTTP through a proxy, `host` and `port` are those of the proxy.
       const reach = proxy ? { ...this.#options, route: undefined } : this.#options;
       const opening = connect?.(limit.signal) ?? dial(host, port, isSecure ? proxy : undefined, limit.signal, reach);
       const socket = await within(opening, limit.signal);
@@ -134,7 +140,7 @@ export class OutgoingClient {
   }
 }
 
-/** Also when whoever opens it does not heed the signal. */
+/** Rejects on abort even if the dialer ignores the signal, and destroys a socket that arrives late. */
 function within(opening: Promise<Duplex>, signal: AbortSignal): Promise<Duplex> {
   const late = new Promise<never>((_, reject) => {
     signal.addEventListener('abort', () => reject(signal.reason), { once: true });
@@ -146,7 +152,7 @@ function within(opening: Promise<Duplex>, signal: AbortSignal): Promise<Duplex> 
   return Promise.race([opening, late]);
 }
 
-/** Keeps connections that somebody else makes. */
+/** A keep-alive pool whose connections are created by a callback. */
 class OutgoingAgent extends Agent {
   readonly #connect: (host: string, port: number) => Promise<Duplex>;
 
@@ -180,7 +186,7 @@ function answerTo(
     asked.on('error', reject);
     asked.setTimeout(silenceMs);
     asked.on('timeout', () => {
-      // Nothing comes because nobody takes what is here.
+      // The socket is idle because the caller has not read the buffered data, so keep waiting.
       if (answer && answer.readableLength > 0) asked.setTimeout(silenceMs);
       else {
         const silent = new Error(`nothing was heard for ${silenceMs / 1000} s`);
@@ -210,7 +216,11 @@ function sendBody(asked: ClientRequest, body: Uint8Array): void {
   more();
 }
 
-/** The whole body. @throws Error when it is longer */
+/**
+ * Reads the whole body.
+ *
+ * @throws Error if it exceeds `maxBytes`
+ */
 export async function bodyOf(answer: IncomingMessage, maxBytes: number): Promise<Buffer> {
   const chunks: Buffer[] = [];
   let size = 0;

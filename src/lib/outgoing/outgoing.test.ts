@@ -1,4 +1,4 @@
-/** The way out, with services and a proxy that this process starts on this machine. */
+/** Tests the outgoing client against services and a proxy started in this process. */
 import 'reflect-metadata';
 import { webcrypto } from 'node:crypto';
 import { once } from 'node:events';
@@ -22,7 +22,7 @@ const clients: OutgoingClient[] = [];
 let intermediate: CertificateAuthority;
 let served: { certificatePem: string; keyPem: string };
 let url: URL;
-/** Host name, and what the header `x-user` said. */
+/** The host name and `x-user` header of each request. */
 const seen: string[] = [];
 
 async function serve(server: Server): Promise<number> {

@@ -1,15 +1,19 @@
 /**
- * The proxy that the environment names for a URL, by the rules of Go's programs: `HTTPS_PROXY`, `HTTP_PROXY`, and `NO_PROXY` with names (and all below
- * them), `.names` (only what is below), addresses, CIDR ranges, each but the last with a port if need be, and `*`. What is on this machine is never
- * reached through a proxy. Pure.
+ * Selects the proxy for a URL from `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`, by Go's rules. `NO_PROXY` accepts `*`,
+ * CIDR ranges, and, each with an optional port, IP addresses, `name` (including subdomains) and `.name` (subdomains
+ * only). Loopback destinations never use a proxy. Pure.
  */
 import { BlockList, isIP } from 'node:net';
 
-/** Undefined: none. @throws Error for a proxy of a kind that is not supported */
+/**
+ * Returns undefined if no proxy applies.
+ *
+ * @throws Error for an unsupported proxy scheme
+ */
 export function proxyOf(url: URL, env: NodeJS.ProcessEnv): URL | undefined {
   const name = url.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY';
   const value = env[name] || env[name.toLowerCase()];
-  // Of a CGI program, `HTTP_PROXY` is the header "Proxy" of whoever calls it.
+  // In a CGI program, `HTTP_PROXY` comes from the client's "Proxy" header and must not be trusted.
   if (!value || (name === 'HTTP_PROXY' && env.REQUEST_METHOD)) return undefined;
   const host = url.hostname.toLowerCase().replace(/^\[|\]$/g, '');
   const port = url.port || (url.protocol === 'https:' ? '443' : '80');

@@ -1,16 +1,20 @@
 export interface RetryPolicy {
-  /** In all. */
+  /** The total number of attempts, including the first. */
   readonly attempts: number;
   readonly firstPauseMs: number;
-  /** Each pause is so many times the one before. */
+  /** The factor by which each pause grows. */
   readonly factor: number;
-  /** Whether the same may go better in a moment. */
+  /** Whether the error is transient. */
   readonly isPassing: (error: unknown) => boolean;
-  /** No more attempts after it. */
+  /** Aborting it prevents further attempts. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Tries again what failed for a passing reason. @throws what the last attempt threw */
+/**
+ * Retries `run` after transient errors.
+ *
+ * @throws the error of the last attempt
+ */
 export async function retrying<T>(policy: RetryPolicy, run: () => Promise<T>): Promise<T> {
   const { attempts, factor, isPassing, signal } = policy;
   for (let attempt = 1, pauseMs = policy.firstPauseMs; ; attempt++, pauseMs *= factor) {

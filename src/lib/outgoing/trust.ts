@@ -1,4 +1,7 @@
-/** Whom a TLS client believes, by Go's rules: every certificate that is named may end a chain, an intermediate and a server's own too. */
+/**
+ * Builds the trust store of a TLS client by Go's rules: any listed certificate is a trust anchor, including an
+ * intermediate or the server's own.
+ */
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { machineRoots } from './machine-roots.ts';
 
@@ -9,20 +12,24 @@ export interface ClientIdentity {
 }
 
 export interface Trust {
-  /** PEM: only these are believed. Absent: the machine's. */
+  /** The only trusted certificates, as PEM. If absent, the machine's CAs are trusted. */
   readonly ca?: string | Buffer | undefined;
-  /** PEM: these are believed too. */
+  /** Certificates trusted in addition to the machine's CAs, as PEM. */
   readonly extraCa?: string | Buffer | undefined;
-  /** Who this side is. */
+  /** The client certificate and key. */
   readonly identity?: ClientIdentity | undefined;
 }
 
-/** Reading hundreds of certificates takes a while, so it is done once, and once for each identity. */
+/** Parsing hundreds of certificates is slow, so the roots and the contexts are cached. */
 let roots: string[] | undefined;
 let ofMachine: SecureContext | undefined;
 const ofIdentities = new WeakMap<Buffer, SecureContext>();
 
-/** For the option `secureContext`. @throws Error for something that is no PEM */
+/**
+ * Returns a value for the `secureContext` option.
+ *
+ * @throws Error for invalid PEM
+ */
 export function trustContext({ ca, extraCa, identity }: Trust = {}): SecureContext {
   const make = (trusted: (string | Buffer)[]) =>
     createSecureContext({

@@ -1,6 +1,6 @@
 /**
- * From then on, what this process has loaded can be imported again when its file is gone: Node.js keeps modules, but looks for the file of each new place that
- * names one.
+ * Lets this process import an already loaded module after its file has been deleted. Node.js caches modules, but still
+ * resolves the file for each new importer.
  */
 import { type ResolveFnOutput, registerHooks } from 'node:module';
 

@@ -10,7 +10,7 @@ child.once('spawn', () => console.log(child.pid));
 setInterval(() => {}, 1_000);
 `;
 
-/** Also true for what has ended but not been waited for. */
+/** A zombie process counts as not running. */
 function runs(pid: number): boolean {
   const stat = `/proc/${pid}/stat`;
   return existsSync(stat) && !/\) [ZX] /.test(readFileSync(stat, 'utf8'));

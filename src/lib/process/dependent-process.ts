@@ -1,6 +1,6 @@
 /**
- * A child process that ends with this one, also when this one is killed and cannot say so: the kernel kills it then (PR_SET_PDEATHSIG). For programs that
- * only watch something, and would go on for nobody. Without `setpriv` (util-linux) it is a child like any other.
+ * Spawns a child that the kernel kills when this process dies, even by SIGKILL (PR_SET_PDEATHSIG). Use it for watchers
+ * that would otherwise be orphaned. Without `setpriv` (util-linux) it is an ordinary child.
  */
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { accessSync, constants } from 'node:fs';
@@ -8,13 +8,16 @@ import type { Readable } from 'node:stream';
 
 const setpriv = '/usr/bin/setpriv';
 
-/** Its output comes through a pipe. Only for the main thread: it ends with the thread that began it. */
+/**
+ * The child's output is piped. Call this only on the main thread, because the child dies with the thread that spawned
+ * it.
+ */
 export function spawnDependent(program: string, args: readonly string[]): ChildProcessByStdio<null, Readable, null> {
   const [command, ...rest] = dependentCommand(program, args);
   return spawn(command, rest, { stdio: ['ignore', 'pipe', 'ignore'] });
 }
 
-/** What to start for a process that ends with the thread that starts it. */
+/** Returns the command line for a process that dies with the thread that spawns it. */
 export function dependentCommand(program: string, args: readonly string[]): [command: string, ...args: string[]] {
   return isThere(setpriv) ? [setpriv, '--pdeathsig', 'KILL', '--', program, ...args] : [program, ...args];
 }

@@ -22,17 +22,17 @@ export async function listProcesses(): Promise<ProcessEntry[]> {
   return entries;
 }
 
-/** Can wait for as long as the process hangs, for example on a frozen file system. */
+/** Can block for as long as the process hangs, for example on a frozen file system. */
 export async function readCommand(pid: number): Promise<string[]> {
   return (await readProcessFile(pid, 'cmdline')).split('\0');
 }
 
-/** Empty if the process has ended. */
+/** Returns an empty string if the process has exited. */
 export function readProcessFile(pid: number, name: string): Promise<string> {
   return readFile(`/proc/${pid}/${name}`, 'utf8').catch(() => '');
 }
 
-/** A process that has ended is no error. */
+/** Ignores a process that has already exited. */
 export function signalProcess(pid: number, signal: NodeJS.Signals): void {
   try {
     process.kill(pid, signal);
@@ -41,7 +41,7 @@ export function signalProcess(pid: number, signal: NodeJS.Signals): void {
   }
 }
 
-/** Kills the processes, and resolves to whether all of them ended in time. */
+/** Kills the processes, and resolves to whether all of them exited in time. */
 export async function endProcesses(pids: readonly number[], withinMs: number): Promise<boolean> {
   for (const pid of pids) signalProcess(pid, 'SIGKILL');
   const deadlineMs = performance.now() + withinMs;

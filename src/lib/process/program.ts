@@ -1,30 +1,30 @@
-/** The program that this process runs, the one that is installed in its place now, and beginning again as that one. */
+/** Compares the running program with the one now installed, and restarts the process as the installed one. */
 import { readFileSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { flushLog } from '../logger.ts';
 import { optionsForRestart } from '../runtime-tuning/runtime-flags.ts';
 
-/** In a checkout, members run from a program that was made of this module and what it needs (src/cli/host/member-program.ts). */
+/** In a checkout, members run from a bundle built from this module (src/cli/host/member-program.ts). */
 const memberSource = fileURLToPath(new URL('../../cli/member-main.ts', import.meta.url));
-/** `EX_TEMPFAIL`: where a process cannot start itself again, its supervisor should. */
+/** `EX_TEMPFAIL`, which asks the supervisor for a restart if the process cannot re-execute itself. */
 const restartExitCode = 75;
 const packageFile = new URL('../../../package.json', import.meta.url);
 
-/** As package.json says. */
+/** The version in package.json at startup. */
 export const programVersion: string = installedVersion();
 
 export interface ProgramState {
-  /** Of the running program. */
+  /** The version of the running program. */
   readonly version: string;
-  /** Of what lies on disk now. */
+  /** The version now on disk. */
   readonly installed: string;
-  /** Something was installed since this process began, be it of the same version. */
+  /** Whether the program was reinstalled after this process started, even with the same version. */
   readonly outdated: boolean;
 }
 
 export function programState(): ProgramState {
-  // Packages keep the times of their files: when one came to this disk only its inode says.
+  // Packages preserve modification times, so only the inode's ctime shows when a file was installed.
   const installedAtMs = statSync(packageFile).ctimeMs;
   return {
     version: programVersion,
@@ -37,7 +37,7 @@ function installedVersion(): string {
   return (JSON.parse(readFileSync(packageFile, 'utf8')) as { version: string }).version;
 }
 
-/** The quickest end there is: this process image is replaced, and the same process id begins anew with the same arguments. */
+/** Restarts as fast as possible: replaces the process image with `execve`, keeping the process ID and arguments. */
 export function beginAnew(): never {
   flushLog();
   if (process.execve && process.platform !== 'win32') {

@@ -1,10 +1,10 @@
 const shelfBytes = 64 * 1024;
-/** Larger ones get memory of their own. */
+/** Buffers larger than this fraction of a slab get their own allocation. */
 const maxPart = 1 / 4;
 
 /**
- * Copies of bytes that are to be kept for a while. Node.js cuts small Buffers out of pools of 64 KiB, and each that is kept keeps all of its pool. Here
- * only what was put down one after the other shares memory.
+ * Copies bytes that will be retained for a while. Node.js cuts small Buffers from 64 KiB pools, and one retained Buffer
+ * keeps its whole pool alive. Here only consecutive copies share memory.
  */
 export class BufferArena {
   #shelf = Buffer.alloc(0);
@@ -17,7 +17,7 @@ export class BufferArena {
     });
   }
 
-  /** `fill`: writes from the beginning of the memory that it gets, at most `length` bytes, and returns how many. */
+  /** `fill` writes at most `length` bytes at the start of `target`, and returns the number written. */
   write(length: number, fill: (target: Buffer) => number): Buffer {
     if (length > shelfBytes * maxPart) {
       const own = Buffer.allocUnsafeSlow(length);

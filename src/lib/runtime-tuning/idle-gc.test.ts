@@ -2,7 +2,10 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 
-/** Makes 20 MiB of old garbage, then asks while it works, in a quiet moment, and once more when nothing has changed. */
+/**
+ * Creates 20 MiB of old-generation garbage, then calls the collector while busy, while idle, and again when nothing has
+ * changed.
+ */
 const program = `
 import { setTimeout as sleep } from 'node:timers/promises';
 import { quietCollector } from ${JSON.stringify(join(import.meta.dirname, 'idle-gc.ts'))};

@@ -1,18 +1,18 @@
 /**
- * V8 looks for old garbage when the heap has grown by a share of what it was. A program that has worked and then has little to do does not get there for
- * hours and keeps its garbage. This collects it in a quiet moment, where Node.js was started with `--expose-gc`.
+ * Collects garbage while the process is idle, if Node.js was started with `--expose-gc`. V8 starts a major collection
+ * only after the heap has grown by some fraction, so a process that becomes idle keeps its garbage for hours.
  */
 
-/** Of one core, since the last call: above it there is work that must not wait. */
+/** The process counts as idle if it used at most this fraction of a core since the last call. */
 const quietShare = 0.1;
-/** Less is not worth the time. */
+/** The minimum heap growth that justifies a collection. */
 const worthBytes = 2 * 2 ** 20;
-/** A collection stops the program for about a millisecond per MiB that stays. */
+/** A collection pauses the program for about a millisecond per MiB of live data. */
 const largestKeptBytes = 64 * 2 ** 20;
-/** With its garbage. */
+/** The limit on the heap size including garbage. */
 const largestHeapBytes = 128 * 2 ** 20;
 
-/** To be called now and then; returns whether it has collected. */
+/** Returns a function to call periodically, which reports whether it ran a collection. */
 export function quietCollector(): () => boolean {
   const collect = globalThis.gc;
   let cpu = process.cpuUsage();
@@ -25,7 +25,7 @@ export function quietCollector(): () => boolean {
     cpu = process.cpuUsage();
     lookedMs = performance.now();
     const { heapUsed } = process.memoryUsage();
-    // V8 has collected meanwhile.
+    // V8 may have run its own collection since the last call.
     keptBytes = Math.min(keptBytes, heapUsed);
     const isLarge = keptBytes > largestKeptBytes || heapUsed > largestHeapBytes;
     if (share > quietShare || isLarge || heapUsed < keptBytes + worthBytes) return false;

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { loadMallocTrim } from './malloc-trim.ts';
 
-/** Prints how many MiB one call gives back when 15 of 16 blocks of 8 KiB (150 of 160 MiB) are free. */
+/** Prints how many MiB one call releases when 15 of every 16 blocks of 8 KiB (150 of 160 MiB) are free. */
 const program = `
 import { readFileSync } from 'node:fs';
 import { loadMallocTrim } from ${JSON.stringify(join(import.meta.dirname, 'malloc-trim.ts'))};
@@ -22,7 +22,7 @@ console.log(before - residentMiB(), kept.every((block) => block[8_191] === 1));
 
 test.runIf(loadMallocTrim())('trimming gives back what is free between blocks that are in use', () => {
   const args = ['--no-warnings', '--expose-gc', '--input-type=module', '--eval', program];
-  // The C library may give back by itself what is free at the end of its heap.
+  // Stop glibc from trimming the top of its heap automatically.
   const env = { ...process.env, MALLOC_TRIM_THRESHOLD_: `${2 ** 30}`, MALLOC_TOP_PAD_: '0' };
   const [mebibytes, intact] = execFileSync(process.execPath, args, { env }).toString().trim().split(' ');
   expect(Number(mebibytes)).toBeGreaterThan(50);

@@ -1,9 +1,10 @@
 /**
- * The C library keeps what was freed between blocks that are in use. `malloc_trim` gives whole free pages back to the system, of all threads; nothing
- * in JavaScript can ask for it but `node:ffi`, which Node.js has since 26. Without that, or without a glibc, nothing is done.
+ * glibc retains freed memory that lies between blocks in use. `malloc_trim` returns whole free pages of all threads to
+ * the system. It is called through `node:ffi`, which needs Node.js 26; without that or without glibc, nothing is
+ * trimmed.
  */
 
-/** Between two calls. One takes some milliseconds of the thread that makes it. */
+/** The interval between trims. Each one blocks the calling thread for a few milliseconds. */
 const intervalMs = 60_000;
 
 /** Trims now and once a minute, each time after `collect`. Call it in one thread of a long-running process. */
@@ -17,7 +18,7 @@ export function keepMallocTrimmed(collect?: () => void): void {
   setInterval(tidy, intervalMs).unref();
 }
 
-/** Undefined: there is none here. Otherwise: true when something was given back. */
+/** Returns undefined if `malloc_trim` is unavailable. The returned function reports whether it released memory. */
 export function loadMallocTrim(): (() => boolean) | undefined {
   try {
     const library = process
@@ -25,7 +26,7 @@ export function loadMallocTrim(): (() => boolean) | undefined {
       .dlopen(null, { malloc_trim: { arguments: ['uint64'], return: 'int32' } });
     return () => library.functions.malloc_trim(0n) === 1;
   } catch {
-    // An older Node.js, or a C library without this function: memory stays where it is.
+    // Node.js is too old, or the C library lacks this function.
     return undefined;
   }
 }

@@ -35,7 +35,7 @@ test('an unknown Node.js version gets documented flags only', () => {
     expect(process.allowedNodeEnvironmentFlags.has(flag), flag).toBe(true);
 });
 
-/** Many buffers pass through a thread with a small heap; prints the number of full collections. */
+/** Passes many buffers through a thread with a small heap, and prints the number of full collections. */
 const thread = `
   const { PerformanceObserver, constants } = await import('node:perf_hooks');
   const heap = Array.from({ length: 60_000 }, (_, number) => ({ number, list: [number] }));

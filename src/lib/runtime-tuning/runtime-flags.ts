@@ -7,7 +7,7 @@
 /** `hollow` is an agent that simulates many nodes. */
 export type RuntimeProfile = 'master' | 'agent' | 'hollow' | 'lb';
 
-/** Any value that is no profile, such as `none`, leaves the process as it was started. */
+/** Any value that is not a profile, such as `none`, leaves the process as it was started. */
 const profileVariable = 'TRIMAST_RUNTIME_PROFILE';
 
 interface Flag {
@@ -18,7 +18,8 @@ interface Flag {
 }
 
 const flags: readonly Flag[] = [
-  // Young generation, MiB: what a write allocates until it commits should die there. Agents allocate little.
+  // The young generation in MiB, sized so that a write's allocations die there before it commits. Agents allocate
+  // little.
   { flag: '--max-semi-space-size=16', profiles: ['master'] },
   { flag: '--max-semi-space-size=32', profiles: ['hollow'] },
   { flag: '--max-semi-space-size=4', profiles: ['lb'] },
@@ -30,7 +31,7 @@ const flags: readonly Flag[] = [
   // second, which delays heartbeats.
   { flag: '--initial-old-space-size=48', profiles: ['master'], nodeVersions: [24, 25, 26] },
   { flag: '--external-memory-accounted-in-global-limit', profiles: ['master', 'hollow'], nodeVersions: [26] },
-  // Compiled code is a large part of an agent, and an idle agent collects its garbage (quiet-collector.ts).
+  // Compiled code is a large part of an agent's memory, and an idle agent collects its garbage (idle-gc.ts).
   { flag: '--optimize-for-size', profiles: ['agent'], nodeVersions: [24, 25, 26] },
   { flag: '--expose-gc', profiles: ['agent'] },
 ];

@@ -14,7 +14,7 @@ test('only the thread that asks for it becomes urgent', async () => {
   const before = getPriority();
   const worker = new Worker(source, { eval: true });
   const [{ urgent, path }] = (await once(worker, 'message')) as [{ urgent: boolean; path: string }];
-  // Behind the name of the program, which may have spaces: state is field 3, nice is field 19.
+  // Parse after the program name, which may contain spaces: state is field 3, nice is field 19.
   const stat = readFileSync(`/proc/${path}/stat`, 'utf8');
   const nice = Number(stat.slice(stat.lastIndexOf(')') + 2).split(' ')[16]);
   await worker.terminate();

@@ -1,15 +1,18 @@
 /**
- * Linux schedules threads, not processes: one that others wait for can come before the rest of its process, and of the machine. For threads that do
- * little at a time, and late answers of which cost much: a heartbeat that comes late is an election.
+ * Raises the scheduling priority of one thread, which Linux allows. Use it for threads that do little work but are
+ * latency-sensitive: a late heartbeat causes an election.
  */
 import { readlinkSync } from 'node:fs';
 import { setPriority } from 'node:os';
 import { basename } from 'node:path';
 
-/** See nice(1); 0 is what everybody has, -20 the most. */
+/** See nice(1): 0 is the default, and -20 the highest priority. */
 const urgentNice = -10;
 
-/** Puts the calling thread before others. False: the system has no such thing, or does not allow it (it takes root or CAP_SYS_NICE). */
+/**
+ * Raises the calling thread's priority. Returns false if that is unsupported or not permitted (it needs root or
+ * CAP_SYS_NICE).
+ */
 export function makeThreadUrgent(): boolean {
   try {
     setPriority(threadId(), urgentNice);
@@ -19,5 +22,5 @@ export function makeThreadUrgent(): boolean {
   }
 }
 
-/** Calls of this kind that do not go through a pool are made by the thread itself. */
+/** The call must be synchronous, so that it runs on this thread and not in the thread pool. */
 const threadId = () => Number(basename(readlinkSync('/proc/thread-self')));

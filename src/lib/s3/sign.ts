@@ -10,7 +10,7 @@ export interface S3Credentials {
 export interface SignableRequest {
   readonly method: string;
   readonly host: string;
-  /** Decoded: each part is encoded here. */
+  /** The unencoded path; the signer encodes each segment. */
   readonly path: string;
   readonly query: Readonly<Record<string, string>>;
   readonly headers?: Readonly<Record<string, string>>;
@@ -44,7 +44,7 @@ export function encodeQuery(query: Readonly<Record<string, string>>): string {
     .join('&');
 }
 
-/** All headers to send, `authorization` among them. */
+/** Returns all headers to send, including `authorization`. */
 export function signRequest(
   request: SignableRequest,
   credentials: S3Credentials,

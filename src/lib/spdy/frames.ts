@@ -1,11 +1,10 @@
 /**
- * SPDY/3.1 frames on the wire (SPDY Protocol Draft 3.1, section 2.2), without their meaning.
+ * Encodes and decodes SPDY/3.1 frames (SPDY Protocol Draft 3.1, section 2.2).
  *
  *   control: 1 version(15)=3 type(16) flags(8) length(24) payload
  *   data:    0 streamId(31)           flags(8) length(24) payload
  *
- * A data frame is handed on as its bytes arrive, in as many pieces as the network made of it, so that its 24-bit length never
- * decides how much is buffered.
+ * A data frame is delivered in chunks as its bytes arrive, so its 24-bit length never determines how much is buffered.
  */
 import { HeaderCompressor, HeaderDecompressor, maxHeaderBlockBytes, type SpdyHeaders } from './header-block.ts';
 
@@ -57,7 +56,7 @@ interface OpenDataFrame {
   remainingBytes: number;
 }
 
-/** @throws Error from `push` when the peer breaks the protocol; the session is then beyond repair. */
+/** @throws Error from `push` if the peer violates the protocol; the session must then be closed. */
 export class FrameReader {
   readonly #decompressor = new HeaderDecompressor();
   #buffer: Buffer = Buffer.alloc(0);

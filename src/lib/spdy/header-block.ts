@@ -12,10 +12,10 @@
 import { constants, deflateRawSync, inflateRawSync } from 'node:zlib';
 import { headerDictionary, headerDictionaryAdler32 } from './dictionary.ts';
 
-/** Lower-case names; a name's several values as a list. */
+/** Names are lower-case. A header with several values is a list. */
 export type SpdyHeaders = Readonly<Record<string, string | readonly string[]>>;
 
-/** A peer whose headers are larger than this is cut off. */
+/** A larger header block ends the session. */
 export const maxHeaderBlockBytes = 64 * 1024;
 
 const windowBytes = 32 * 1024;
@@ -48,7 +48,7 @@ export class HeaderDecompressor {
   #window: Buffer = headerDictionary;
   #started = false;
 
-  /** @throws Error when the block is no valid zlib data, too large, or malformed; the session is then beyond repair. */
+  /** @throws Error if the block is invalid zlib data, too large, or malformed; the session must then be closed. */
   decompress(block: Buffer): Record<string, string> {
     let body = block;
     if (!this.#started) {
@@ -88,7 +88,7 @@ function encodePlain(headers: SpdyHeaders): Buffer {
   return Buffer.concat(parts);
 }
 
-/** Of several values the first is returned: no header that we read has more. */
+/** Returns only the first value of each header, since no header used here has more. */
 function decodePlain(plain: Buffer): Record<string, string> {
   let offset = 0;
   const take = (length: number): Buffer => {

@@ -1,30 +1,32 @@
 /**
  * One SPDY/3.1 session over any duplex byte stream: opens, accepts and carries streams.
  *
- * Flow control: we always grant the peer's streams credit as their data is consumed. Of the peers that matter, the common one (the SPDY
- * library of kubectl and of containerd) ignores credit in both directions: it never grants any and sends as it pleases. So
- * (1) the peer's windows bind us only once it has shown that it keeps them (a WINDOW_UPDATE or SETTINGS frame); until then only the
- * connection's own back-pressure does; and (2) a stream that holds `maxStreamBufferBytes` of unread data stops the reading of the whole
- * session until it is read or destroyed, which is the only way to stay bounded with such a peer.
+ * The session always grants flow-control credit as received data is consumed. However, the SPDY library of kubectl and
+ * containerd ignores flow control: it grants no credit and sends without limit. Therefore:
+ *
+ * 1. The peer's windows apply only after it has sent a WINDOW_UPDATE or SETTINGS frame. Until then, only the
+ *    connection's backpressure does.
+ * 2. A stream with `maxStreamBufferBytes` of unread data pauses the whole session until it is read or destroyed. This
+ *    is the only way to bound memory with such a peer.
  */
 import type { Duplex } from 'node:stream';
 import { type Frame, FrameReader, FrameWriter, resetStatus } from './frames.ts';
 import type { SpdyHeaders } from './header-block.ts';
 import { SpdyStream, type StreamPort } from './stream.ts';
 
-/** What both sides may send on a new stream before the first credit (section 2.6.8). */
+/** The initial flow-control window of a stream (section 2.6.8). */
 export const defaultWindowBytes = 64 * 1024;
 export const maxStreamBufferBytes = 1024 * 1024;
 export const maxStreamsPerSession = 1000;
-/** Control frames cannot wait for the connection as data does, so a peer that provokes them and never reads is cut off. */
+/** Control frames have no backpressure, so a peer that provokes them and never reads is disconnected. */
 const maxUnsentControlFrames = 20_000;
 
 export interface SpdySessionOptions {
   /** Clients open odd stream ids, servers even ones. */
   readonly role: 'client' | 'server';
   /**
-   * A stream that the peer opened. It is accepted (SYN_REPLY) after this returns, unless it was destroyed. Absent: the peer may open none.
-   * The owner must handle the stream's `error` event.
+   * Called for each stream that the peer opens. The stream is accepted (SYN_REPLY) after this returns, unless it was
+   * destroyed. The owner must handle its `error` event. If absent, the peer's streams are refused.
    */
   readonly onStream?: ((stream: SpdyStream) => void) | undefined;
 }
@@ -49,12 +51,12 @@ export class SpdySession {
     this.#connection = connection;
     this.#options = options;
     this.#nextStreamId = options.role === 'client' ? 1 : 2;
-    // Told to the streams and through `closed`; without a listener it would end the process.
+    // Errors reach the streams and `closed`. Without a listener, they would crash the process.
     connection.on('error', () => connection.destroy());
     connection.on('drain', () => this.#releaseDrainWaiters());
     connection.on('close', () => {
       this.#releaseDrainWaiters();
-      // While a full stream holds back the reading, a broken connection shows nowhere else.
+      // While a full stream pauses reading, this event is the only sign of a broken connection.
       if (!connection.readableEnded) this.#loseStreams(new Error('SPDY connection was lost'));
     });
     this.closed = this.#run();
@@ -69,17 +71,17 @@ export class SpdySession {
     return stream;
   }
 
-  /** The answer is not awaited; the use is that writing to a peer that has died makes the connection fail. */
+  /** Does not wait for the reply. The purpose is that writing to a dead peer makes the connection fail. */
   ping(id: number): void {
     if (this.#connection.writable) this.#connection.write(this.#writer.ping(id));
   }
 
-  /** Says goodbye and ends the connection after everything written so far. */
+  /** Sends GOAWAY and ends the connection after all pending writes. */
   close(): void {
     if (this.#connection.writable) this.#connection.end(this.#writer.goaway(this.#lastPeerStreamId));
   }
 
-  /** Drops the connection and its streams at once; to their owners they close without an error. */
+  /** Destroys the connection immediately. Its streams close without an error. */
   destroy(): void {
     this.#dropped = true;
     this.#connection.destroy();
@@ -122,7 +124,7 @@ export class SpdySession {
         this.#streams.get(frame.streamId)?.receiveReset(frame.status);
         return undefined;
       case 'ping':
-        // Ids of our own parity are answers to our pings (section 2.6.5).
+        // IDs of our own parity are replies to our pings (section 2.6.5).
         if (frame.id % 2 !== this.#nextStreamId % 2) this.#sendControl(this.#writer.ping(frame.id));
         return undefined;
       case 'window-update':
@@ -133,7 +135,7 @@ export class SpdySession {
         this.#applySettings(frame.initialWindowBytes);
         return undefined;
       case 'goaway':
-        // Open streams go on; the peer closes the connection when it is done, which then ends them in good order.
+        // Open streams continue, and end normally when the peer closes the connection.
         this.#peerSaidGoodbye = true;
         return undefined;
     }
@@ -160,7 +162,7 @@ export class SpdySession {
 
   #receiveData(frame: Extract<Frame, { type: 'data' }>): Promise<void> | undefined {
     const stream = this.#streams.get(frame.streamId);
-    // Data for a stream that we have reset is still under way for a while.
+    // Data may still be in flight for a stream that this side has reset.
     if (!stream) return undefined;
     const room = frame.data.length > 0 ? stream.receive(frame.data) : undefined;
     if (frame.fin) stream.receiveEnd();

@@ -8,10 +8,10 @@ import { resetStatus } from './frames.ts';
 /** Small enough that streams of a session take turns on the connection. */
 const maxDataFrameBytes = 32 * 1024;
 
-/** What a stream needs of its session. */
+/** The operations that a stream needs from its session. */
 export interface StreamPort {
   peerKeepsWindows(): boolean;
-  /** `done` is called when the connection takes more. */
+  /** `done` is called when the connection can accept more data. */
   sendData(data: Buffer, fin: boolean, done: (error?: Error) => void): void;
   sendReset(status: number): void;
   sendCredit(bytes: number): void;
@@ -19,7 +19,7 @@ export interface StreamPort {
 }
 
 export interface StreamLimits {
-  /** What the peer accepts before its first credit. */
+  /** The peer's initial flow-control window. */
   readonly sendWindowBytes: number;
   /** Unread bytes at which `receive` asks the session to wait. */
   readonly maxBufferBytes: number;
@@ -29,7 +29,7 @@ export interface StreamLimits {
 
 export class SpdyStream extends Duplex {
   readonly id: number;
-  /** Of the SYN_STREAM, lower-case; empty for streams that we opened. */
+  /** The SYN_STREAM headers with lower-case names; empty for locally opened streams. */
   readonly headers: Readonly<Record<string, string>>;
   readonly #port: StreamPort;
   readonly #limits: StreamLimits;
@@ -51,7 +51,9 @@ export class SpdyStream extends Duplex {
     this.#sendWindowBytes = limits.sendWindowBytes;
   }
 
-  /** Session only. The promise resolves when the stream has room again; `undefined` when it still has. */
+  /**
+   * Called by the session with data. If the buffer is full, returns a promise that resolves when there is space again.
+   */
   receive(data: Buffer): Promise<void> | undefined {
     if (this.destroyed || this.#peerEnded) return undefined;
     this.#receivedBytes += data.length;
@@ -62,14 +64,14 @@ export class SpdyStream extends Duplex {
     });
   }
 
-  /** Session only: FIN. */
+  /** Called by the session on FIN. */
   receiveEnd(): void {
     if (this.#peerEnded || this.destroyed) return;
     this.#peerEnded = true;
     this.push(null);
   }
 
-  /** Session only: RST_STREAM. After our own end it only means that the peer has nothing to say. */
+  /** Called by the session on RST_STREAM. After this side's FIN, it counts as a normal end. */
   receiveReset(status: number): void {
     if (this.#finSent) {
       this.receiveEnd();
@@ -79,14 +81,17 @@ export class SpdyStream extends Duplex {
     this.destroy(new Error(`SPDY stream ${this.id} was reset by the peer: status ${status}`));
   }
 
-  /** Session only: the connection is over, without a cause when we dropped it. What the peer had said in full can still be read. */
+  /**
+   * Called by the session when the connection ends; `cause` is undefined if this side dropped it. If the peer had sent
+   * FIN, its data stays readable.
+   */
   connectionLost(cause: Error | undefined): void {
     this.#peerGone = true;
     if (!this.#peerEnded) this.destroy(cause);
     this.#releaseRoom();
   }
 
-  /** Session only: WINDOW_UPDATE, or a change of the initial window, which may be negative. */
+  /** Called by the session on WINDOW_UPDATE or a change of the initial window. `bytes` may be negative. */
   grant(bytes: number): void {
     this.#sendWindowBytes += bytes;
     const resume = this.#onGrant;

@@ -1,16 +1,16 @@
 import { createServer } from 'node:net';
 import { ownHost } from './own-host.ts';
 
-// Below the ports that Linux gives to whoever asks for any (32768 and above), and above those that services have by custom.
+// The range is below Linux's ephemeral ports (32768 and up) and above the ports of common services.
 const first = 20_000;
 const last = 32_767;
 const count = last - first + 1;
-// Processes that ask for ports at a host which is not theirs alone begin at different ones.
+// Each process starts at a different port, in case several share a host address.
 let turn = process.pid * 64;
 
 /**
- * A port for a server that starts later, or goes and comes back. The system never gives it to somebody else in the meantime, not even to one
- * who listens at all addresses, and no two calls get the same.
+ * Returns a free port for a server that starts later or restarts. The kernel never assigns it as an ephemeral port, and
+ * consecutive calls return different ports.
  */
 export async function freePort(host: string = ownHost): Promise<number> {
   for (let tries = 0; tries < count; tries++) {

@@ -1,6 +1,6 @@
 /**
- * A loopback address of this test file alone, where the system has more than one for itself (Linux). A port that was free there stays free:
- * neither another test's server nor the local end of somebody's connection takes it, so a server can stop and come back at its address.
+ * A loopback address unique to this test process (on Linux). No other test's server and no outgoing connection takes a
+ * port on it, so a server can stop and restart at the same address.
  */
 export const ownHost: string =
   process.platform === 'linux'

@@ -1,11 +1,11 @@
-/** A server's side of a handshake: who may go on, and a line in the log about everybody else, with the reason. */
+/** The server side of the TLS handshake: admits or refuses a client, and logs each refusal with its reason. */
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { explainCertificate, withoutTime } from './certificate-problem.ts';
 import { exchangeNotes, notesProtocol } from './handshake-notes.ts';
 import { parseCertificates } from './pem.ts';
 
-/** The same again, from the same address, is told only once in this time. */
+/** The same message for the same address is logged at most once per interval. */
 const repeatMs = 60_000;
 const maxRemembered = 200;
 
@@ -13,10 +13,12 @@ interface Log {
   warn(fields: object, message: string): void;
 }
 
-/** For `tls.createServer`: clients must show a certificate, and `admitClient` is who judges it. */
+/** Options for `tls.createServer`: request a client certificate, and leave the decision to `admitClient`. */
 export const admission = { requestCert: true, rejectUnauthorized: false } as const;
 
-/** What is wrong with the certificate of this client; undefined: nothing. `ca`: PEM of the authorities that are trusted here. */
+/**
+ * Returns the problem with the client's certificate, or undefined if it is valid. `ca` is the PEM of the trusted CAs.
+ */
 export function clientProblem(socket: TLSSocket, ca: Buffer | string): string | undefined {
   if (socket.authorized) return undefined;
   return explainCertificate({
@@ -27,12 +29,12 @@ export function clientProblem(socket: TLSSocket, ca: Buffer | string): string | 
   });
 }
 
-/** Why a client with a valid certificate is refused all the same; undefined if it is not. */
+/** Returns the reason to refuse a client despite its valid certificate, or undefined to admit it. */
 export type ScreenClient = (socket: TLSSocket) => string | undefined;
 
-/** Tells apart what was told already. */
+/** Logs certificate refusals and suppresses repeats. */
 export class RefusalLog {
-  /** The server's own reasons for a refusal, which {@link admitClient} adds to those of TLS. */
+  /** An additional check that {@link admitClient} applies after certificate validation. */
   readonly screen: ScreenClient | undefined;
   readonly #logger: Log;
   readonly #toldMs = new Map<string, number>();
@@ -42,17 +44,17 @@ export class RefusalLog {
     this.screen = screen;
   }
 
-  /** `problem`: as {@link clientProblem} has it. */
+  /** Logs that this server refused a client. `problem` is the text from {@link clientProblem}. */
   refused(address: string | undefined, problem: string): void {
     this.#tell(address, problem, 'refused a client');
   }
 
-  /** The client did not take this server's certificate. */
+  /** Logs that a client rejected this server's certificate. */
   wasRefused(address: string | undefined, problem: string): void {
     this.#tell(address, problem, 'a client does not accept the certificate of this server');
   }
 
-  /** For `tlsClientError`: only what is about certificates; port scanners and broken connections are nobody's fault here. */
+  /** Handles `tlsClientError`. Logs only certificate alerts, not port scans or broken connections. */
   failed(address: string | undefined, error: Error): void {
     const alert = /alert (unknown ca|bad certificate|certificate \w+|unsupported certificate)/i.exec(
       error.message,
@@ -70,14 +72,17 @@ export class RefusalLog {
   }
 }
 
-/** For `secureConnection`. The problem of a client that must not be served; `'notes'` for a connection that is only about that, and is being dealt with. */
+/**
+ * Handles `secureConnection`. Returns undefined to admit the client, the reason to refuse it, or `'notes'` for a
+ * diagnostic connection (handshake-notes.ts), which this function then serves.
+ */
 export function admitClient(socket: TLSSocket, ca: Buffer | string, log: RefusalLog): string | undefined {
   const problem = clientProblem(socket, ca) ?? log.screen?.(socket);
   const address = (socket as Socket).remoteAddress;
   if (problem !== undefined) log.refused(address, problem);
   if (socket.alpnProtocol !== notesProtocol) return problem;
   void exchangeNotes(socket, { nowMs: Date.now(), problem }).then((note) => {
-    // What strangers write does not come into the log.
+    // Log the note only if the client is authenticated.
     if (note?.problem !== undefined && problem === undefined) log.wasRefused(address, note.problem);
   });
   return 'notes';

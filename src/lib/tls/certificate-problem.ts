@@ -1,26 +1,26 @@
-/** Says in words why a certificate is not accepted: which one it is, what is wrong with it, and what would be right. Pure. */
+/** Explains why a certificate is rejected: which certificate, what is wrong with it, and what was expected. Pure. */
 import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 
 export interface CertificateProblem {
-  /** What Node.js says: OpenSSL's name of the error, or ERR_TLS_CERT_ALTNAME_INVALID. */
+  /** The Node.js error code: OpenSSL's error name, or ERR_TLS_CERT_ALTNAME_INVALID. */
   readonly code: string;
-  /** Absent: none was shown. */
+  /** Undefined if the peer presented no certificate. */
   readonly certificate: X509Certificate | undefined;
-  /** Authorities that are trusted here. */
+  /** The trusted CAs. */
   readonly trusted: readonly X509Certificate[];
-  /** Whom the certificate should have named: a host or an address. */
+  /** The host name or address that the certificate should have named. */
   readonly host?: string | undefined;
   readonly nowMs: number;
 }
 
-/** `its certificate "system:node:worker-1" has expired: ...`, to be put behind who it is about. */
+/** Returns a clause to follow the peer's name, such as `its certificate "system:node:worker-1" has expired: ...`. */
 export function explainCertificate({ code, certificate, trusted, host, nowMs }: CertificateProblem): string {
   if (!certificate) return 'it shows no certificate';
   const its = `its certificate "${commonName(certificate.subject)}"`;
   const here = `here it is ${iso(nowMs)}`;
   const issuer = trusted.find((one) => certificate.checkIssued(one) && certificate.verify(one.publicKey));
-  // An authority that is over reports the same error as what it has signed.
+  // An expired CA causes the same error code as an expired certificate, so check both.
   for (const [one, whose] of [
     [certificate, its],
     [issuer, `the authority "${commonName(issuer?.subject ?? '')}", which signed ${its},`],
@@ -43,23 +43,23 @@ export function explainCertificate({ code, certificate, trusted, host, nowMs }: 
   return `${its} is not accepted: ${code}`;
 }
 
-/** Whether a connection failed because of the certificate of the other side. */
+/** Whether a connection failed because of the peer's certificate. */
 export function isCertificateError({ code = '' }: NodeJS.ErrnoException): boolean {
   return /CERT|SIGNATURE|INVALID_(CA|PURPOSE)/.test(code);
 }
 
-/** The same problem has the same text at any time. */
+/** Removes the current time from a problem's text, so that repeats compare equal. */
 export function withoutTime(problem: string): string {
   return problem.replace(/here it is [\d:.TZ-]+/g, '');
 }
 
-/** Of a subject as Node.js writes it: one attribute a line. */
+/** Extracts the CN from a subject in the Node.js format, which has one attribute per line. */
 export function commonName(subject: string): string {
   const found = subject.split('\n').find((line) => line.startsWith('CN='));
   return found ? found.slice('CN='.length) : subject.replaceAll('\n', ', ');
 }
 
-/** Addresses and names that it is valid for, as a list. */
+/** Returns the certificate's IP addresses and DNS names, comma-separated. */
 export function namesOf({ subjectAltName = '' }: X509Certificate): string {
   const names = subjectAltName
     .split(', ')

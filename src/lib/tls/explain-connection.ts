@@ -1,21 +1,23 @@
-/** The client's side: why a TLS connection to a server fails, in words, found out by one more connection that is only for that. */
+/** Explains on the client side why a TLS connection fails, by making one extra diagnostic connection. */
 import { connect, type PeerCertificate, type TLSSocket } from 'node:tls';
 import { explainCertificate, isCertificateError } from './certificate-problem.ts';
 import { exchangeNotes, notesProtocol } from './handshake-notes.ts';
 import { parseCertificates } from './pem.ts';
 
 const timeoutMs = 3_000;
-/** Clocks that differ by more are told. */
+/** A larger clock difference is included in the explanation. */
 const clockToleranceMs = 30_000;
 
 export interface ExplainOptions {
   readonly host: string;
   readonly port: number;
-  /** PEM, as the connection that failed had them. */
+  /** The PEM data that the failed connection used. */
   readonly ca: Buffer | string;
   readonly cert?: Buffer | string | undefined;
   readonly key?: Buffer | string | undefined;
-  /** Whether the server's certificate, which is of our CA, is that of who we mean. Default: it names the host. */
+  /**
+   * Checks that a certificate signed by the cluster CA belongs to the intended server. Default: it must name the host.
+   */
   readonly checkServer?: ((certificate: PeerCertificate) => Error | undefined) | undefined;
 }
 
@@ -24,14 +26,14 @@ export class CertificateRefusal extends Error {
   override readonly name = 'CertificateRefusal';
 }
 
-/** The same error, or one with the reason in words where a certificate is to blame. Asks the server once more. */
+/** For a certificate error, reconnects and returns an error that explains it. Other errors are returned unchanged. */
 export async function explained(error: Error, options: ExplainOptions): Promise<Error> {
   if (!isCertificateError(error)) return error;
   const reason = await explainConnection(options).catch(() => undefined);
   return reason === undefined ? error : new CertificateRefusal(reason, { cause: error });
 }
 
-/** Undefined when certificates are not the reason, or nobody answers. */
+/** Returns undefined if the certificates are fine or the server does not respond. */
 export async function explainConnection(options: ExplainOptions): Promise<string | undefined> {
   const { host, port, ca, cert, key, checkServer } = options;
   const address = `${host.includes(':') ? `[${host}]` : host}:${port}`;
@@ -76,7 +78,9 @@ function isSecure(socket: TLSSocket): Promise<boolean> {
   });
 }
 
-/** What is wrong with the certificate of the server at the other end; undefined: nothing. `ca`: PEM of the authorities that are trusted here. */
+/**
+ * Returns the problem with the server's certificate, or undefined if it is valid. `ca` is the PEM of the trusted CAs.
+ */
 export function serverProblem(socket: TLSSocket, ca: Buffer | string, host?: string): string | undefined {
   if (socket.authorized) return undefined;
   return explainCertificate({

@@ -1,9 +1,11 @@
 /**
- * After a connection has failed, both sides tell each other what they think of the other's certificate, on a connection of its own: TLS 1.3 lets a client
- * believe that all is well before the server has looked at its certificate, and Node.js ends refused connections without a word. So an agent can say "the
- * master does not take my certificate, it has expired", and the master's log says the same of whoever did not take its own.
+ * After a failed connection, both sides exchange their verdict on each other's certificate over a separate connection.
+ * This is needed because a TLS 1.3 client completes the handshake before the server checks its certificate, and Node.js
+ * closes refused connections silently. An agent can thus report that the master rejects its expired certificate, and
+ * the master can log a client's rejection.
  *
- * The connection is told by its ALPN protocol (RFC 7301). Each side sends one line of JSON: `{"nowMs": 0, "problem": "..."}`, no problem where there is none.
+ * The connection is identified by its ALPN protocol (RFC 7301). Each side sends one line of JSON: `{"nowMs": 0,
+ * "problem": "..."}`. `problem` is omitted if there is none.
  */
 import type { TLSSocket } from 'node:tls';
 
@@ -14,11 +16,11 @@ const timeoutMs = 2_000;
 
 export interface HandshakeNote {
   readonly nowMs: number;
-  /** What is wrong with the certificate of who reads this. */
+  /** The problem with the recipient's certificate. */
   readonly problem?: string | undefined;
 }
 
-/** Sends `own` and resolves with what the other side says; undefined when it says nothing that can be read. Ends the connection. */
+/** Sends `own`, closes the connection, and resolves with the peer's note, or undefined if there is no valid one. */
 export function exchangeNotes(socket: TLSSocket, own: HandshakeNote): Promise<HandshakeNote | undefined> {
   return new Promise((resolve) => {
     let text = '';
@@ -42,7 +44,7 @@ function parseNote(text: string): HandshakeNote | undefined {
   if (end < 0 || end > maxNoteBytes) return undefined;
   try {
     const { nowMs, problem } = JSON.parse(text.slice(0, end)) as Record<string, unknown>;
-    // It ends on somebody's terminal.
+    // Strip control characters, because the text is printed to a terminal.
     const plain = typeof problem === 'string' ? problem.replace(/\p{C}+/gu, ' ').slice(0, maxProblemLength) : undefined;
     return { nowMs: Number(nowMs), problem: plain };
   } catch {

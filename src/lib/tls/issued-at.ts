@@ -1,6 +1,7 @@
 /**
- * When a certificate's identity was first issued, which is what a revocation is compared with. The validity cannot say
- * so: it is backdated, counts in seconds, and moves with every renewal. So the serial number does:
+ * The time at which a certificate's identity was first issued, which revocations are compared with. The validity period
+ * is unsuitable: it is backdated, has second precision, and moves with every renewal. The serial number stores the time
+ * instead:
  *
  *   4 bytes   "TRI1"
  *   6 bytes   milliseconds since 1970, copied by renewals
@@ -12,24 +13,24 @@ const marker = '54524931';
 const timeDigits = 12;
 const randomLength = 10;
 const withTime = new RegExp(`^${marker}([0-9a-f]{${timeDigits}})[0-9a-f]{${2 * randomLength}}$`, 'i');
-/** What released versions wrote. */
+/** Matches the serial numbers of earlier releases, which contain no time. */
 const released = /^[4-7][0-9a-f]{31}$/i;
 
-/** Clocks of machines differ: a certificate is valid from a little before it was made. */
+/** Certificates are backdated by up to this much to tolerate clock skew. */
 const mostBackdateMs = 5 * 60_000;
-/** Of its life, for certificates that live for minutes. */
+/** Short-lived certificates are backdated by only this fraction of their lifetime. */
 const backdateShare = 1 / 10;
 
 export function backdateMs(lifeMs: number): number {
   return Math.min(mostBackdateMs, lifeMs * backdateShare);
 }
 
-/** When a certificate with this validity was made. */
+/** Returns the creation time of a certificate with this validity, by undoing the backdating. */
 export function madeAtMs(beginsMs: number, endsMs: number): number {
   return beginsMs + Math.min(mostBackdateMs, ((endsMs - beginsMs) * backdateShare) / (1 + backdateShare));
 }
 
-/** Hexadecimal. */
+/** Returns a hexadecimal serial number that records `issuedMs`. */
 export function serialIssuedAt(issuedMs: number): string {
   return (
     marker + Math.floor(issuedMs).toString(16).padStart(timeDigits, '0') + randomBytes(randomLength).toString('hex')
@@ -42,7 +43,7 @@ export interface DatedCertificate {
   readonly validTo: string;
 }
 
-/** For a certificate that another program signed, the earliest possible time. */
+/** Returns the issue time. For a certificate signed by another program, returns the earliest possible time. */
 export function issuedAtMs({ serialNumber, validFrom, validTo }: DatedCertificate): number {
   const time = withTime.exec(serialNumber)?.[1];
   if (time !== undefined) return Number.parseInt(time, 16);

@@ -1,7 +1,7 @@
 /**
- * A certificate and its key as files that change together, though no file system renames two at once. The new pair is written whole to `KEY.next` first, then
- * to the two files; whoever finds a pair that does not fit completes it from there. So a crash, or a look at the wrong moment, never finds half a pair.
- * Processes that share the files take turns.
+ * Replaces a certificate and its key as a unit, although two files cannot be renamed atomically. The new pair is first
+ * written to `KEY.next`, and then to the two files. A reader that finds a mismatched pair completes the replacement
+ * from `KEY.next`, so neither a crash nor a concurrent read yields half a pair. A lock file serializes writers.
  */
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
@@ -14,7 +14,7 @@ export interface PairFiles {
 }
 
 export interface Pair {
-  /** The certificate, and the authorities between it and the root. */
+  /** The certificate, followed by its intermediate CAs. */
   readonly certificatePem: string;
   readonly keyPem: string;
 }
@@ -28,7 +28,7 @@ export function writeDurably(path: string, content: string, mode: number): void 
   replaceFileSync(path, content, mode);
 }
 
-/** False: another process is writing them just now, or `unless` says that nothing is to be done any more. */
+/** Returns false without writing if the lock is held, or if `unless` returns true. */
 export function replacePair(files: PairFiles, pair: Pair, unless: () => boolean = () => false): boolean {
   const lock = `${files.keyFile}.lock`;
   if (!takeLock(lock)) return false;
@@ -51,12 +51,12 @@ export function settlePair(files: PairFiles): void {
   if (keyPem !== undefined) complete(files, { keyPem, certificatePem: text.replace(keyPem, '') });
 }
 
-/** Whether both are there and belong to each other. */
+/** Whether both files exist and the key matches the certificate. */
 export function pairFits({ certFile, keyFile }: PairFiles): boolean {
   try {
     return new X509Certificate(readFileSync(certFile)).checkPrivateKey(createPrivateKey(readFileSync(keyFile)));
   } catch {
-    // Missing or damaged.
+    // A file is missing or damaged.
     return false;
   }
 }
@@ -79,7 +79,7 @@ function takeLock(path: string): boolean {
     if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
   }
   const takenMs = statSync(path, { throwIfNoEntry: false })?.mtimeMs;
-  // The next attempt finds it free.
+  // Remove a stale lock, so that the next attempt succeeds.
   if (takenMs !== undefined && Math.abs(Date.now() - takenMs) > staleLockMs) rmSync(path, { force: true });
   return false;
 }

@@ -1,9 +1,9 @@
 /**
- * Certificates that are read again when their files change, so that they can be rotated while the program runs: new connections use the
- * new ones, existing connections go on. A pair that does not fit together (a rotation half done) or a file that cannot be read is
- * reported once and the last good certificates stay in use.
+ * Reloads certificates when their files change, so that they can be rotated without a restart. New connections use the
+ * new certificates, and existing ones continue. A mismatched pair or an unreadable file is reported once, and the last
+ * good certificates stay in use.
  *
- * Files are looked at every {@link refreshIntervalMs}, and only while a server or channel uses them.
+ * The files are polled every {@link refreshIntervalMs}, and only while a server or channel uses them.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
@@ -14,7 +14,7 @@ import { parseCertificates } from './pem.ts';
 
 export const refreshIntervalMs = 1_000;
 
-/** In PEM, by the names that node:tls has for them. */
+/** PEM data, under the option names of node:tls. */
 export interface IdentityPems {
   readonly ca: Buffer;
   readonly cert: Buffer;
@@ -30,7 +30,7 @@ interface Pems {
 type CaListener = grpc.experimental.CaCertificateUpdateListener;
 type IdentityListener = grpc.experimental.IdentityCertificateUpdateListener;
 
-/** @throws Error when a file is missing or the key is not that of the certificate. */
+/** @throws Error if a file is missing or the key does not match the certificate. */
 function read(files: TlsFiles): Pems {
   const { caFile, certFile, keyFile } = files;
   settlePair(files);
@@ -45,7 +45,7 @@ function read(files: TlsFiles): Pems {
   return pems;
 }
 
-/** Changes with every change of one of the files. */
+/** Returns a string that changes whenever one of the files changes. */
 function signature({ caFile, certFile, keyFile }: TlsFiles): string {
   const one = (file: string) => {
     const { mtimeMs, size, ino } = statSync(file, { throwIfNoEntry: false }) ?? { mtimeMs: 0, size: 0, ino: 0 };
@@ -64,7 +64,11 @@ export class ReloadingCertificates implements grpc.experimental.CertificateProvi
   #signature: string;
   #timer: NodeJS.Timeout | undefined;
 
-  /** `watches`: false when {@link refresh} is called after every change. @throws Error when the files cannot be used now. */
+  /**
+   * Set `watches` to false to disable polling if the caller runs {@link refresh} after every change.
+   *
+   * @throws Error if the files are unusable
+   */
   constructor(files: TlsFiles, onProblem: (message: string) => void = () => undefined, { watches = true } = {}) {
     this.#watches = watches;
     this.#files = files;
@@ -76,7 +80,7 @@ export class ReloadingCertificates implements grpc.experimental.CertificateProvi
   addCaCertificateListener(listener: CaListener): void {
     this.#caListeners.add(listener);
     this.#watch();
-    // Not at once: grpc-js listens first and is ready for the answer only afterwards.
+    // Defer the first update: grpc-js is ready for it only after it has registered the listener.
     process.nextTick(() => listener(this.#pems));
   }
 
@@ -96,13 +100,13 @@ export class ReloadingCertificates implements grpc.experimental.CertificateProvi
     this.#watch();
   }
 
-  /** As they are now, as far as somebody listens to changes. */
+  /** The certificates as last loaded. Files are polled only while there is a listener. */
   get current(): IdentityPems {
     const { caCertificate: ca, certificate: cert, privateKey: key } = this.#pems;
     return { ca, cert, key };
   }
 
-  /** Called with every change, until what is returned is called. */
+  /** Calls `listener` after every change. Returns a function that unsubscribes. */
   onChange(listener: (pems: IdentityPems) => void): () => void {
     const changed = () => listener(this.current);
     this.#identityListeners.add(changed);
@@ -110,7 +114,7 @@ export class ReloadingCertificates implements grpc.experimental.CertificateProvi
     return () => this.removeIdentityCertificateListener(changed);
   }
 
-  /** Looks at the files now. */
+  /** Reloads the files if they have changed. */
   refresh(): void {
     const found = signature(this.#files);
     if (found === this.#signature) return;

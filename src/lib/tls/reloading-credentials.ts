@@ -1,15 +1,18 @@
-/** What gRPC takes for certificates that are read again when their files change (reloading-certificates.ts). */
+/** gRPC credentials backed by reloading certificates (reloading-certificates.ts). */
 import type { SecureContext } from 'node:tls';
 import * as grpc from '@grpc/grpc-js';
 import { explainWith } from '../grpc/service.ts';
 import type { ReloadingCertificates } from './reloading-certificates.ts';
 
-/** As serverCredentials (../grpc/service.ts), and reloading. */
+/** Like `serverCredentials` (../grpc/service.ts), but with reloading certificates. */
 export function reloadingServerCredentials(certificates: ReloadingCertificates): grpc.ServerCredentials {
   return grpc.experimental.createCertificateProviderServerCredentials(certificates, certificates, true);
 }
 
-/** Mutual TLS, and reloading. `checkServerIdentity` decides about the server's certificate, which is one of our CA. */
+/**
+ * Mutual TLS with reloading certificates. `checkServerIdentity` checks the server's certificate after its chain is
+ * verified.
+ */
 export function reloadingClientCredentials(
   certificates: ReloadingCertificates,
   checkServerIdentity: NonNullable<grpc.VerifyOptions['checkServerIdentity']>,

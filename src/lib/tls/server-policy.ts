@@ -18,10 +18,10 @@ export interface ServerTlsOptions {
   readonly ciphers?: string;
 }
 
-/** What new clusters get. */
+/** The policy of new clusters. */
 export const defaultTlsPolicy: TlsPolicy = { minVersion: '1.2' };
 
-/** OpenSSL's names by IANA's, which Kubernetes' flags use. */
+/** Maps IANA names, which Kubernetes flags use, to OpenSSL names. */
 const strongSuites: Readonly<Record<string, string>> = {
   TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256: 'ECDHE-ECDSA-AES128-GCM-SHA256',
   TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256: 'ECDHE-RSA-AES128-GCM-SHA256',

@@ -1,6 +1,7 @@
 /**
- * `ca.crt`, the authorities that a member trusts. While one replaces another both are in it. Members of one machine may share the file, and hear of a change at
- * different moments: so authorities are added and taken out by name, and nobody writes the whole list as he last heard it.
+ * Updates `ca.crt`, the CAs that a member trusts. During a rotation it holds the old and the new CA. Members on one
+ * machine may share the file and learn of a change at different times, so each adds and removes individual CAs instead
+ * of overwriting the file with its own, possibly stale, list.
  */
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -8,9 +9,9 @@ import { writeDurably } from './pair-files.ts';
 import { splitCertificates } from './pem.ts';
 
 export interface TrustedAuthorities {
-  /** PEM. */
+  /** The CAs to add, as PEM. */
   readonly trust: string;
-  /** Fingerprints (SHA-256, as Node.js writes them) of those that are not trusted any more. */
+  /** The SHA-256 fingerprints, in the Node.js format, of the CAs to remove. */
   readonly drop: readonly string[];
 }
 
@@ -18,7 +19,7 @@ export function fingerprintsOf(pem: string | Buffer): string[] {
   return splitCertificates(pem).map((one) => new X509Certificate(one).fingerprint256);
 }
 
-/** What the file should hold. Pure. */
+/** Returns the new content of the file. Pure. */
 export function mergeAuthorities(present: string, { trust, drop }: TrustedAuthorities): string {
   const seen = new Set(drop);
   const kept = [...splitCertificates(present), ...splitCertificates(trust)].filter((one) => {
@@ -30,7 +31,7 @@ export function mergeAuthorities(present: string, { trust, drop }: TrustedAuthor
   return kept.join('');
 }
 
-/** True when the file was changed. It is never left without any authority. */
+/** Returns true if the file was changed. Never leaves it without a CA. */
 export function updateAuthorities(caFile: string, wanted: TrustedAuthorities): boolean {
   const present = readFileSync(caFile, 'utf8');
   const merged = mergeAuthorities(present, wanted);

@@ -1,12 +1,12 @@
-/** Why a text is no YAML, where its author cannot see it: what was copied from a web page or a chat. */
+/** Explains YAML errors that are hard to see, typically in text copied from a web page or a chat. */
 
 const unseen = /[\u00a0\u1680\u2000-\u200d\u202f\u205f\u2060\u3000]/;
 
-/** Undefined where the parser's own message says it. */
+/** Returns undefined if no such cause is found; the parser's own message then applies. */
 export function explainError(text: string): string | undefined {
   for (const [index, line] of text.split('\n').entries()) {
     if (line.startsWith('```')) return `line ${index + 1} is a fence of Markdown: leave such lines out`;
-    // Behind a key, a dash or the margin it takes the place of a space that means something.
+    // Check only where spaces are significant: in the indentation, and after a dash or key.
     const found = /^[\s-]*(?:[\w./-]+:)?/.exec(line)![0].length;
     const near = line.slice(0, found + 1);
     const character = unseen.exec(near)?.[0];

@@ -17,8 +17,8 @@ export function withLineFeeds(text: string): string {
 }
 
 /**
- * `parsed` is `withLineFeeds(original)`, perhaps with more indentation. False if a scalar cannot be corrected, which
- * is so for the folded style that kubectl never writes.
+ * `parsed` is `withLineFeeds(original)`, perhaps with more indentation. Returns false for a folded scalar, which cannot
+ * be corrected and which kubectl never writes.
  */
 export function restoreSeparators(documents: readonly Document[], parsed: string, original: string): boolean {
   const restored = replaceLineFeeds(parsed, original);

@@ -1,6 +1,6 @@
 /**
- * YAML as kubectl reads it: the `yaml` package finds the structure, what a scalar means is decided here (`resolve-scalar.ts`). For manifests, bodies of
- * requests, kubeconfigs and every other file that people also give to programs of Kubernetes.
+ * Reads YAML as kubectl does. The `yaml` package parses the structure, and `resolve-scalar.ts` interprets the scalars.
+ * Use it for manifests, request bodies, kubeconfigs and any other file that Kubernetes tools also read.
  */
 import {
   type Alias,
@@ -18,23 +18,30 @@ import { restoreSeparators, withLineFeeds } from './line-separators.ts';
 import { resolveScalar } from './resolve-scalar.ts';
 import { indentWrapped } from './wrapped-text.ts';
 
-/** Characters that aliases repeat: "billion laughs" end here, and honest manifests repeat some hundred lines. */
+/**
+ * The maximum number of characters that aliases may expand to. It stops "billion laughs" attacks; real manifests repeat
+ * a few hundred lines.
+ */
 const maxRepeated = 4_000_000;
-/** Characters that are read once more, altogether, for quoted text that is wrapped without indentation. */
+/** The maximum total of characters parsed while repairing quoted text that is wrapped without indentation. */
 const maxRead = 8_000_000;
-/** What a value costs beside its text. */
+/** The size charged per node, in addition to its text. */
 const nodeSize = 16;
 
 export interface YamlDocument {
   readonly value: unknown;
-  /** For whoever looks for repeated keys. */
+  /** The syntax tree, for callers that check for duplicate keys. */
   readonly contents: unknown;
 }
 
-/** Without those that hold nothing. @throws Error with a message that tells line and column */
+/**
+ * Parses all documents, skipping empty ones.
+ *
+ * @throws Error with the line and column
+ */
 export function readDocuments(text: string): YamlDocument[] {
   const documents: YamlDocument[] = [];
-  // A carriage return alone ends a line, too; the package knows it only before a line feed.
+  // A lone carriage return also ends a line, but the package recognizes it only before a line feed.
   const lines = text.replace(/\r(?!\n)/g, '\n');
   for (const document of parseWithSeparators(lines) ?? parse(lines).documents) {
     const error = document.errors[0];
@@ -54,7 +61,7 @@ function parseWithSeparators(text: string): Parsed | undefined {
   return restoreSeparators(documents as Document[], source, text) ? documents : undefined;
 }
 
-/** `source`: the text after repairs, which the documents' ranges refer to. */
+/** The returned `source` is the text after repairs, which the documents' ranges refer to. */
 function parse(text: string): { documents: Parsed; source: string } {
   let source = text;
   let documents: Parsed;
@@ -66,14 +73,18 @@ function parse(text: string): { documents: Parsed; source: string } {
     read += lines.length;
     repaired = undefined;
     if (read + lines.length > maxRead) break;
-    // One in each document, from the end, so that places before it stay what they are.
+    // Repair one error per document, last document first, so that earlier offsets stay valid.
     for (const { errors } of documents.toReversed())
       for (const error of errors.slice(0, 1)) repaired = indentWrapped(repaired ?? lines, error) ?? repaired;
   }
   return { documents: documents!, source };
 }
 
-/** The first document; null where there is none. @throws Error with a message that tells line and column */
+/**
+ * Returns the first document, or null if there is none.
+ *
+ * @throws Error with the line and column
+ */
 export function readYaml(text: string): unknown {
   return readDocuments(text)[0]?.value ?? null;
 }
@@ -83,9 +94,9 @@ type Parsed = ReturnType<typeof parseAllDocuments>;
 
 class Reader {
   readonly #contents: Tree;
-  /** An alias means the last node before it that has its anchor. */
+  /** Maps each alias to the last preceding node with its anchor. */
   readonly #targets = new Map<Alias, Node>();
-  /** Aliases whose content is being read. */
+  /** The alias targets that are currently being expanded. */
   readonly #open = new Set<Node>();
   #repeated = 0;
 
@@ -131,7 +142,7 @@ class Reader {
     throw new Error('yaml: a value of an unknown kind');
   }
 
-  /** In the order of the text: what is merged in takes the place of keys above it, and gives way to those below. */
+  /** Adds entries in document order: merged keys override the keys above them, and are overridden by those below. */
   #fill(entries: Map<string, unknown>, node: Tree): void {
     if (isAlias(node)) {
       this.#aliased(node, (target) => this.#fill(entries, target));
@@ -145,7 +156,7 @@ class Reader {
   }
 
   #merge(entries: Map<string, unknown>, value: Tree): void {
-    // The first of several counts most.
+    // In a list of merges, the first has the highest precedence.
     if (isSeq(value)) for (const item of value.items.toReversed()) this.#fill(entries, item as Tree);
     else this.#fill(entries, value);
   }
@@ -185,9 +196,9 @@ const kinds: Readonly<Record<string, (value: unknown) => boolean>> = {
   null: (value) => value === null,
 };
 
-/** @throws Error for a value that JSON does not have, or that is not what its tag says */
+/** @throws Error for a value that JSON cannot represent, or that does not match its tag */
 function readScalar({ value, type, tag }: Scalar): unknown {
-  // The package decodes this one by itself.
+  // The package has already decoded a !!binary scalar.
   if (value instanceof Uint8Array) return new TextDecoder().decode(value);
   const text = String(value ?? '');
   const kind = tag?.replace('tag:yaml.org,2002:', '');

@@ -1,6 +1,7 @@
 /**
- * What a plain scalar means to kubectl and to every Go program of Kubernetes. Their library reads YAML 1.1 as go-yaml v2 understood it: `yes` is true, `0400`
- * and `0o400` are 256, but times of day and dates are text. Others who read the same files must find the same values.
+ * Resolves plain scalars like kubectl and the other Kubernetes programs, which read YAML 1.1 as go-yaml v2 does: `yes`
+ * is true, `0400` and `0o400` are 256, but times of day and dates are strings. The same file must yield the same values
+ * here.
  */
 
 const words: Readonly<Record<string, boolean | null>> = Object.fromEntries([
@@ -17,10 +18,10 @@ const notNumbers: Readonly<Record<string, number>> = Object.fromEntries([
 ]);
 const integer = /^[-+]?(?:0[xX][0-9a-fA-F]+|0[bB][01]+|0[oO]?[0-7]+|0|[1-9][0-9]*)$/;
 const float = /^[-+]?(?:\.[0-9]+|[0-9]+(?:\.[0-9]*)?)(?:[eE][-+]?[0-9]+)?$/;
-/** A number beyond 64 bits is none of an integer's. */
+/** A number outside the 64-bit range is not read as an integer. */
 const integerLimits = { least: -(2n ** 63n), most: 2n ** 64n - 1n };
 
-/** `no`, `No` and `NO`, but not `nO`. */
+/** Returns the accepted spellings: `no`, `No` and `NO`, but not `nO`. */
 function spellings<T>(value: T, ...names: readonly string[]): [string, T][] {
   return names.flatMap((name) => {
     const letters = name.search(/[a-z]/);
@@ -36,7 +37,7 @@ export function resolveScalar(text: string): Scalar {
   if (Object.hasOwn(notNumbers, text)) return notNumbers[text]!;
   if (!/^[-+.0-9]/.test(text)) return text;
   const digits = text.replaceAll('_', '');
-  // A point in front is only ever a float's, and there underscores do not count.
+  // A leading dot can only start a float, and underscores are not allowed in that form.
   if (text.startsWith('.')) return readFloat(text) ?? text;
   if (integer.test(digits)) {
     const value = readInteger(digits);
@@ -45,7 +46,7 @@ export function resolveScalar(text: string): Scalar {
   return readFloat(digits) ?? text;
 }
 
-/** What is too large for one is a text, like the hash `2e848593`. */
+/** Returns undefined on overflow, so that a hash like `2e848593` stays a string. */
 function readFloat(text: string): number | undefined {
   const value = float.test(text) ? Number(text) : Number.NaN;
   return Number.isFinite(value) ? value : undefined;
@@ -58,10 +59,13 @@ function readInteger(text: string): bigint {
   return sign === '-' ? -size : size;
 }
 
-/** To older readers such texts are numbers with 60 as their base: they are written with quotes. */
+/** Some YAML 1.1 parsers read such strings as base-60 numbers, so they are written with quotes. */
 const sexagesimal = /^[-+]?[0-9][0-9_]*(?::[0-5]?[0-9])+(?:\.[0-9_]*)?$/;
 
-/** True when the text, written without quotes, is the same text to whoever reads it; to some a number may be too large for one. */
+/**
+ * Whether every parser reads the unquoted text as the same string, including parsers that turn huge numbers into
+ * infinity.
+ */
 export function staysText(text: string): boolean {
   const isNumber = sexagesimal.test(text) || float.test(text);
   return text !== '<<' && text !== '=' && typeof resolveScalar(text) === 'string' && !isNumber;

@@ -1,10 +1,10 @@
 /**
- * Quoted text that goes on in the next line may begin there at any column for Go's library, and so for kubectl; the `yaml` package ends it where the line is
- * not indented. Generated definitions are full of it.
+ * go-yaml, and therefore kubectl, lets a quoted scalar continue on the next line at any column. The `yaml` package ends
+ * it at an unindented line. Generated CRDs often contain such scalars.
  */
 import type { YAMLParseError } from 'yaml';
 
-/** The text with the lines indented among which the package has ended a scalar; undefined where that is not what is wrong. */
+/** Returns the text with the scalar's continuation lines indented, or undefined if the error has another cause. */
 export function indentWrapped(text: string, { code, message, pos: [end] }: YAMLParseError): string | undefined {
   const quote = /^Missing closing (['"])quote/.exec(message)?.[1];
   if (code !== 'MISSING_CHAR' || quote === undefined) return undefined;
@@ -16,7 +16,7 @@ export function indentWrapped(text: string, { code, message, pos: [end] }: YAMLP
   return text.slice(0, start) + wrapped + text.slice(last);
 }
 
-/** Before `end`, where the scalar has not been closed yet. */
+/** Finds the opening quote of the scalar that is still unclosed at `end`. */
 function opening(text: string, quote: string, end: number): number {
   let at = text.lastIndexOf(quote, end - 1);
   while (at > 0) {

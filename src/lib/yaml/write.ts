@@ -1,4 +1,4 @@
-/** YAML that kubectl reads as the same values: a text that it would take for something else is written with quotes. */
+/** Writes YAML that kubectl reads back as the same values, by quoting strings that it would read as another type. */
 import { Document, isScalar, visit } from 'yaml';
 import { staysText } from './resolve-scalar.ts';
 
@@ -16,7 +16,7 @@ export function writeYaml(value: unknown): string {
       if (needsQuotes(node.value)) node.type = 'QUOTE_DOUBLE';
     },
   });
-  // Lists lie at the column of their key, and long lines stay one, as in what Kubernetes writes.
+  // Like Kubernetes, do not indent lists under their key, and do not fold long lines.
   const text = document.toString({
     indentSeq: false,
     lineWidth: 0,
