@@ -4,7 +4,7 @@ import { maxChildren } from './metric.ts';
 import { addProcessMetrics } from './process-metrics.ts';
 import { MetricsRegistry } from './registry.ts';
 
-test('the text form has help, type, escaped labels and cumulated buckets', () => {
+test('the text format has help, type, escaped labels and cumulative buckets', () => {
   const registry = new MetricsRegistry();
   const counter = registry.counter({ name: 'b_total', help: 'Bs.', labels: ['verb', 'code'] });
   counter.with('GET', '200').add();
@@ -31,14 +31,14 @@ c 5
 `);
 });
 
-test('label sets are bounded: what is too much is counted together', () => {
+test('label sets beyond the limit are counted under "other"', () => {
   const registry = new MetricsRegistry();
   const counter = registry.counter({ name: 'x', help: 'X.', labels: ['l'] });
   for (let index = 0; index < maxChildren + 10; index++) counter.with(String(index)).add();
   expect(registry.text()).toContain('x{l="other"} 10\n');
 });
 
-test('a process tells its memory, CPU time and start', () => {
+test('process metrics report memory, CPU time and start time', () => {
   const registry = new MetricsRegistry();
   addProcessMetrics(registry);
   const value = (name: string) => Number(new RegExp(`^${name} (.+)$`, 'm').exec(registry.text())?.[1]);
@@ -47,7 +47,7 @@ test('a process tells its memory, CPU time and start', () => {
   expect(value('process_start_time_seconds')).toBeLessThanOrEqual(Date.now() / 1000);
 });
 
-test('health checks are told as they are and counted', () => {
+test('health metrics report the latest result and count all results', () => {
   const health = new HealthMetrics();
   health.text([{ name: 'raft', type: 'readyz', ok: false }]);
   const lines = health.text([{ name: 'raft', type: 'readyz', ok: true }]).split('\n');

@@ -41,7 +41,7 @@ const values = fc.letrec((tie) => ({
   ),
 })).value;
 
-test('what is written is read, in whatever pieces it comes', () => {
+test('round-trips values however the stream is split into chunks', () => {
   const property = fc.property(fc.array(values), fc.infiniteStream(fc.integer({ min: 1, max: 50 })), (all, sizes) => {
     const bytes = encode(...all);
     const frames = new MsgpackFrames(1 << 20);
@@ -69,7 +69,7 @@ test.each<[string, MsgpackValue]>([
   ['c403010203', Buffer.from([1, 2, 3])],
   ['d7000000000100000002', { extension: 0, bytes: Buffer.from([0, 0, 0, 1, 0, 0, 0, 2]) }],
   ['c7080000000001 00000002'.replace(' ', ''), { extension: 0, bytes: Buffer.from([0, 0, 0, 1, 0, 0, 0, 2]) }],
-])('%s is read', (hex, expected) => {
+])('decodes %s', (hex, expected) => {
   const bytes = Buffer.from(hex, 'hex');
   const [frame] = new MsgpackFrames(100).push(bytes);
   expect(frame).toEqual(bytes);
@@ -79,19 +79,19 @@ test.each<[string, MsgpackValue]>([
   );
 });
 
-describe('what is refused', () => {
-  test('a message above the limit, as soon as it says how long it is', () => {
+describe('hostile input', () => {
+  test('an oversized message is rejected as soon as its length is known', () => {
     expect(() => [...new MsgpackFrames(1_000).push(Buffer.from('c600100000', 'hex'))]).toThrow(
       'larger than 1000 bytes',
     );
   });
 
-  test('values too deep within each other, and such as end too early', () => {
+  test('deeply nested and truncated values are rejected', () => {
     expect(() => new MsgpackReader(Buffer.alloc(1_000, 0x91)).read()).toThrow('within each other');
     expect(() => new MsgpackReader(Buffer.from('a561', 'hex')).read()).toThrow('end within a value');
   });
 
-  test('`__proto__` is a name like any other', () => {
+  test('`__proto__` is decoded as an ordinary key', () => {
     const value = new MsgpackReader(encode(JSON.parse('{"__proto__": {"admin": true}}'))).read();
     expect((value as { admin?: boolean }).admin).toBeUndefined();
     expect(JSON.stringify(value)).toBe('{"__proto__":{"admin":true}}');

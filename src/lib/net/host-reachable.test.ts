@@ -4,7 +4,7 @@ import { freePort } from '../testing/free-port.ts';
 import { ownHost } from '../testing/own-host.ts';
 import { hostAnswers } from './host-reachable.ts';
 
-it('who listens answers, and so does a host where nobody listens', async () => {
+it('a host counts as reachable whether it accepts or refuses the connection', async () => {
   const server = createServer((socket) => socket.on('error', () => undefined));
   const port = await freePort();
   await new Promise<void>((resolve) => server.listen(port, ownHost, resolve));
@@ -13,7 +13,7 @@ it('who listens answers, and so does a host where nobody listens', async () => {
   expect(await hostAnswers(ownHost, port, 5_000)).toBe(true);
 });
 
-it('a process that was busy for longer than the limit still sees the answer', async () => {
+it('sees the connection succeed even if the process was busy past the timeout', async () => {
   const server = createServer((socket) => socket.on('error', () => undefined));
   const port = await new Promise<number>((resolve) =>
     server.listen(0, '127.0.0.1', () => resolve((server.address() as { port: number }).port)),

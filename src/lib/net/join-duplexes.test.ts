@@ -42,7 +42,7 @@ test('everything sent before a close is delivered, also to a side that keeps sen
   expect([client.near.destroyed, agent.near.destroyed]).toEqual([true, true]);
 });
 
-test('an end of one direction leaves the other open', async () => {
+test('a half-close leaves the other direction open', async () => {
   const client = await connection(true);
   const agent = await connection(true);
   const joined = joinDuplexes(client.near, agent.near);

@@ -74,20 +74,20 @@ async function ask(options: OutgoingOptions, at = url, more: { silenceMs?: numbe
   return String(await bodyOf(answer, 100));
 }
 
-describe('who is believed', () => {
-  test('a bundle of only an intermediate certificate, or of the server’s own', async () => {
+describe('server trust', () => {
+  test('accepts a bundle with only an intermediate certificate, or only the server’s certificate', async () => {
     expect(await ask({ ca: intermediate.certificatePem })).toBe('hello');
     expect(await ask({ ca: served.certificatePem })).toBe('hello');
     expect(seen).toEqual(['127.0.0.1 josé 张三', '127.0.0.1 josé 张三']);
   });
 
-  test('nobody else, but for whom is named besides the machine’s', async () => {
+  test('rejects an unknown CA, and accepts it as extraCa', async () => {
     await expect(ask({ ca: (await createCa('other')).certificatePem })).rejects.toThrow('certificate');
     await expect(ask({})).rejects.toThrow('certificate');
     expect(await ask({ extraCa: intermediate.certificatePem })).toBe('hello');
   });
 
-  test('the machine’s authorities are those of its files and folders, with those of Node.js', () => {
+  test('machineRoots combines the CA file, the CA directories and the CAs of Node.js', () => {
     const dir = mkdtempSync(join(tmpdir(), 'trimast-roots-'));
     try {
       writeFileSync(join(dir, 'all.crt'), `# company\n${intermediate.certificatePem}\n`);
@@ -125,14 +125,14 @@ describe('proxies', () => {
     expect(proxyOf(new URL(target), env)?.origin).toBe(expected);
   });
 
-  test('names in lower case count too, `*` is everything, and other kinds are refused', () => {
+  test('accepts lower-case variables and NO_PROXY=*, and rejects unsupported proxy schemes', () => {
     const target = new URL('https://a.example');
     expect(proxyOf(target, { https_proxy: 'http://u:p@q:2' })?.host).toBe('q:2');
     expect(proxyOf(target, { HTTPS_PROXY: 'p:1', no_proxy: '*' })).toBeUndefined();
     expect(() => proxyOf(target, { HTTPS_PROXY: 'socks5://p:1' })).toThrow('socks5');
   });
 
-  test('a service is asked through the one that is named, and a plain one by its whole URL', async () => {
+  test('tunnels HTTPS through the proxy, and sends plain HTTP with an absolute URL', async () => {
     const asked: string[] = [];
     const proxy = createPlainServer((request, response) => {
       asked.push(`${request.method} ${request.url}`);
@@ -154,7 +154,7 @@ describe('proxies', () => {
 });
 
 describe('limits', () => {
-  test('a service that is slow is waited for, one that falls silent is not', async () => {
+  test('waits for a slow service, but times out on a silent one', async () => {
     const port = await serve(
       createPlainServer(async (request, response) => {
         for (let piece = 0; piece < 8; piece++) {
@@ -169,13 +169,13 @@ describe('limits', () => {
     await expect(ask({}, at('/silent'), { silenceMs: 500 })).rejects.toThrow('nothing was heard for 0.5 s');
   });
 
-  test('one that cannot be reached is given up', async () => {
+  test('times out on an unreachable service', async () => {
     const never = () => new Promise<never>(() => undefined);
     await expect(ask({ connect: never, connectTimeoutMs: 20 })).rejects.toMatchObject({ code: 'ETIMEDOUT' });
   });
 });
 
-test('names are looked up as one is told, and forbidden addresses are not reached by any name', async () => {
+test('uses a custom lookup, and refuses forbidden addresses under any name', async () => {
   const asked: string[] = [];
   const lookup: LookupFunction = (name, { all }, callback) => {
     asked.push(name);

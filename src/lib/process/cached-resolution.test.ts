@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 
-test('a module is found again from another place when its file is gone; what was never loaded is not', () => {
+test('a loaded module can be imported again after its file is deleted, but an unloaded one cannot', () => {
   const folder = mkdtempSync(join(tmpdir(), 'trimast-find-'));
   const quoted = JSON.stringify;
   const files = {

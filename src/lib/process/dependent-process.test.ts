@@ -16,7 +16,7 @@ function runs(pid: number): boolean {
   return existsSync(stat) && !/\) [ZX] /.test(readFileSync(stat, 'utf8'));
 }
 
-it.skipIf(!existsSync('/usr/bin/setpriv'))('a dependent process goes with a parent that is killed', async () => {
+it.skipIf(!existsSync('/usr/bin/setpriv'))('a dependent process exits when its parent is killed', async () => {
   const parent = spawn(process.execPath, ['--input-type=module-typescript', '-e', program], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { BufferArena } from './buffer-arena.ts';
 
-test('copies stay as they were, and take little more memory than they are long', () => {
+test('copies are independent of their source and waste little memory', () => {
   const shelf = new BufferArena();
   const texts = Array.from({ length: 2_000 }, (_, index) => `${index} `.repeat(1 + (index % 50)));
   const copies = texts.map((text) => {
@@ -16,7 +16,7 @@ test('copies stay as they were, and take little more memory than they are long',
   expect(held).toBeLessThan(length * 1.1 + 64 * 1024);
 });
 
-test('a large one has memory of its own', () => {
+test('a large copy gets its own allocation', () => {
   const shelf = new BufferArena();
   expect(shelf.put(Buffer.alloc(100_000, 1)).buffer.byteLength).toBe(100_000);
   expect(shelf.put(new Uint8Array()).length).toBe(0);

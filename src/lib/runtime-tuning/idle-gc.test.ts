@@ -22,7 +22,7 @@ answers.push(collector());
 console.log(JSON.stringify(answers));
 `;
 
-test('garbage goes in a quiet moment, and only when there is some', () => {
+test('collects only when the process is idle and there is garbage', () => {
   const args = ['--no-warnings', '--expose-gc', '--input-type=module', '--eval', program];
   expect(JSON.parse(execFileSync(process.execPath, args).toString())).toEqual([false, true, true, false]);
 });

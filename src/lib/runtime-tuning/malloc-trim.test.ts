@@ -20,7 +20,7 @@ trim();
 console.log(before - residentMiB(), kept.every((block) => block[8_191] === 1));
 `;
 
-test.runIf(loadMallocTrim())('trimming gives back what is free between blocks that are in use', () => {
+test.runIf(loadMallocTrim())('trimming releases free memory between blocks that are in use', () => {
   const args = ['--no-warnings', '--expose-gc', '--input-type=module', '--eval', program];
   // Stop glibc from trimming the top of its heap automatically.
   const env = { ...process.env, MALLOC_TRIM_THRESHOLD_: `${2 ** 30}`, MALLOC_TOP_PAD_: '0' };

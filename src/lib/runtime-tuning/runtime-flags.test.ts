@@ -57,7 +57,7 @@ function fullCollections(flags: readonly string[]): number {
   return Number(execFileSync(process.execPath, [...flags, '--expose-gc', '--input-type=module', '--eval', program]));
 }
 
-test("with a master's flags, passing buffers do not cause repeated full collections in a thread", () => {
+test("with a master's flags, short-lived buffers do not cause repeated full collections in a thread", () => {
   const without = fullCollections(runtimeFlags('lb'));
   expect(without).toBeGreaterThan(6);
   expect(fullCollections(runtimeFlags('master'))).toBeLessThan(without / 3);

@@ -4,7 +4,7 @@ import { getPriority } from 'node:os';
 import { Worker } from 'node:worker_threads';
 import { expect, test } from 'vitest';
 
-test('only the thread that asks for it becomes urgent', async () => {
+test('raises the priority of the calling thread only', async () => {
   const source = `
     const { parentPort } = require('node:worker_threads');
     const { readlinkSync } = require('node:fs');

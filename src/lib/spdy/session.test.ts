@@ -40,7 +40,7 @@ describe('header blocks', () => {
     { streamtype: 'data', port: '8080', requestid: '1' },
   ];
 
-  test('one continuous zlib stream of another implementation, flushed after each block, is understood', async () => {
+  test('decompresses a continuous zlib stream that is flushed after each block', async () => {
     const deflate = createDeflate({ dictionary: headerDictionary });
     const chunks = collect(deflate);
     const decompressor = new HeaderDecompressor();
@@ -51,7 +51,7 @@ describe('header blocks', () => {
     }
   });
 
-  test('what we compress is one zlib stream to another implementation', async () => {
+  test('compressed blocks form one valid zlib stream', async () => {
     const inflate = createInflate({ dictionary: headerDictionary });
     const chunks = collect(inflate);
     const compressor = new HeaderCompressor();
@@ -66,14 +66,14 @@ describe('header blocks', () => {
     expect(new HeaderCompressor().compress({}).subarray(0, 6).toString('hex')).toBe('78bbe3c6a7c2');
   });
 
-  test('a bomb is refused', () => {
+  test('a decompression bomb is refused', () => {
     const bomb = new HeaderCompressor().compress({ a: 'x'.repeat(100_000) });
     expect(() => new HeaderDecompressor().decompress(bomb)).toThrow();
   });
 });
 
 describe('frames', () => {
-  test('every kind survives arrival byte by byte', () => {
+  test('every control frame type is decoded when it arrives byte by byte', () => {
     const writer = new FrameWriter();
     const bytes = Buffer.concat([
       writer.synStream(1, { StreamType: 'stdin' }),
@@ -97,7 +97,7 @@ describe('frames', () => {
     ]);
   });
 
-  test('a data frame is handed on in pieces and only the last one carries FIN', () => {
+  test('a data frame is delivered in chunks, and only the last one carries FIN', () => {
     const bytes = new FrameWriter().data(5, Buffer.from('hello'), true);
     const reader = new FrameReader();
     const frames = [...reader.push(bytes.subarray(0, 10)), ...reader.push(bytes.subarray(10))];
@@ -197,7 +197,7 @@ describe('session', () => {
     expect(accepted[0]!.destroyed).toBe(true);
   });
 
-  test('the window of a peer that keeps windows is never exceeded', async () => {
+  test('the window of a peer that uses flow control is never exceeded', async () => {
     const [ours, theirs] = duplexPair() as unknown as [Duplex, Duplex];
     const opened: SpdyStream[] = [];
     new SpdySession(ours, { role: 'server', onStream: (stream) => opened.push(stream) });
@@ -222,7 +222,7 @@ describe('session', () => {
     expect(receivedBytes).toBe(5000);
   });
 
-  test('a broken protocol ends the session and every stream of it', async () => {
+  test('a protocol violation closes the session and all its streams', async () => {
     const { client, server, accepted, sockets } = sessions();
     const stream = client.openStream({});
     stream.on('error', () => undefined);

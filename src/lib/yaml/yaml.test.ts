@@ -35,7 +35,7 @@ test.each([
   else expect(readYaml(`a: ${text}`)).toEqual({ a: value });
 });
 
-test('quotes and tags decide before looks', () => {
+test('quotes and tags override implicit typing', () => {
   expect(readYaml('{a: "0400", b: !!str yes, c: !!float 3, d: !!binary aGk=}')).toEqual({
     a: '0400',
     b: 'yes',
@@ -46,13 +46,13 @@ test('quotes and tags decide before looks', () => {
   expect(() => readYaml('a: .nan')).toThrow('no number that JSON has');
 });
 
-test('keys are texts, whatever they look like, also those that objects have by themselves', () => {
+test('keys become strings, and __proto__ is an ordinary key', () => {
   expect(readYaml('1: a\nyes: b\n0400: c')).toEqual({ 1: 'a', true: 'b', 256: 'c' });
   expect(JSON.stringify(readYaml('__proto__: {x: 1}'))).toBe('{"__proto__":{"x":1}}');
   expect(() => readYaml('~: a')).toThrow('cannot be a key');
 });
 
-test('merge keys: later ones count, the first of a list counts most, and a quoted one is a key', () => {
+test('merge keys: later keys win, the first of a list wins, and a quoted << is an ordinary key', () => {
   const text = 'a: &a {x: 1, w: 1}\nb: &b {x: 2, z: 2}\nc:\n  w: 0\n  <<: [*a, *b]\n  z: 3\nd: {"<<": 4}';
   expect(readYaml(text)).toMatchObject({ c: { x: 1, w: 1, z: 3 }, d: { '<<': 4 } });
 });
@@ -64,12 +64,12 @@ test('several documents: empty ones are left out', () => {
   ]);
 });
 
-test('lines end with any of the three characters and pairs that editors write', () => {
+test('accepts LF, CRLF and CR line endings', () => {
   for (const end of ['\n', '\r\n', '\r'])
     expect(readYaml(['# all', 'a: 1', 'b: [2]', ''].join(end))).toEqual({ a: 1, b: [2] });
 });
 
-test('quoted text that is wrapped may go on at any column, as kubectl reads it', () => {
+test('a wrapped quoted string may continue at any column, as in kubectl', () => {
   const text = `a:
   - b: 'it''s one,
   two and
@@ -101,7 +101,7 @@ test.each([
   expect(() => readYaml(text)).toThrow(message);
 });
 
-test('aliases: a few thousand are fine; what contains itself or grows without end is refused', () => {
+test('accepts thousands of aliases, but rejects cycles and exponential expansion', () => {
   const many = `a: &a {x: some text}\nb:\n${'- *a\n'.repeat(5_000)}`;
   expect((readYaml(many) as { b: unknown[] }).b).toHaveLength(5_000);
   expect(() => readYaml('a: &a [*a]')).toThrow('contains itself');
@@ -109,15 +109,15 @@ test('aliases: a few thousand are fine; what contains itself or grows without en
   expect(() => readYaml(`l0: &l0 lol\n${levels.join('\n')}`)).toThrow('excessive aliasing');
 });
 
-test('a hash that looks like a number is written with quotes, also for readers to whom it is infinite', () => {
+test('quotes a hash that other parsers would read as an infinite number', () => {
   expect(writeYaml({ tag: '2e848593' })).toBe('tag: "2e848593"\n');
 });
 
-test('characters that are line breaks to kubectl are escaped, in keys and in text of several lines too', () => {
+test('escapes characters that kubectl reads as line breaks, also in keys and multi-line strings', () => {
   expect(writeYaml({ 'a\u2028b': 'c\u2029d\ne\u0085' })).toBe('"a\\u2028b": "c\\u2029d\\ne\\u0085"\n');
 });
 
-test('what is written is read as the same values', () => {
+test('written YAML reads back as the same values', () => {
   const words = [
     'on',
     'NO',
