@@ -22,7 +22,7 @@ export function addProcessMetrics(registry: MetricsRegistry): void {
   counter('nodejs_eventloop_active_seconds_total', 'Time in which the event loop had work, in seconds.', () => {
     return performance.eventLoopUtilization().active / 1000;
   });
-  counter('nodejs_eventloop_idle_seconds_total', 'Time in which it waited, in seconds.', () => {
+  counter('nodejs_eventloop_idle_seconds_total', 'Time in which the event loop was idle, in seconds.', () => {
     return performance.eventLoopUtilization().idle / 1000;
   });
 }
