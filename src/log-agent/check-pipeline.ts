@@ -1,4 +1,4 @@
-/** What is wrong with a LogPipeline beyond its schema, told when it is written. Pure. */
+/** Validates a LogPipeline beyond its schema when it is created or updated. Pure. */
 import { dirname } from 'node:path';
 import type { FieldError } from '../api/definition.ts';
 import { type LogPipeline, logSystemNamespace, ownLogSources } from '../api/log-pipelines/types.ts';
@@ -9,7 +9,7 @@ import { outputProblems, outputTypes } from './outputs/check-config.ts';
 
 const where = 'spec.output';
 
-/** The object has passed the schema. */
+/** `object` must have passed schema validation. */
 export function checkPipeline(object: KubernetesObject): FieldError[] {
   const { metadata, spec } = object as unknown as LogPipeline;
   const { output, sources = [], nodeFiles = [] } = spec;
@@ -33,7 +33,7 @@ export function checkPipeline(object: KubernetesObject): FieldError[] {
   );
   errors.push(...ofFields);
   for (const problem of found.others) errors.push(fieldWrong(where, problem));
-  // The agent would write anywhere on the node, as root.
+  // Otherwise any namespace could make the agent write anywhere on the node, as root.
   if (output.type === 'file' && !isSystem)
     errors.push(
       fieldForbidden(`${where}.type`, `only pipelines in namespace ${logSystemNamespace} write files of nodes`),

@@ -1,4 +1,4 @@
-/** The output of a pipeline, with what its namespace may not do. */
+/** Creates a pipeline's output, with the restrictions that apply to its namespace. */
 import { secretsOf } from '../api/log-pipelines/secret-texts.ts';
 import { type LogPipeline, logSystemNamespace } from '../api/log-pipelines/types.ts';
 import {
@@ -9,14 +9,18 @@ import {
   type OutputContext,
 } from './outputs/index.ts';
 
-/** Texts of Secrets are in their places by now. @throws Error that says what is wrong */
+/**
+ * Secret references must already be resolved.
+ *
+ * @throws Error that describes the problem
+ */
 export function outputOf({ metadata, spec }: LogPipeline, { node, reach }: OutputContext): LogOutput {
   const [missing] = secretsOf(spec);
   if (missing !== undefined)
     throw new Error(`Secret "${missing}" is not in namespace "${metadata.namespace}", or lacks the key that is named`);
   const isSystem = metadata.namespace === logSystemNamespace;
   const config = checkOutputConfig(spec.output, 'output');
-  // The agent would write anywhere on the node, as root.
+  // Otherwise any namespace could make the agent write anywhere on the node, as root.
   if (config.type === 'file' && !isSystem)
     throw new Error(`output: files of nodes can only be written by pipelines in namespace ${logSystemNamespace}`);
   return createOutput(config, { node, reach: isSystem ? reach : { ...reach, forbidden: addressesOfNodes() } });

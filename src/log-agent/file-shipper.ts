@@ -1,4 +1,7 @@
-/** Sends the lines of one file somewhere, each once, through its rotations and restarts of this program. For who has no pipelines of its own. */
+/**
+ * Ships the lines of one file, and resumes from saved positions across rotations and restarts. For callers that have no
+ * LogPipeline.
+ */
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { ContainerLog } from './files/container-log.ts';
@@ -13,9 +16,9 @@ export interface FileShipperOptions {
   readonly name: string;
   readonly file: string;
   readonly positionsFile: string;
-  /** Undefined: the line is not to be sent. */
+  /** Converts a line to a record, or returns undefined to skip it. */
   read(line: string): LogRecord | undefined;
-  /** Resolves when they are safe. After a rejection they come again. */
+  /** Must resolve only when the records are stored. If it rejects, they are sent again. */
   send(records: readonly LogRecord[], signal: AbortSignal): Promise<void>;
   readonly clock: Clock;
   readonly logger: Logger;

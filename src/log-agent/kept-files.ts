@@ -1,6 +1,7 @@
 /**
- * Which files of logs have to stay. Rotation and removal ask here before they delete or compress; what somebody still needs is deleted later, when it has
- * been sent. Together such files have a limit of disk. Beyond it the oldest go, and each pipeline that misses lines is told how many, and from when.
+ * Decides which log files must be kept. Log rotation and pod removal check here before they delete or compress a file;
+ * an unsent file is deleted later, once it has been sent. Kept files share a disk limit. Beyond it the oldest are
+ * deleted, and each affected pipeline is notified of the number and time range of the lost lines.
  */
 import { rm, stat } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
@@ -13,15 +14,15 @@ import type { FilePosition, Positions } from './files/positions.ts';
 import type { RemovedLog, RemovedLogs } from './files/removed-logs.ts';
 import { type LoggedContainer, type RunningPipeline, sinceMsOf, sourceOf } from './running-pipeline.ts';
 
-/** A receiver that is away for longer does not get the logs of pods that are gone. */
+/** Logs of deleted pods are removed after this time even if they are unsent. */
 const maxRemovedMs = 24 * 3_600_000;
 const maxRemovedLogs = 1_000;
 
 export interface KeptFilesOptions {
   readonly node: string;
-  /** Of files that would be gone if they had been sent, and of those of pods that are gone. */
+  /** The disk limit for rotated files that are kept because they are unsent, plus the logs of deleted pods. */
   readonly maxKeptBytes: number;
-  /** How long logs of pods that are gone stay at least. */
+  /** The minimum time to keep the logs of deleted pods. */
   readonly removedPodLogMs: number;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -29,18 +30,18 @@ export interface KeptFilesOptions {
   readonly removed: RemovedLogs;
   readonly containers: ReadonlyMap<string, LoggedContainer>;
   readonly pipelines: ReadonlyMap<string, RunningPipeline>;
-  /** Masters have said which pipelines there are. */
+  /** Whether the complete list of pipelines has been received from a master. */
   isKnown(): boolean;
   onDeleted(log: RemovedLog): void;
   /** Lines were deleted before the pipeline had sent them. */
   onMissing?(pipeline: LogPipeline, lines: number): void;
 }
 
-/** What can go when there is no room. */
+/** A file or pod log that may be deleted to meet the disk limit. */
 interface Kept {
   readonly sizeBytes: number;
   readonly sinceMs: number;
-  /** With a record of what has not been sent. */
+  /** Deletes it and records the unsent lines as a gap. */
   readonly delete: () => Promise<void>;
 }
 
@@ -48,7 +49,7 @@ const nothingSent: FilePosition = { stdout: 0, stderr: 0 };
 
 export class KeptFiles {
   readonly #options: KeptFilesOptions;
-  /** To be deleted as soon as they are sent. */
+  /** The files to delete as soon as they have been sent. */
   readonly #due = new Set<string>();
   readonly #removed = new Set<RemovedLog>();
   #isLooking = false;
@@ -57,14 +58,14 @@ export class KeptFiles {
     this.#options = options;
   }
 
-  /** Nobody needs more of this file, as it is now. */
+  /** Whether every pipeline has sent the file's current content. */
   async isSent(path: string): Promise<boolean> {
     const { positions, isKnown } = this.#options;
     if (!isKnown() && !positions.isEmpty) return false;
     return (await this.#missing(path)).length === 0;
   }
 
-  /** False: it is deleted here, when it has been sent. */
+  /** Whether the caller may delete the file. If not, this class deletes it once it has been sent. */
   async mayDelete(path: string): Promise<boolean> {
     if (this.#due.has(path)) return false;
     if (await this.isSent(path)) return true;
@@ -76,12 +77,12 @@ export class KeptFiles {
     this.#removed.add(log);
   }
 
-  /** Of pods that are gone. */
+  /** The kept logs of deleted pods. */
   get removedLogs(): readonly RemovedLog[] {
     return [...this.#removed];
   }
 
-  /** Deletes what has been sent, and what is too much. One look at a time. */
+  /** Deletes the files that have been sent, and enforces the disk limit. Does nothing if a run is in progress. */
   async look(): Promise<void> {
     if (this.#isLooking) return;
     this.#isLooking = true;
@@ -145,7 +146,7 @@ export class KeptFiles {
     }
   }
 
-  /** Has every pipeline told of the lines that it will miss. */
+  /** Records a gap for each pipeline that has not sent all of the file. */
   async #giveUp(path: string): Promise<void> {
     const { positions, node, onMissing } = this.#options;
     const container = this.#containerOf(path);
@@ -168,7 +169,7 @@ export class KeptFiles {
   /** Pipelines that have not sent all of a file. */
   async #missing(path: string): Promise<RunningPipeline[]> {
     const { positions, pipelines, containers } = this.#options;
-    // Only what has been sent is compressed.
+    // A file is compressed only after it has been sent.
     if (path.endsWith('.gz')) return [];
     const container = this.#containerOf(path);
     const key = container && (await keyOf(path));

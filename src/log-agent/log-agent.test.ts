@@ -68,7 +68,7 @@ async function start(options: Partial<LogAgentOptions> = {}, pipelines = [pipeli
   return agent;
 }
 
-/** Ends like a killed process: with what it has on disk. */
+/** Stops the agent and starts a new one from its state on disk. */
 async function restart(agent: LogAgent): Promise<LogAgent> {
   await agent.stop();
   agents.splice(agents.indexOf(agent), 1);

@@ -1,6 +1,6 @@
 /**
- * Sends the logs of this node's containers where LogPipelines say. It knows every container's folder, gives each pipeline a shipper with the logs that it
- * takes, and tells the rotation of logs what may go (`kept-files.ts`).
+ * Ships this node's logs as the LogPipelines specify. It tracks each container's log directory, runs a shipper per
+ * pipeline for the matching logs, and decides which files log rotation may delete (`kept-files.ts`).
  */
 import { mkdirSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
@@ -38,32 +38,32 @@ import { maxSpooledBytes, splitRecord, spooledTransform } from './spool/spooled-
 
 export interface LogAgentOptions {
   readonly node: string;
-  /** Folders of pods, `NAMESPACE_NAME_UID`. */
+  /** Contains one directory per pod, named `NAMESPACE_NAME_UID`. */
   readonly logsRoot: string;
-  /** The agent's own. */
+  /** The directory for the log agent's own state. */
   readonly dataDir: string;
-  /** What all files together may take that would be gone if they had been sent, and those of pods that are gone. */
+  /** The disk limit for rotated files that are kept because they are unsent, plus the logs of deleted pods. */
   readonly maxKeptBytes: number;
-  /** How long logs of pods that are gone stay at least. */
+  /** The minimum time to keep the logs of deleted pods. */
   readonly removedPodLogMs: number;
-  /** Files in which Trimast's own members on this machine write. */
+  /** The log files of Trimast's own processes on this machine. */
   readonly memberLogs?: readonly string[];
-  /** Undefined: the node does not know it any more. */
+  /** Returns undefined if the node does not know the pod. */
   podOf(uid: string): LoggedPod | undefined;
-  /** @throws Error that says what is wrong with the settings */
+  /** @throws Error if the output's settings are invalid */
   createOutput(pipeline: LogPipeline): LogOutput;
-  /** Each time that a pipeline's state changes. Undefined: it delivers. */
+  /** Called when a pipeline's state changes. `problem` is undefined while it delivers. */
   onState(pipeline: LogPipeline, problem: string | undefined): void;
-  /** When the total has grown, and when a pipeline starts that has one. */
+  /** Called when a pipeline's total of dropped events grows, and when a pipeline with a nonzero total starts. */
   onDropped?(pipeline: LogPipeline, total: DropTotal): void;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
 export interface RemovedPod extends Pick<LoggedPod, 'namespace' | 'name' | 'uid' | 'labels'> {
-  /** On this node. */
+  /** Unique on this node. */
   readonly id: string;
-  /** With a folder for each container. */
+  /** Contains one subdirectory per container. */
   readonly folder: string;
   readonly containers: readonly string[];
   readonly removedAtMs: number;
@@ -77,10 +77,10 @@ export class LogAgent {
   readonly #notes: PipelineNotes;
   readonly #patterns: PatternWatcher;
   readonly #removed: RemovedLogs;
-  /** By `UID/CONTAINER`, and for those of pods that are gone by their folder. */
+  /** Keyed by `UID/CONTAINER`, or by path for deleted pods and for other logs. */
   readonly #containers = new Map<string, LoggedContainer>();
   readonly #pipelines = new Map<string, RunningPipeline>();
-  /** Those that have to be read as of another pod than before. */
+  /** The keys of containers whose pod metadata has changed, so that their readers must be recreated. */
   readonly #changed = new Set<string>();
   readonly #spools = new Map<SpooledKind, Spool>();
   #journal: JournalReader | undefined;
@@ -90,7 +90,7 @@ export class LogAgent {
   readonly #firstSet = Promise.withResolvers<void>();
   #set: Promise<void> = Promise.resolve();
 
-  /** @throws Error when what is on disk cannot be read */
+  /** @throws Error if the state on disk cannot be read */
   constructor(options: LogAgentOptions) {
     this.#options = options;
     const { dataDir, logsRoot } = options;
@@ -116,16 +116,22 @@ export class LogAgent {
     });
   }
 
-  /** Resolves once what is there already is known. Not before somebody asks: until then nobody can say whose it is. */
+  /**
+   * Resolves once the existing logs have been discovered. Discovery starts on first use, because the pods are not known
+   * earlier.
+   */
   get #started(): Promise<void> {
     const { logger } = this.#options;
     this.#found ??= this.#find().catch((error) => logger.error({ err: error }, 'logs of pods not found'));
     return this.#found;
   }
 
-  /** `isWhole`: a master has said that there are no others. Until then nothing is taken to be sent that anybody might still need. */
+  /**
+   * `isWhole` means that a master has confirmed the list as complete. Until then, files that an unknown pipeline may
+   * need are kept.
+   */
   setPipelines(pipelines: readonly LogPipeline[], isWhole = true): Promise<void> {
-    // One after the other: the last word counts.
+    // Serialize the updates, so that the last one wins.
     this.#set = this.#set.then(() => this.#setPipelines(pipelines, isWhole));
     return this.#set;
   }
@@ -146,8 +152,9 @@ export class LogAgent {
   }
 
   /**
-   * Events that are no container's, for the pipelines that want them. Resolves when they are safe.
-   * @throws Error when no pipeline wants them, or of the disk: whoever has them keeps them, and comes again
+   * Spools events that do not come from containers, for the pipelines that want them. Resolves once they are on disk.
+   *
+   * @throws Error if no pipeline wants them or the write fails; the caller keeps them and retries
    */
   async take(kind: SpooledKind, records: readonly LogRecord[]): Promise<void> {
     await this.#firstSet.promise;
@@ -177,7 +184,7 @@ export class LogAgent {
     }
   }
 
-  /** `named`: as the pipeline has them. `own`: with the patterns expanded. */
+  /** `named` lists the pipeline's paths and patterns, and `own` the files after expanding the patterns. */
   #nodeFilesOf(pipeline: LogPipeline): { name: string; named: readonly string[]; own: ReadonlySet<string> } {
     const named = nodeFilesOf(pipeline, this.#options.memberLogs ?? []);
     const own = new Set(named.flatMap((one) => (isPattern(one) ? this.#patterns.filesOf(one) : one)));
@@ -191,7 +198,7 @@ export class LogAgent {
       if (other?.file !== undefined && !files.has(other.file)) this.#containers.delete(key);
     for (const file of files) if (!this.#containers.has(file)) this.#containers.set(file, nodeFile(file));
     this.#share();
-    // After the logs are made: the files that a pattern matches at first are not new.
+    // Do this after the readers are created, so that a pattern's initial matches do not count as new files.
     for (const { name, named, own } of wanted) this.#notes.setNodeFiles(name, named, own);
   }
 
@@ -207,7 +214,7 @@ export class LogAgent {
     }
   }
 
-  /** A container may have started, or the pod has other labels. */
+  /** Call this when a container may have started, or the pod's labels have changed. */
   async podChanged(uid: string): Promise<void> {
     await this.#started;
     const pod = this.#options.podOf(uid);
@@ -216,15 +223,15 @@ export class LogAgent {
     this.#share();
   }
 
-  /** In place of deleting the folder of a pod that is gone. */
+  /** Call this instead of deleting the log directory of a deleted pod. */
   async podRemoved({ namespace, name, uid }: Pick<LoggedPod, 'namespace' | 'name' | 'uid'>): Promise<void> {
     const { logsRoot, podOf } = this.#options;
     await this.#started;
-    // Of one that no master knows any more, the agent does not know the labels either.
+    // If no master knows the pod any more, its labels are unknown.
     const known = [...this.#containers.values()].find((one) => one.pod.uid === uid && !one.isRemoved);
     const pod = known?.pod ?? podOf(uid) ?? { namespace, name, uid, labels: {}, annotations: {}, images: {} };
     const folder = join(logsRoot, `${namespace}_${name}_${uid}`);
-    // What has started and ended since the last look.
+    // Pick up containers that started and exited since the last scan.
     await this.#findContainers(pod, folder);
     this.#share();
     const removed = await this.#take(folder, pod);
@@ -233,7 +240,7 @@ export class LogAgent {
       if (container.pod.uid !== uid || container.isRemoved) continue;
       this.#containers.delete(key);
       if (!removed) continue;
-      // The next pod of this uid is another one.
+      // Re-key by directory, because a later pod with the same UID is a different pod.
       const moved = join(removed.folder, container.container);
       this.#containers.set(moved, { ...container, folder: moved, isRemoved: true });
       for (const { shipper, containers } of this.#pipelines.values()) {
@@ -244,7 +251,7 @@ export class LogAgent {
     }
   }
 
-  /** Pods that are gone, whose logs are still here. */
+  /** Returns the deleted pods whose logs are still on this node. */
   async removedPods(): Promise<RemovedPod[]> {
     await this.#started;
     return this.files.removedLogs.map(({ folder, removedAtMs, pod: { namespace, name, uid, labels } }) => {
@@ -254,7 +261,7 @@ export class LogAgent {
     });
   }
 
-  /** Undefined when there is nothing to keep, or no way to: then the logs go with their pod. */
+  /** Returns undefined if there are no logs or they cannot be moved. They are then deleted with the pod. */
   async #take(folder: string, pod: LoggedPod): Promise<RemovedLog | undefined> {
     const { clock, logger } = this.#options;
     try {
@@ -308,7 +315,7 @@ export class LogAgent {
     this.#options.onDropped?.(pipeline, total);
   }
 
-  /** Gives every pipeline the logs that it takes by now. */
+  /** Updates each pipeline's shipper with the logs that currently match it. */
   #share(): void {
     for (const { name, pipeline, shipper, containers } of this.#pipelines.values()) {
       for (const key of containers) {
@@ -364,7 +371,7 @@ export class LogAgent {
     return log;
   }
 
-  /** What is there already. */
+  /** Discovers the logs that already exist on disk. */
   async #find(): Promise<void> {
     const { logsRoot, dataDir, podOf } = this.#options;
     for (const removed of await this.#removed.list()) {
@@ -401,7 +408,7 @@ export class LogAgent {
   }
 }
 
-/** Its status changes with what it does. */
+/** Compares only UID and spec, because the status changes as the pipeline runs. */
 function isSame(a: LogPipeline | undefined, b: LogPipeline): boolean {
   return a?.metadata.uid === b.metadata.uid && JSON.stringify(a?.spec) === JSON.stringify(b.spec);
 }

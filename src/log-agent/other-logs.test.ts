@@ -1,4 +1,6 @@
-/** What is no container's: files of the node, its journal, and events that others hand over. */
+/**
+ * Tests the logs that do not come from containers: node files, the journal, and events submitted by other components.
+ */
 import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
@@ -72,7 +74,7 @@ test('a file of the node is sent from when the pipeline began, through its rotat
   const wanted = pipeline({ sources: ['node'], nodeFiles: [file] });
   await start(wanted);
   const output = outputs.get('kube-system')!;
-  // Its end is where the first look finds it.
+  // Wait until the first scan has recorded the file's end as the start position.
   await expect
     .poll(() => readFileSync(join(folder, 'data/positions.jsonl'), 'utf8'), { timeout: 30_000 })
     .toContain(',8,8]');
@@ -123,7 +125,7 @@ test('a pattern follows the files that it matches, and new ones from their first
     'a.log a',
     'b.log b',
   ]);
-  // Nothing stays of a pipeline that was deleted.
+  // A deleted pipeline leaves no positions or notes.
   const positions = new Positions(join(folder, 'data/positions.jsonl'));
   positions.close();
   expect([positions.isEmpty, positions.notes.size]).toEqual([true, 0]);
@@ -154,7 +156,7 @@ test('events that others hand over are safe once taken, and seen by whom their n
   await outputs.get('shop')!.received(1);
   expect(outputs.get('kube-system')!.records).toEqual([record('a', 'shop'), record('b', 'other'), record('c')]);
   expect(outputs.get('shop')!.records).toEqual([record('a', 'shop')]);
-  // What others' agents send is for the system's pipelines only.
+  // Events from external agents are available only to pipelines in the system namespace.
   await expect(agent!.take('forward', [record('d')])).rejects.toThrow('no LogPipeline has the source "received"');
 });
 

@@ -1,4 +1,4 @@
-/** Logs that are no container's: which there are, and which pipelines take them. Pure. */
+/** Describes the logs that do not come from containers, and decides which pipelines receive them. Pure. */
 import { join } from 'node:path';
 import {
   type LogPipeline,
@@ -39,7 +39,9 @@ export function wants({ spec }: LogPipeline, source: LogSourceName): boolean {
   return (spec.sources ?? ['pods']).includes(source);
 }
 
-/** What a namespace's own pipeline may see of a spool is decided for each event. */
+/**
+ * Whether the pipeline reads this log. For a namespace's own pipeline, spooled events are also filtered individually.
+ */
 export function takesOther(pipeline: LogPipeline, { kind, file }: OtherLog, memberLogs: readonly string[]): boolean {
   const isSystem = pipeline.metadata.namespace === logSystemNamespace;
   if (!wants(pipeline, sourceOfKind[kind]) || (!isSystem && kind !== 'event')) return false;

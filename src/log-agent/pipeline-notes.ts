@@ -1,4 +1,4 @@
-/** What a node remembers about each pipeline beside its positions. */
+/** Per-pipeline state that a node saves together with the positions. */
 import type { LogPipeline } from '../api/log-pipelines/types.ts';
 import { isPattern, matchesPattern } from './files/file-patterns.ts';
 import { forgetNodeFiles } from './files/node-file.ts';
@@ -8,7 +8,7 @@ import { nameOf } from './running-pipeline.ts';
 /** The events of one pipeline that this node has dropped since the pipeline was created. */
 export interface DropTotal {
   readonly events: number;
-  /** Of the latest drop. */
+  /** The reason for the latest drop. */
   readonly reason: string;
 }
 
@@ -21,7 +21,7 @@ export class PipelineNotes {
     this.#positions = positions;
   }
 
-  /** Forgets an earlier pipeline of the same name. */
+  /** Records the pipeline's UID, and discards the state of an earlier pipeline with the same name. */
   begin(pipeline: LogPipeline): void {
     const name = nameOf(pipeline);
     const before = this.#get<string>(name, 'uid');
@@ -29,7 +29,7 @@ export class PipelineNotes {
     this.#positions.setNote(name, 'uid', pipeline.metadata.uid);
   }
 
-  /** Forgets the pipelines that were deleted. */
+  /** Discards the state of deleted pipelines. */
   keepOnly(names: ReadonlySet<string>): void {
     for (const name of [...this.#positions.notes.keys()]) if (!names.has(name)) this.#forget(name);
   }
@@ -44,12 +44,12 @@ export class PipelineNotes {
     return total;
   }
 
-  /** Whether one of the pipeline's patterns was followed before this file was found. */
+  /** Whether the file matches a pattern that the pipeline was already following before the file was found. */
   isNewFile(name: string, file: string): boolean {
     return (this.#get<string[]>(name, 'patterns') ?? []).some((pattern) => matchesPattern(pattern, file));
   }
 
-  /** `named`: the pipeline's `nodeFiles`. `files`: what they mean now. */
+  /** `named` is the pipeline's `nodeFiles`, and `files` are the files that they currently match. */
   setNodeFiles(name: string, named: readonly string[], files: ReadonlySet<string>): void {
     const patterns = named.filter(isPattern);
     this.#positions.setNote(name, 'patterns', patterns.length > 0 ? patterns : undefined);

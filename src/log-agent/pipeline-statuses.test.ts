@@ -19,7 +19,7 @@ it('dropped events add up over nodes, lost replies and restarts, and stay after 
       return object;
     },
   };
-  // Each turn is another agent process.
+  // Each iteration simulates a new agent process.
   for (const [node, events] of [
     ['a', 2],
     ['a', 2],

@@ -1,6 +1,6 @@
 /**
- * Tells in each LogPipeline whether it delivers. All nodes write the same status: it names those that cannot deliver, so a node writes only when it begins or
- * ceases to be one of them, when it has dropped events, and when nobody has written anything yet.
+ * Reports in each LogPipeline's status whether it delivers. All nodes share that status, which lists the failing nodes.
+ * A node writes it only when its own problem changes, when it has dropped events, or when the status is still empty.
  */
 
 import {
@@ -18,7 +18,7 @@ import { metrics } from '../lib/metrics/registry.ts';
 import type { DropTotal } from './pipeline-notes.ts';
 import { nameOf } from './running-pipeline.ts';
 
-/** What is over by then was nothing to tell. */
+/** A problem that clears within this time is not reported. */
 const settleMs = 3_000;
 const maxRetryMs = 60_000;
 const maxProblems = 20;
@@ -40,7 +40,7 @@ export interface StatusApi {
 
 export interface PipelineStatusesOptions {
   readonly node: string;
-  /** Undefined while the agent starts. */
+  /** Returns undefined while the agent is starting. */
   api(): StatusApi | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -49,7 +49,7 @@ export interface PipelineStatusesOptions {
 interface Known {
   pipeline: LogPipeline;
   problem: string | undefined;
-  /** As it was last written; absent: nothing was. */
+  /** The state last written to the status; absent before the first write. */
   written?: { readonly problem: string | undefined; readonly drops: DropTotal | undefined };
   cancelTimer: (() => void) | undefined;
   failures: number;
@@ -64,7 +64,7 @@ export class PipelineStatuses {
     this.#options = options;
   }
 
-  /** Undefined: it delivers. */
+  /** Records the pipeline's state. `problem` is undefined if it delivers. */
   note(pipeline: LogPipeline, problem: string | undefined): void {
     const known = this.#knownOf(pipeline);
     known.problem = problem;
@@ -116,7 +116,7 @@ export class PipelineStatuses {
       known.written = { problem, drops };
       known.failures = 0;
     } catch (error) {
-      // The pipeline is gone, or no longer runs on this node. Its next news starts a new attempt.
+      // The pipeline is gone, or no longer runs on this node. Its next state change starts a new attempt.
       if (isReason(error, 'NotFound') || isReason(error, 'Forbidden')) {
         known.cancelTimer = undefined;
         return;
@@ -126,7 +126,7 @@ export class PipelineStatuses {
     }
     known.cancelTimer = undefined;
     const isToTell = !known.written || known.written.problem !== known.problem || known.written.drops !== known.drops;
-    // Others write the same object: not all of them again at the same moment.
+    // Add jitter, because other nodes retry writes to the same object.
     const delayMs = Math.min(settleMs * 2 ** known.failures, maxRetryMs) * (0.5 + Math.random());
     if (isToTell) this.#writeIn(known, delayMs);
   }
@@ -140,7 +140,7 @@ export interface NodeState {
   readonly now: string;
 }
 
-/** Undefined: it says so already. Pure. */
+/** Returns the updated status, or undefined if it is already current. Pure. */
 export function statusWith(
   status: LogPipeline['status'],
   { node, problem, drops, now }: NodeState,
@@ -157,12 +157,12 @@ export function statusWith(
   return { message: sentence(problems) + total, ...(dropped && { dropped }), ...(problems.length > 0 && { problems }) };
 }
 
-/** Each node's share is recorded, so that a write which is repeated adds nothing. */
+/** Records each node's share, which makes a repeated write idempotent. */
 function dropsWith(old: LogPipelineDrops | undefined, node: string, total: DropTotal, time: string): LogPipelineDrops {
   const shares = old?.nodes ?? [];
   const recorded = shares.find((share) => share.node === node)?.events ?? 0;
   if (old && recorded === total.events) return old;
-  // A smaller total belongs to a new machine of the same name.
+  // A smaller total means that a new machine has taken over the node's name.
   const added = total.events > recorded ? total.events - recorded : total.events;
   const nodes = [...shares.filter((share) => share.node !== node), { node, events: total.events }];
   const reason = total.reason.slice(0, maxMessageLength);

@@ -1,4 +1,4 @@
-/** Whether a pipeline takes the logs of a container, and in which form they are. Pure. */
+/** Decides whether a pipeline receives a container's logs, and in which format they are. Pure. */
 import {
   type LogFormat,
   type LogPipeline,
@@ -15,11 +15,14 @@ export interface LoggedPod {
   readonly uid: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly annotations: Readonly<Record<string, string>>;
-  /** By container. */
+  /** The image of each container, by container name. */
   readonly images: Readonly<Record<string, string>>;
 }
 
-/** Pods decide before pipelines do, and a pipeline sees the pods of its own namespace only, but for those of the system's. */
+/**
+ * A pod's opt-out overrides every pipeline. Pipelines outside the system namespace see only pods of their own
+ * namespace.
+ */
 export function takesLogsOf({ metadata, spec }: LogPipeline, pod: LoggedPod, container: string): boolean {
   if (pod.annotations[logAnnotation] === logsAreOff) return false;
   const isSystem = metadata.namespace === logSystemNamespace;
@@ -32,7 +35,7 @@ export function takesLogsOf({ metadata, spec }: LogPipeline, pod: LoggedPod, con
   return selector === undefined || selectorMatches(selector, pod.labels);
 }
 
-/** What the pod says of itself; undefined: nothing that is known here. */
+/** Returns the format in the pod's annotation, or undefined if it names no known format. */
 export function namedFormat({ annotations }: LoggedPod): LogFormat | undefined {
   return logFormats.find((format) => format === annotations[logAnnotation]);
 }

@@ -1,4 +1,7 @@
-/** What a pipeline would send of some lines, as JSON. Pure but for the clock that dates lines without a time. */
+/**
+ * Previews, as JSON, the events that a pipeline would send for some lines. Pure, except that lines without a timestamp
+ * get the current time.
+ */
 import type { LogPipeline } from '../api/log-pipelines/types.ts';
 import { forEachLine, TimeReader } from './events/cri-lines.ts';
 import { EventJoiner } from './events/event-joiner.ts';
@@ -13,7 +16,11 @@ const source: LogSource = {
   annotations: {},
 };
 
-/** `lines`: as a program has printed them, or of a log file of a node. @throws Error that says what is wrong with the pipeline */
+/**
+ * `lines` is plain program output or a container log in the CRI format.
+ *
+ * @throws Error if the pipeline is invalid
+ */
 export function previewEvents({ spec }: LogPipeline, lines: Buffer): string {
   checkOutputConfig(spec.output, 'spec.output');
   const { lines: rule, of } = transformation(spec);

@@ -1,23 +1,23 @@
-/** What travels from a log to a receiver: one event of a container, of the node, or of the cluster, with where it came from. */
+/** The record that is sent to a receiver: one event of a container, the node or the cluster, with its source. */
 
-/** Where events come from. All events of a source share one object, so that receivers' forms of it can be made once and kept. */
+/** The origin of events. All events of a source share one object, so outputs can cache its encoded form. */
 export interface LogSource {
-  /** `file`: one of the node. `forward`: another agent sent it, of something that is no pod. */
+  /** `file` is a node log file. `forward` is an event from another agent that does not belong to a pod. */
   readonly kind: 'container' | 'journal' | 'file' | 'audit' | 'event' | 'forward';
   readonly node: string;
   readonly namespace?: string;
   readonly pod?: string;
   readonly podUid?: string;
   readonly container?: string;
-  /** How often the container had been restarted. */
+  /** The container's restart count. */
   readonly attempt?: number;
   readonly image?: string;
-  /** Of Fluentd's forward protocol. */
+  /** The tag from Fluentd's forward protocol. */
   readonly tag?: string;
   /** The path of a node file. */
   readonly file?: string;
   readonly labels: Readonly<Record<string, string>>;
-  /** Only those that the pipeline chose. */
+  /** Only the annotations that the pipeline selects. */
   readonly annotations: Readonly<Record<string, string>>;
 }
 
@@ -31,13 +31,13 @@ export type FieldValue =
 
 export interface LogRecord {
   readonly source: LogSource;
-  /** The same for the same line however often it is sent, and different for every other: receivers drop doubles by it. */
+  /** Unique per event and stable across resends, so that receivers can drop duplicates. */
   readonly id: string;
   /** Nanoseconds since 1970, as the runtime wrote them. */
   readonly timeNs: bigint;
   readonly stream: 'stdout' | 'stderr' | '';
-  /** The event's text as it was written, several lines joined by line ends; empty once everything is in the fields. */
+  /** The event's original text, with multiple lines joined by newlines. Empty if the fields contain all of it. */
   readonly text: string;
-  /** What a parser found, after rules have dropped or masked some of it. */
+  /** The parsed fields, after the rules have been applied. */
   readonly fields: Readonly<Record<string, FieldValue>>;
 }

@@ -1,32 +1,32 @@
-/** What the parts of the log agent know of containers and pipelines. */
+/** The container and pipeline types shared by the parts of the log agent. */
 import type { LogPipeline } from '../api/log-pipelines/types.ts';
 import type { LoggedPod } from './pod-choice.ts';
 import type { LogSource } from './record.ts';
 import type { Shipper } from './shipping/shipper.ts';
 
-/** One container's folder of logs. */
+/** One container's log directory. */
 export interface LoggedContainer {
   readonly pod: LoggedPod;
   readonly container: string;
   readonly folder: string;
-  /** The pod is gone. */
+  /** Whether the pod has been deleted. */
   readonly isRemoved: boolean;
-  /** It is no container: a file of the node, or a spool of events. Its pod is nobody then. */
+  /** Set if this is a node file or an event spool rather than a container. `pod` is then a placeholder. */
   readonly other?: OtherLog;
 }
 
 export interface OtherLog {
   readonly kind: Exclude<LogSource['kind'], 'container'>;
-  /** Of a file of the node. Absent: a spool. */
+  /** The path of a node file; absent for a spool. */
   readonly file?: string;
 }
 
 export interface RunningPipeline {
   readonly name: string;
   readonly pipeline: LogPipeline;
-  /** Absent when its settings are wrong. */
+  /** Undefined if the pipeline's settings are invalid. */
   readonly shipper: Shipper | undefined;
-  /** Names of the containers whose logs it takes. */
+  /** The keys of the containers whose logs the pipeline sends. */
   readonly containers: Set<string>;
 }
 
@@ -34,12 +34,12 @@ export function nameOf({ metadata }: LogPipeline): string {
   return `${metadata.namespace}/${metadata.name}`;
 }
 
-/** Pipelines send what was written since they were made. */
+/** A pipeline sends only lines written after its creation. */
 export function sinceMsOf({ metadata }: LogPipeline): number {
   return Date.parse(metadata.creationTimestamp ?? '') || 0;
 }
 
-/** `annotations`: the names of those that go with the events. */
+/** `annotations` names the pod annotations to include. */
 export function sourceOf(
   node: string,
   { pod, container, other }: LoggedContainer,

@@ -1,4 +1,4 @@
-/** What a pipeline's rules make of an event: fields dropped, masked and renamed, events discarded. Rules count in their order. Pure. */
+/** Applies a pipeline's rules to an event, in order: drops, masks and renames fields, and discards events. Pure. */
 import { RE2JS } from 're2js';
 import type { LogRule } from '../../api/log-pipelines/types.ts';
 import type { FieldValue } from '../record.ts';
@@ -6,19 +6,19 @@ import { withoutColors } from './colors.ts';
 import { changeField, changeSubtree, type Fields, fieldAt, mapTexts, valuesAt } from './field-paths.ts';
 
 export interface Content {
-  /** What the container has written. */
+  /** The original text from the container. */
   readonly written: string;
-  /** What of it is sent beside the fields. */
+  /** The part of the text that is sent in addition to the fields. */
   readonly text: string;
   readonly fields: Fields;
 }
 
-/** Undefined: the event is not to be sent. */
+/** Returns undefined to discard the event. */
 export type ApplyRule = (content: Content) => Content | undefined;
 
 const defaultMask = '***';
 
-/** @throws Error when a pattern cannot be read */
+/** @throws Error for an invalid pattern */
 export function compileRules(rules: readonly LogRule[]): ApplyRule | undefined {
   if (rules.length === 0) return undefined;
   const compiled = rules.map(compileRule);
@@ -60,7 +60,7 @@ function maskRule({ pattern, field, with: mask = defaultMask }: NonNullable<LogR
   return (content) => ({ ...content, fields: changeSubtree(content.fields, field, (value) => mapTexts(value, cover)) });
 }
 
-/** The new one replaces a field that has its name already. */
+/** The renamed field replaces an existing field of that name. */
 function renamed(fields: Fields, { from, to }: NonNullable<LogRule['rename']>): Fields {
   const value = fieldAt(fields, from);
   if (value === undefined || from === to) return fields;

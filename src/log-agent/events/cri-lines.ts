@@ -1,10 +1,10 @@
 /**
- * The lines of a container's log in the CRI format, from blocks of its file:
+ * Parses blocks of a container log in the CRI format:
  *
  *   2026-01-02T03:04:05.123456789Z stdout F the message
  *
- * A busy node has a hundred thousand of them a second. So a block becomes one string in which offsets are those of its bytes, and lines are parts of that
- * string; only a line with characters beyond ASCII is decoded by itself.
+ * A busy node logs 100,000 lines per second. A block is therefore converted to one Latin-1 string, whose offsets equal
+ * the byte offsets, and lines are slices of it. Only lines with non-ASCII bytes are decoded separately.
  */
 import { decodeText } from './decode-text.ts';
 
@@ -13,40 +13,43 @@ const partialTag = 0x50;
 const zulu = 0x5a;
 const point = 0x2e;
 const zero = 0x30;
-/** `2026-01-02T03:04:05` */
+/** The length of `2026-01-02T03:04:05`. */
 const secondsLength = 19;
 const beyondAscii = /[\x80-\xff]/;
-/** Bytes of a character of UTF-8 whose others are not there. */
+/** These match an incomplete UTF-8 sequence at the end or at the start of a line. */
 const cutAtEnd = /(?:[\xc2-\xf4]|[\xe0-\xf4][\x80-\xbf]|[\xf0-\xf4][\x80-\xbf]{2})$/;
 const cutAtStart = /^[\x80-\xbf]{1,3}/;
 
 export type StreamName = 'stdout' | 'stderr' | '';
 
-/** One object serves all lines: who wants to keep something copies it. */
+/** One object is reused for all lines, so callers must copy what they keep. */
 export interface CriLine {
-  /** Of its first byte, within the file. */
+  /** The file offset of the line's first byte. */
   offset: number;
-  /** After its line feed. */
+  /** The file offset after the line feed. */
   end: number;
   timeNs: bigint;
-  /** Empty for a line that is not in the format. */
+  /** Empty for a line that is not in the CRI format. */
   stream: StreamName;
-  /** The event goes on with the next line of this stream. */
+  /** Whether the message continues in the next line of this stream. */
   partial: boolean;
   text: string;
-  /** The runtime splits lines between bytes: those of a character that it has cut, as latin1. `text` has one character for each of them. */
+  /**
+   * The bytes, as Latin-1, of a UTF-8 character that the runtime split across lines. `text` has one character per such
+   * byte.
+   */
   cutStart?: string | undefined;
   cutEnd?: string | undefined;
 }
 
-/** Tells times apart by their text: most lines share the second with the line before. */
+/** Parses timestamps. It caches the last second, which most lines share with the previous line. */
 export class TimeReader {
   #seconds = '';
   #zone = '';
   #baseNs = 0n;
   lastNs = 0n;
 
-  /** Of the time between `start` and `end`; undefined when there is none. */
+  /** Returns the time between `start` and `end` in nanoseconds, or undefined if it is not a timestamp. */
   read(text: string, start: number, end: number): bigint | undefined {
     let at = start + secondsLength;
     let nanoseconds = 0;
@@ -74,12 +77,15 @@ export class TimeReader {
   }
 }
 
-/** Where the last whole line of a block ends; 0: there is none. */
+/** Returns the offset after the block's last complete line, or 0 if there is none. */
 export function wholeLines(block: Buffer): number {
   return block.lastIndexOf(lineFeed) + 1;
 }
 
-/** Calls back for each line of a block that consists of whole lines; the last one may lack its line feed. `offset`: of the block within its file. */
+/**
+ * Calls `onLine` for each line in a block of complete lines; the last may lack its line feed. `offset` is the block's
+ * position in the file.
+ */
 export function forEachLine(block: Buffer, offset: number, times: TimeReader, onLine: (line: CriLine) => void): void {
   const text = block.toString('latin1');
   const isAscii = !beyondAscii.test(text);
@@ -99,7 +105,7 @@ export function forEachLine(block: Buffer, offset: number, times: TimeReader, on
     if (timeNs === undefined) {
       line.stream = '';
       line.partial = false;
-      // It was written between its neighbours.
+      // A line without a timestamp gets that of the previous line.
       line.timeNs = times.lastNs;
       line.text = decode(start, end);
     } else {

@@ -1,17 +1,20 @@
 /**
- * Makes events of lines: parts of a line that the runtime has split, and lines that belong together. Each stream by itself. Remembers where unfinished
- * events begin, so that positions on disk never pass a line that has not been sent. No I/O.
+ * Joins lines into events, separately for each stream: the parts of a line that the runtime has split, and multi-line
+ * messages. It tracks where unfinished events begin, so that the saved positions never pass an unsent line. No I/O.
  */
 import type { CriLine, StreamName } from './cri-lines.ts';
 import { decodeText } from './decode-text.ts';
 import type { LineRule } from './stack-traces.ts';
 
-/** In bytes of its log. An event that grows beyond it is passed on, and what follows is another one. With its last piece, 16 KiB, it has 256 KiB: Loki refuses more. */
+/**
+ * An event is emitted once it exceeds this many log bytes, and the rest starts a new event. With its last 16 KiB part,
+ * it stays within Loki's limit of 256 KiB.
+ */
 export const maxEventLength = 239 * 1024;
 export const maxEventLines = 1_000;
 
 export interface JoinedEvent {
-  /** Where its first line is. */
+  /** The file that contains the event's first line. */
   readonly file: string;
   readonly offset: number;
   readonly timeNs: bigint;
@@ -27,7 +30,7 @@ interface Unfinished {
   partial: boolean;
   cutEnd: string | undefined;
   state: number;
-  /** By file, the offset of the first of its lines. */
+  /** For each file, the offset of the event's first line in it. */
   readonly from: Map<string, number>;
 }
 
@@ -43,7 +46,7 @@ export class EventJoiner {
     this.#onEvent = onEvent;
   }
 
-  /** `file`: a name for the file that the line is in. */
+  /** `file` identifies the file that contains the line. */
   push(file: string, line: CriLine): void {
     const { stream, offset, timeNs, text, partial } = line;
     const before = this.#unfinished[stream];
@@ -57,9 +60,9 @@ export class EventJoiner {
       before.partial = partial;
       before.cutEnd = line.cutEnd;
       this.#added(before, file, line);
-      // What a line is shows when it is whole.
+      // The rule can classify a line only once it is complete.
       if (!partial && rule) before.state = Math.abs(rule(lastLine(before.text), before.state));
-      // Unless it was too long, and is passed on already.
+      // `#added` has already emitted the event if it was too long.
       if (!partial && !rule && this.#unfinished[stream]) this.#finish(stream);
       return;
     }
@@ -85,7 +88,7 @@ export class EventJoiner {
     };
   }
 
-  /** Where a stream has to be read again from in this file; undefined: nothing of the file is unfinished. */
+  /** Returns the offset at which the stream's unfinished event begins in this file, or undefined if there is none. */
   unfinishedFrom(file: string, stream: StreamName): number | undefined {
     return this.#unfinished[stream]?.from.get(file);
   }
@@ -94,13 +97,13 @@ export class EventJoiner {
     return Object.values(this.#unfinished).some(Boolean);
   }
 
-  /** No line has come for a while. `hasEnded`: so long that what the runtime has split will not go on either. */
+  /** Emits unfinished events after a pause. Events that end in a partial line are emitted only if `hasEnded` is set. */
   flush(hasEnded: boolean): void {
     for (const [stream, event] of Object.entries(this.#unfinished))
       if (event && (hasEnded || !event.partial)) this.#finish(stream as StreamName);
   }
 
-  /** Everything unfinished will be read again. */
+  /** Discards unfinished events, which the caller will read again. */
   reset(): void {
     for (const stream of Object.keys(this.#unfinished)) this.#unfinished[stream as StreamName] = undefined;
   }

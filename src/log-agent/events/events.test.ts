@@ -17,7 +17,7 @@ function linesOf(text: string): CriLine[] {
   return lines;
 }
 
-/** What is sent of a file with these lines. */
+/** Returns the records sent for a file with these lines. */
 function sent(
   parse: NonNullable<LogPipelineSpec['parse']>,
   lines: readonly string[],
@@ -100,7 +100,7 @@ describe('EventJoiner', () => {
       for (const line of linesOf(`${time} stdout P ${piece}\n`.repeat(40))) joiner.push('f', line);
       joiner.flush(true);
       expect(events.join('')).toHaveLength(40 * piece.length);
-      // Loki's `max_line_size`, unless it is set.
+      // Loki's default `max_line_size`.
       expect(Math.max(...events.map((text) => Buffer.byteLength(text)))).toBeLessThanOrEqual(256 * 1024);
     },
   );

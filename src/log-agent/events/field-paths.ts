@@ -1,4 +1,7 @@
-/** Fields of events by path. `a.b` is the field `b` of `a`, or the one that is called `a.b`. Pure; objects are never changed. */
+/**
+ * Accesses event fields by path. `a.b` means the field `b` inside `a`, or a field named `a.b`. Pure; inputs are never
+ * mutated.
+ */
 import type { FieldValue } from '../record.ts';
 
 export type Fields = Readonly<Record<string, FieldValue>>;
@@ -17,10 +20,10 @@ export function fieldAt(fields: Fields, path: string): FieldValue | undefined {
   return undefined;
 }
 
-/** Returns what is to be in a field's place; undefined: nothing. */
+/** Returns the field's new value, or undefined to remove the field. */
 type Change = (value: FieldValue) => FieldValue | undefined;
 
-/** Every value that the path can mean, also in the items of lists. */
+/** Returns every value that the path matches, including inside list items. */
 export function valuesAt(fields: Fields, path: string): FieldValue[] {
   const values: FieldValue[] = [];
   changeField(fields, path, (value) => {
@@ -30,7 +33,7 @@ export function valuesAt(fields: Fields, path: string): FieldValue[] {
   return values;
 }
 
-/** Changes every field that the path can mean, also in the items of lists. */
+/** Changes every field that the path matches, including inside list items. */
 export function changeField(fields: Fields, path: string, change: Change): Fields {
   return changeMatching(fields, path, change, (name, rest) => name === rest);
 }
@@ -52,7 +55,7 @@ function changeMatching(
     if (Array.isArray(value)) return value.map((item) => within(item, rest));
     return isObject(value) ? changeMatching(value, rest, change, matches) : value;
   };
-  // A map keeps the order of the fields, in which people read them.
+  // A Map preserves the order of the fields.
   let result: Map<string, FieldValue> | undefined;
   for (const name of Object.keys(fields)) {
     const old = fields[name]!;
@@ -67,7 +70,7 @@ function changeMatching(
   return result ? Object.fromEntries(result) : fields;
 }
 
-/** Every name and value in it, however deep. A number or boolean that is changed becomes a string. */
+/** Applies `change` to every key and scalar, recursively. A changed number or boolean becomes a string. */
 export function mapTexts(value: FieldValue, change: (text: string) => string): FieldValue {
   if (value === null) return value;
   if (Array.isArray(value)) return value.map((one) => mapTexts(one, change));
@@ -78,14 +81,14 @@ export function mapTexts(value: FieldValue, change: (text: string) => string): F
   const result = new Map<string, FieldValue>();
   for (const [name, one] of Object.entries(value)) {
     let changed = change(name);
-    // Different names may be masked alike.
+    // Masking can make different keys equal, so keep them unique.
     while (result.has(changed)) changed += `_${result.size}`;
     result.set(changed, mapTexts(one, change));
   }
   return Object.fromEntries(result);
 }
 
-/** The ways to cut the path at a dot so that its first part names a field. */
+/** Returns each split of the path at a dot whose first part names a field. */
 function splits(fields: Fields, path: string): [first: string, rest: string][] {
   const found: [string, string][] = [];
   for (let dot = path.indexOf('.'); dot >= 0; dot = path.indexOf('.', dot + 1))

@@ -2,7 +2,7 @@
 import type { FieldValue } from '../record.ts';
 import { type Fields, isObject } from './field-paths.ts';
 
-/** Encoders, rules and receivers recurse. What is nested deeper stays JSON text. */
+/** Values nested deeper than this stay JSON text, because encoders, rules and receivers recurse. */
 const maxDepth = 32;
 /** A double keeps at most this many significant digits. */
 const maxDigits = 17;
@@ -11,8 +11,8 @@ const nameEnds = /"\s*:/g;
 const tokens = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{}]|[^\s"[\]{},:]+/g;
 
 /**
- * Numbers that a double cannot hold become strings, and a repeated name has a list of its values.
- * Undefined: the text is no JSON object.
+ * Numbers that a double cannot hold become strings, and a repeated key gets a list of its values. Returns undefined if
+ * the text is not a JSON object.
  */
 export function parseJsonFields(line: string): Fields | undefined {
   const text = line.charCodeAt(0) === 0xfeff ? line.slice(1) : line;
@@ -28,7 +28,7 @@ export function parseJsonFields(line: string): Fields | undefined {
   }
 }
 
-/** NaN if the value is too deep or has a number that may have been rounded. */
+/** Counts the object keys. Returns NaN if the value is too deep or has a number that may have been rounded. */
 function countNames(value: FieldValue, depth: number): number {
   if (typeof value === 'number') return Math.abs(value) <= Number.MAX_SAFE_INTEGER ? 0 : Number.NaN;
   if (typeof value !== 'object' || value === null) return 0;

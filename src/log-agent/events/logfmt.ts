@@ -1,4 +1,4 @@
-/** `level=info msg="it runs" took=3ms ready`: fields as Go programs print them. Pure. */
+/** Parses logfmt lines such as `level=info msg="it runs" took=3ms ready`. Pure. */
 import { withoutColors } from './colors.ts';
 
 /**
@@ -49,7 +49,10 @@ function plain(text: string, start: number): Value {
   return { text: text.slice(start, end), end };
 }
 
-/** As JSON, which is how Go quotes all but the rarest characters; undefined when it does not end. */
+/**
+ * Reads a quoted value as JSON, which matches Go's quoting for almost all characters. Returns undefined if it is
+ * unterminated.
+ */
 function quoted(text: string, start: number): Value | undefined {
   let end = start + 1;
   while (end < text.length && text[end] !== '"') end += text[end] === '\\' ? 2 : 1;

@@ -1,4 +1,7 @@
-/** From the text of an event to its fields, by the format that its pod or the pipeline names. A text that is not in that format stays text. Pure. */
+/**
+ * Parses an event's text into fields, in the format named by its pod or pipeline. Text in another format stays text.
+ * Pure.
+ */
 import { RE2JS } from 're2js';
 import type { LogFormat, LogPipelineSpec } from '../../api/log-pipelines/types.ts';
 import type { Fields } from './field-paths.ts';
@@ -8,21 +11,25 @@ import { type LineRule, stackTraces } from './stack-traces.ts';
 
 export interface Parsed {
   readonly fields: Fields;
-  /** What is in no field, apart from separators. */
+  /** The text that is in no field, without separators. */
   readonly rest: string;
 }
 
-/** Undefined: the text is not in this format. */
+/** Returns undefined if the text is not in this format. */
 export type ParseText = (text: string) => Parsed | undefined;
 
 export interface EventFormat {
-  /** Absent: every line is an event. */
+  /** The rule for joining lines. If undefined, every line is an event. */
   readonly lines: LineRule | undefined;
-  /** Absent: the text is all there is. */
+  /** If undefined, no fields are extracted. */
   readonly parse: ParseText | undefined;
 }
 
-/** `named`: by the pod; it overrides the pipeline's. @throws Error when a pattern cannot be read */
+/**
+ * `named` is the pod's format, which overrides the pipeline's.
+ *
+ * @throws Error for an invalid pattern
+ */
 export function eventFormat(spec: LogPipelineSpec['parse'], named?: LogFormat): EventFormat {
   const { format = 'text', pattern = '', firstLine } = spec ?? {};
   const chosen = named ?? format;
@@ -61,7 +68,10 @@ function byPattern(pattern: string): ParseText {
 
 type Span = readonly [start: number, end: number];
 
-/** Within the match, a stretch without letters or digits is a separator. A group that took no part starts at -1. */
+/**
+ * Returns the text outside the captured groups, without separators (parts of the match that have no letters or digits).
+ * An unmatched group starts at -1.
+ */
 function uncaptured(text: string, [matchStart, matchEnd]: Span, captured: readonly Span[]): string {
   const pieces: string[] = [];
   let at = 0;

@@ -1,16 +1,19 @@
-/** Lines that no container runtime has written: of the node's own logs, and of the API server's audit log. Pure. */
+/** Parses lines that are not in the CRI format: node log files and the API server's audit log. Pure. */
 import type { CriLine } from './cri-lines.ts';
 import { decodeText } from './decode-text.ts';
 
 const timeAtStart = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z|[+-]\d\d:?\d\d| [+-][01]\d:?[034][05]\b)?/;
-/** As Trimast's own logs and audit events have them. */
+/** The time field of Trimast's own logs and of audit events. */
 const timeField = /"(?:time|stageTimestamp)":"?([^",}]+)/;
 const nsPerMs = 1_000_000n;
 /** A time outside these bounds is probably a duration or a wrong guess. Loki refuses lines older than a week. */
 const maxBehindMs = 6 * 24 * 3_600_000;
 const maxAheadMs = 24 * 3_600_000;
 
-/** Calls back for each line of a block of whole lines; the last one may lack its line feed. Those without a time of their own get `nowNs`. */
+/**
+ * Calls `onLine` for each line in a block of complete lines; the last may lack its line feed. Lines without a timestamp
+ * get `nowNs`.
+ */
 export function forEachPlainLine(block: Buffer, offset: number, nowNs: bigint, onLine: (line: CriLine) => void): void {
   for (let start = 0; start < block.length; ) {
     const feed = block.indexOf(0x0a, start);

@@ -1,15 +1,15 @@
-/** Which lines of a stack trace belong together, by the language that prints it. Pure. */
+/** Rules that group the lines of a stack trace into one event, per language. Pure. */
 import type { LogFormat } from '../../api/log-pipelines/types.ts';
 
 /**
- * Looks at a line in the state in which the one before has left its event. Above 0: the line goes on with that event, and this is the next state.
- * Otherwise it begins an event of its own, whose state is the number without its sign.
+ * Classifies a line, given the state after the previous line. A positive result continues the current event and is the
+ * next state. Any other result starts a new event, whose state is the absolute value.
  */
 export type LineRule = (line: string, state: number) => number;
 
 const isOther = 0;
 
-/** A trace ends where no line of it follows: one state is enough. */
+/** Java and Go traces need only one state: they end at the first line that does not match. */
 const inTrace = 1;
 
 const javaFrame = /^(?:\s+(?:at |\.\.\. \d+ |Suppressed: |Caused by: |\[CIRCULAR REFERENCE)|Caused by: )/;
@@ -28,7 +28,10 @@ const go: LineRule = (line, state) => {
 const traceback = /^\s*(?:\+ Exception Group )?Traceback \(most recent call last\):/;
 const pythonLink = /^(?:During handling of the above exception|The above exception was the direct cause)/;
 const pythonError = /^[A-Za-z_][\w.]*(?::|$)/;
-/** What may come next: frames, or the error itself; an empty line; what links two traces; the next trace. */
+/**
+ * The states, by what may come next: frames or the error line; an empty line; the text that chains two tracebacks; the
+ * next traceback.
+ */
 const python = { frames: 1, afterError: 2, link: 3, linked: 4 } as const;
 
 const pythonRule: LineRule = (line, state) => {
@@ -46,7 +49,10 @@ const pythonRule: LineRule = (line, state) => {
 const nodeFrame = /^\s+(?:at |\.\.\. \d+ lines matching|\[(?:cause|errors)\]: )/;
 const nodePlace = /^(?:\/|file:|node:)\S+:\d+$/;
 const caret = /^\s*\^+\s*$/;
-/** Of an uncaught error come first its place, the code there, a caret and an empty line. One with properties ends with a brace. */
+/**
+ * An uncaught error starts with its location, the source line, a caret and an empty line. An error with properties ends
+ * with a brace.
+ */
 const node = { frames: 1, code: 2, caret: 3, gap: 4, error: 5, properties: 6 } as const;
 
 const nodejs: LineRule = (line, state) => {

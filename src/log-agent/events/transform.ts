@@ -1,4 +1,4 @@
-/** From what a container has written to what is sent. Pure. */
+/** Transforms a container's events into the records that are sent. Pure. */
 import type { LogFormat, LogPipelineSpec } from '../../api/log-pipelines/types.ts';
 import type { LogRecord, LogSource } from '../record.ts';
 import { type Content, compileRules } from './apply-rules.ts';
@@ -6,7 +6,7 @@ import type { JoinedEvent } from './event-joiner.ts';
 import type { Fields } from './field-paths.ts';
 import { type EventFormat, eventFormat } from './parse-event.ts';
 
-/** `id`: see {@link LogRecord}. Undefined: a rule has discarded the event. */
+/** For `id`, see {@link LogRecord}. Returns undefined if a rule discards the event. */
 export type Transform = (event: JoinedEvent, id: string) => LogRecord | undefined;
 
 export interface Transformation {
@@ -16,7 +16,11 @@ export interface Transformation {
 
 const noFields = {};
 
-/** `named`: the format that the pod names. @throws Error when a pattern cannot be read */
+/**
+ * `named` is the format that the pod requests.
+ *
+ * @throws Error for an invalid pattern
+ */
 export function transformation(spec: LogPipelineSpec, named?: LogFormat): Transformation {
   const { lines, parse } = eventFormat(spec.parse, named);
   const contentOf = contentReader(spec, parse);
@@ -29,10 +33,14 @@ export function transformation(spec: LogPipelineSpec, named?: LogFormat): Transf
   return { lines, of };
 }
 
-/** `own`: the fields that the event came with. Undefined: a rule has discarded the event. */
+/** `own` holds the fields that the event arrived with. Returns undefined if a rule discards the event. */
 export type ReadContent = (written: string, own: Fields) => Omit<Content, 'written'> | undefined;
 
-/** Parses an event's text and applies the rules. @throws Error when a pattern cannot be read */
+/**
+ * Parses an event's text and applies the rules.
+ *
+ * @throws Error for an invalid pattern
+ */
 export function contentReader({ rules = [] }: LogPipelineSpec, parse: EventFormat['parse']): ReadContent {
   const applyRules = compileRules(rules);
   // The whole line would reveal what these rules take out of its fields.
@@ -46,7 +54,7 @@ export function contentReader({ rules = [] }: LogPipelineSpec, parse: EventForma
   };
 }
 
-/** A name that both have gets a list of both values, like a name that a line repeats. */
+/** A key present in both gets a list of both values, like a key repeated within a line. */
 function merged(own: Fields, parsed: Fields): Fields {
   if (own === noFields) return parsed;
   const entries = Object.entries(parsed).map(([name, value]) => {

@@ -35,7 +35,7 @@ function logOf(): ContainerLog {
   });
 }
 
-/** What there is to send now; all of it is confirmed. */
+/** Reads and returns all available events, and confirms them. */
 async function sentBy(log: ContainerLog): Promise<string[]> {
   const records: LogRecord[] = [];
   const block = Buffer.alloc(blockBytes);
@@ -51,7 +51,7 @@ describe('ContainerLog', () => {
     writer.write(['fatal: no '], 'stdout', 'P');
     writer.write(['space'], 'stdout', 'P');
     expect(await sentBy(log)).toEqual(['started']);
-    // It says itself when it has to be read again: no file changes any more.
+    // No file changes any more, so only `retryAtMs` triggers the next read.
     for (let reads = 0; log.retryAtMs !== undefined && reads < 10; reads++) {
       clock.advance(log.retryAtMs - clock.monotonicMs());
       const texts = await sentBy(log);

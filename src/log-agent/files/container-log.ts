@@ -1,9 +1,10 @@
 /**
- * Reads the log of one container for one pipeline, through restarts and rotations, from where it was sent to.
+ * Reads one container's log for one pipeline, across restarts and rotations, starting at the saved positions.
  *
- * What is read is not sent yet: {@link ContainerLog.read} returns marks, which go into the positions when the receiver has confirmed. Until then
- * {@link ContainerLog.rewind} takes everything back. The runtime makes a new file before it has written all that belongs into the old one, so a file is left
- * only when it has been quiet for a moment, and is looked at again as long as it exists.
+ * Reading does not advance the positions. {@link ContainerLog.read} returns marks, which the caller saves once the
+ * receiver has confirmed; until then {@link ContainerLog.rewind} undoes the read. The runtime creates a new file before
+ * it finishes writing the old one, so the reader leaves a file only after it has been quiet for a moment, and rechecks
+ * it as long as it exists.
  */
 import { createHash } from 'node:crypto';
 import { open } from 'node:fs/promises';
@@ -18,33 +19,36 @@ import { inodeOf, type LogFile, type LogFiles, LogFolder, type ReadAt } from './
 import { NodeFile } from './node-file.ts';
 import type { FilePosition, Positions } from './positions.ts';
 
-/** Of a block to read into. A line that does not fit is passed on in pieces. */
+/** The size of a read buffer. A longer line is passed on in parts. */
 export const blockBytes = 256 * 1024;
 const lastOutputMs = 300;
-/** An event of several lines is over when none has come for so long. */
+/** A multi-line event is complete when no line has arrived for this long. */
 const eventEndMs = 1_000;
-/** The runtime marks output that ended without a line feed like the beginning of a long line. Nothing has followed for so long: it was the end. */
+/**
+ * A partial line counts as complete after this long. The runtime marks final output without a line feed the same way as
+ * the start of a long line.
+ */
 const lineEndMs = 5_000;
 
 export interface ContainerLogOptions {
-  /** Of the pipeline. */
+  /** The pipeline's name. */
   readonly pipeline: string;
   readonly folder: string;
-  /** Of a log that no runtime has written: its path. What was there before the pipeline is not sent. */
+  /** The path of a plain log file, if this is not a container log. Content that predates the pipeline is not sent. */
   readonly file?: string | undefined;
-  /** That file has appeared since the pipeline began, so all of it is sent. */
+  /** Whether that file appeared after the pipeline started, in which case all of it is sent. */
   readonly isNewFile?: boolean | undefined;
   /** Events of up to this size reach the transform whole. Default: what receivers accept. */
   readonly maxEventBytes?: number | undefined;
-  /** Makes several records of one that the transform has returned. */
+  /** Splits a transformed record into several. */
   readonly split?: ((record: LogRecord) => readonly LogRecord[]) | undefined;
-  /** The same on every start, and different for every container of the cluster. */
+  /** A name that is stable across restarts and unique in the cluster. */
   readonly name: string;
-  /** Which lines are one event; absent: each is. */
+  /** The rule for joining lines. If undefined, every line is an event. */
   readonly lines: LineRule | undefined;
-  /** `attempt`: how often the container had been restarted. */
+  /** `attempt` is the container's restart count. */
   readonly transformOf: (attempt: number) => Transform;
-  /** Older lines are none of the pipeline's business. */
+  /** Lines older than this time are skipped. */
   readonly sinceMs: number;
   readonly positions: Positions;
   readonly clock: Clock;
@@ -54,18 +58,18 @@ export type Mark = readonly [file: string, position: FilePosition];
 
 export interface ReadResult {
   readonly bytes: number;
-  /** Up to here everything has been read: to be kept when it has arrived. */
+  /** The positions reached, to be saved once the records are delivered. */
   readonly marks: readonly Mark[];
-  /** There is more to read at once. Otherwise the next change of a file, or {@link ContainerLog.retryAtMs}, says when. */
+  /** Whether to read again immediately. Otherwise wait for a file change or {@link ContainerLog.retryAtMs}. */
   readonly hasMore: boolean;
 }
 
 interface TrackedFile extends LogFile {
   /** The next byte to read. */
   at: number;
-  /** Bytes from there on that are no whole line yet. */
+  /** The bytes after `at` that do not form a complete line yet. */
   tailBytes: number;
-  /** Of its lines, these had been sent when it was first seen. */
+  /** The saved position at the time the file was first seen. */
   readonly sent: FilePosition;
   readonly idPrefix: string;
 }
@@ -82,7 +86,7 @@ export class ContainerLog {
   /** Oldest first. */
   #files: TrackedFile[] = [];
   #lookedAtMs = 0;
-  /** Files of which something was read that a later mark will cover. */
+  /** The files that have been read past their last mark. */
   readonly #open = new Set<string>();
   #attempt: number | undefined;
   #lastLineMs = 0;
@@ -105,7 +109,7 @@ export class ContainerLog {
     return this.#folder.path;
   }
 
-  /** The container is gone: nobody writes any more. Its files may have been moved. */
+  /** Marks the log as finished because the container is gone. `folder` is where its files are now. */
   end(folder: string): void {
     this.#folder.path = folder;
     this.#hasEnded = true;
@@ -115,14 +119,14 @@ export class ContainerLog {
     return this.#hasEnded;
   }
 
-  /** When there may be more though no file changes; by the monotonic clock, as of the last {@link read}. */
+  /** The monotonic time at which to read again even if no file changes, as of the last {@link read}. */
   get retryAtMs(): number | undefined {
     return this.#retryAtMs;
   }
 
   /**
-   * Adds the next events to `records`; undefined when there is nothing now. Not to be called again before it has resolved.
-   * `block`: memory to read into.
+   * Appends the next events to `records`, using `block` as the read buffer. Returns undefined if nothing is available.
+   * Calls must not overlap.
    */
   async read(records: LogRecord[], block: Buffer): Promise<ReadResult | undefined> {
     this.#records = records;
@@ -145,14 +149,14 @@ export class ContainerLog {
     return { bytes, marks: this.#marks(), hasMore };
   }
 
-  /** Everything that is not in the positions will be read again. */
+  /** Makes the next read start again from the saved positions. */
   rewind(): void {
     this.#joiner.reset();
     this.#open.clear();
     this.#files = [];
   }
 
-  /** The oldest file with something to read. None as long as an older one may still get its last lines. */
+  /** Returns the oldest file with unread data, or undefined while an older file may still receive its last lines. */
   #next(): TrackedFile | undefined {
     for (const [index, file] of this.#files.entries()) {
       const unreadBytes = file.sizeBytes - file.at;
@@ -163,7 +167,7 @@ export class ContainerLog {
         this.#retryIn(lastOutputMs - quietMs);
         return undefined;
       }
-      // Cut off when its writer was killed.
+      // The last line is incomplete because its writer was killed.
       if (unreadBytes > 0) return file;
     }
     return undefined;
@@ -174,7 +178,7 @@ export class ContainerLog {
     const before = new Map(this.#files.map((file) => [file.key, file]));
     const nowMs = clock.nowMs();
     const found = await this.#folder.files();
-    // It is being moved.
+    // The directory is being moved.
     if (!found) return;
     this.#lookedAtMs = nowMs;
     const keys = new Set(found.map(({ key }) => key));
@@ -193,7 +197,10 @@ export class ContainerLog {
     });
   }
 
-  /** Returns how much was read; 0: only the beginning of a line; undefined: the file has another name by now. */
+  /**
+   * Returns the number of bytes consumed: 0 if there is only an incomplete line, undefined if the file has been
+   * renamed.
+   */
   async #readBlock(file: TrackedFile, block: Buffer): Promise<number | undefined> {
     const bytesRead = await this.#readAt(file, file.at, block);
     if (bytesRead === undefined) return undefined;
@@ -242,7 +249,7 @@ export class ContainerLog {
   }
 
   #onEvent(event: JoinedEvent): void {
-    // An event of several lines may have begun in the file before.
+    // A multi-line event may have begun in the previous file.
     const isHere = this.#reading?.key === event.file;
     const file = isHere ? this.#reading : this.#files.find(({ key }) => key === event.file);
     const record = this.#transform?.(event, `${file?.idPrefix}${event.offset.toString(36)}`);
@@ -252,7 +259,7 @@ export class ContainerLog {
     else this.#records.push(record);
   }
 
-  /** There is nothing to read: what has waited for more lines is over. */
+  /** Called when there is nothing to read. Emits the events that have waited long enough for more lines. */
   #endEvents(): ReadResult | undefined {
     if (!this.#joiner.hasUnfinished) return undefined;
     const quietMs = this.#hasEnded ? Infinity : this.#options.clock.monotonicMs() - this.#lastLineMs;
@@ -261,7 +268,7 @@ export class ContainerLog {
       return undefined;
     }
     const countBefore = this.#records.length;
-    // A time to come back at is that of a file which may still get its last lines.
+    // If a retry is pending, a file may still receive its last lines, so keep partial lines.
     this.#joiner.flush(quietMs >= lineEndMs && this.#retryAtMs === undefined);
     if (quietMs < lineEndMs && this.#joiner.hasUnfinished) this.#retryIn(lineEndMs - quietMs);
     return this.#records.length > countBefore ? { bytes: 0, marks: this.#marks(), hasMore: true } : undefined;
@@ -293,7 +300,7 @@ function sentOf({ stream }: CriLine, { stdout, stderr }: FilePosition): number {
   return stream === 'stderr' ? stderr : Math.max(stdout, stderr);
 }
 
-/** Undefined when its path leads to another file, or to none. */
+/** Returns undefined if the path is gone or now refers to another file. */
 async function readAt({ path, key }: LogFile, at: number, block: Buffer): Promise<number | undefined> {
   const handle = await open(path, 'r').catch(() => undefined);
   if (!handle) return undefined;

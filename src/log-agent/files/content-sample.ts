@@ -10,7 +10,7 @@ export interface ContentSample {
   readonly digest: string;
 }
 
-/** Of a shorter file, the digest matches no complete sample. */
+/** If the file is shorter than `sizeBytes`, the digest matches no complete sample. */
 export async function sampleOf(file: FileHandle, sizeBytes: number): Promise<ContentSample> {
   const length = Math.min(sampleBytes, sizeBytes);
   const hash = createHash('sha256');

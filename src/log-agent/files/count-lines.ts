@@ -1,4 +1,4 @@
-/** How many lines of a file have not been sent, and from when they are: for the record of what is missing. */
+/** Counts a file's unsent lines and their time range, for the record that reports a gap. */
 import { open } from 'node:fs/promises';
 import { forEachLine, TimeReader, wholeLines } from '../events/cri-lines.ts';
 import { blockBytes } from './container-log.ts';
@@ -10,7 +10,7 @@ export interface UnsentLines {
   readonly lastNs: bigint;
 }
 
-/** What the runtime has split counts as one line. Lines before `sinceNs` were not to be sent. */
+/** A line that the runtime has split counts once. Lines before `sinceNs` are not counted. */
 export async function countUnsent(path: string, sent: FilePosition, sinceNs: bigint): Promise<UnsentLines> {
   const file = await open(path, 'r');
   const block = Buffer.allocUnsafe(blockBytes);

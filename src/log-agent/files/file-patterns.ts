@@ -14,7 +14,10 @@ export function matchesPattern(pattern: string, path: string): boolean {
   return join(dirname(pattern), basename(path)) === path && matchesName(basename(pattern), basename(path));
 }
 
-/** The files that a pattern means among the names in its folder. A rotated file stands for its original. */
+/**
+ * Returns the paths that the pattern matches among the `names` in its directory. A rotated file maps to its original
+ * name.
+ */
 export function expandPattern(pattern: string, names: readonly string[]): string[] {
   const wanted = basename(pattern);
   const found = new Set<string>();

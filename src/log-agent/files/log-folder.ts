@@ -1,6 +1,6 @@
 /**
- * The files in which a container's log lies, oldest first: `0.log.20260102-030405123`, `0.log`, `1.log`. A file is known by its inode and its first line's
- * time, so that a name that changes changes nothing.
+ * Lists a container's log files, oldest first: `0.log.20260102-030405123`, `0.log`, `1.log`. A file is identified by
+ * its inode and the time of its first line, so renaming it has no effect.
  */
 import { open, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -10,40 +10,41 @@ const logName = /^(\d+)\.log(?:\.(\d{8}-\d{9}))?(?:\.gz)?$/;
 
 export interface LogFile {
   readonly path: string;
-  /** `INODE:FIRST-TIME` */
+  /** The file's identity: `INODE:FIRST-TIME`. */
   readonly key: string;
-  /** Makes the ids of its lines unique, where the key does not. */
+  /** Makes the IDs of the file's lines unique if the key alone does not. */
   readonly salt?: string;
   readonly attempt: number;
   sizeBytes: number;
   readonly modifiedMs: number;
 }
 
-/** Where the log of one writer lies. */
+/** The files that make up one writer's log. */
 export interface LogFiles {
   path: string;
-  /** Oldest first. Undefined when the folder is not there. */
+  /** Returns the files oldest first, or undefined if the directory does not exist. */
   files(): Promise<LogFile[] | undefined>;
 }
 
-/** Reads from `at` into `block`, and returns the count. Undefined: the path leads to other content by now. */
+/** Reads from `at` into `block` and returns the byte count, or undefined if the path now has other content. */
 export type ReadAt = (file: LogFile, at: number, block: Buffer) => Promise<number | undefined>;
 
 export class LogFolder implements LogFiles {
   path: string;
-  /** By inode: its fingerprint, as long as it is the same file. */
+  /** Caches each inode's key. The birth time detects a reused inode. */
   readonly #known = new Map<number, { readonly bornMs: number; readonly key: string }>();
 
   constructor(path: string) {
     this.path = path;
   }
 
-  /** Without compressed and empty ones. Undefined when the folder is not there. */
+  /** Skips compressed and empty files. Returns undefined if the directory does not exist. */
   async files(): Promise<LogFile[] | undefined> {
     for (let names = await this.#names(); names; ) {
       const files = await Promise.all(names.map((one) => this.#look(one)));
       const after = await this.#names();
-      // A file that was renamed in between would be missing, and the one in its place would look like its successor.
+      // Retry if the listing changed: a file renamed meanwhile would be missed, and its replacement mistaken for its
+      // successor.
       if (after?.join() === names.join()) return this.#remembered(files.filter((file) => file !== undefined));
       names = after;
     }
@@ -80,18 +81,21 @@ export function inodeOf(key: string): number {
   return Number(key.slice(0, key.indexOf(':')));
 }
 
-/** Of a container's folder: its logs, oldest first, with compressed ones. Pure. */
+/** Returns the log files among a container directory's names, oldest first, including compressed ones. Pure. */
 export function logsInOrder(names: readonly string[]): string[] {
   return names.filter((name) => logName.test(name)).sort((a, b) => (orderOf(a) < orderOf(b) ? -1 : 1));
 }
 
-/** By attempt, and within one by the time of rotation; the one without is the newest. */
+/** Sorts by attempt, then by rotation time. The unrotated file is the newest. */
 function orderOf(name: string): string {
   const [, attempt = '', time = '~'] = logName.exec(name) ?? [];
   return `${attempt.padStart(10, '0')}${time}`;
 }
 
-/** See {@link LogFile.key}; `fingerprint`: what ends it. Undefined while there is no first line, or no file. */
+/**
+ * Computes {@link LogFile.key}. `fingerprint` matches the end of the identifying prefix. Returns undefined if the file
+ * or its first line does not exist yet.
+ */
 export async function keyOf(path: string, fingerprint = /[ \n]/): Promise<string | undefined> {
   const file = await open(path, 'r').catch(() => undefined);
   if (!file) return undefined;
@@ -100,7 +104,7 @@ export async function keyOf(path: string, fingerprint = /[ \n]/): Promise<string
     const { bytesRead, buffer } = await file.read(Buffer.alloc(fingerprintBytes), 0, fingerprintBytes, 0);
     const text = buffer.toString('latin1', 0, bytesRead);
     const end = text.search(fingerprint);
-    // A line that is still being written.
+    // The first line is still being written.
     if (end < 0 && bytesRead < fingerprintBytes) return undefined;
     return `${ino}:${end < 0 ? text : text.slice(0, end)}`;
   } finally {

@@ -38,7 +38,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true });
 });
 
-/** Like a new agent process. Its clock is ahead, so that no rotated file seems to be written still. */
+/** Simulates a new agent process. Its clock is ahead, so that no rotated file looks as if it is still being written. */
 function start(options: Partial<ContainerLogOptions> = {}, positionsFile = 'positions.jsonl'): void {
   positions?.close();
   positions = new Positions(join(folder, positionsFile));
@@ -50,7 +50,7 @@ function start(options: Partial<ContainerLogOptions> = {}, positionsFile = 'posi
   });
 }
 
-/** Reads and confirms all there is. */
+/** Reads and confirms all available lines. */
 async function drain(): Promise<string[]> {
   const before = records.length;
   for (let result = await log.read(records, block); result; result = await log.read(records, block))

@@ -19,12 +19,12 @@ const keyPrefix = 'generation:';
 
 interface Generation {
   readonly id: string;
-  /** Among the positions. */
+  /** The key under which its position is saved. */
   readonly key: string;
   readonly inode: number;
-  /** Covers all that has been read. */
+  /** A sample of the content read so far. */
   readonly sample: ContentSample;
-  /** A copy that was seen while the original was not truncated yet. It may be shorter than what has been read. */
+  /** A copy that was seen before the original was truncated. It may be shorter than the content read so far. */
   readonly copy?: { readonly inode: number; readonly sample: ContentSample } | undefined;
 }
 
@@ -32,7 +32,7 @@ export interface NodeFileOptions {
   readonly file: string;
   readonly pipeline: string;
   readonly positions: Positions;
-  /** The file has appeared since the pipeline began. Otherwise what it holds at the first look is skipped. */
+  /** Whether the file appeared after the pipeline started. If not, its content at the first scan is skipped. */
   readonly isNewFile?: boolean | undefined;
 }
 
@@ -45,7 +45,7 @@ export class NodeFile implements LogFiles {
     this.path = dirname(options.file);
   }
 
-  /** Takes the first look, unless that has happened. */
+  /** Performs the first scan, which fixes the start position, unless that has already happened. */
   async markStart(): Promise<void> {
     if (!this.#generations) await this.files();
   }
@@ -53,7 +53,7 @@ export class NodeFile implements LogFiles {
   async files(): Promise<LogFile[] | undefined> {
     const known = this.#generations;
     const found = await inspectFiles(this.#options.file, (files) => identify(files, known ?? []));
-    // The first look counts without a folder, too: what appears later is new.
+    // The first scan counts even if the directory is missing, so that files created later are sent in full.
     if (!known) await this.#begin(found ?? new Map());
     if (!found && known) return undefined;
     const kept = [...(found?.values() ?? [])];
@@ -83,7 +83,7 @@ export class NodeFile implements LogFiles {
       const { bytesRead } = await handle.read(block, 0, block.length, at);
       const hasGrown = bytesRead > 0 && at + bytesRead > generation.sample.sizeBytes;
       const sample = hasGrown ? await sampleOf(handle, at + bytesRead) : generation.sample;
-      // Last, so that a truncation during the reads above is noticed.
+      // Check this last, to detect a truncation during the reads above.
       if (!(await startsWith(handle, generation.sample))) return undefined;
       this.#store((this.#generations ?? []).map((one) => (one.key === key ? { ...one, sample } : one)));
       return bytesRead;
@@ -92,7 +92,7 @@ export class NodeFile implements LogFiles {
     }
   };
 
-  /** Undefined before the first look. */
+  /** Undefined before the first scan. */
   get #generations(): readonly Generation[] | undefined {
     const { positions, pipeline, file } = this.#options;
     return positions.notes.get(pipeline)?.get(notePrefix + file) as Generation[] | undefined;
@@ -103,7 +103,7 @@ export class NodeFile implements LogFiles {
     positions.setNote(pipeline, notePrefix + file, generations);
   }
 
-  /** Adopts the positions of an earlier agent, or else skips what is there. */
+  /** Adopts the positions of an earlier agent version, or else skips the existing content. */
   async #begin(found: Map<OpenFile, Generation>): Promise<void> {
     const { positions, pipeline, file, isNewFile } = this.#options;
     const oldFiles = ((await new PlainFiles(file).files()) ?? []).filter(({ key }) => positions.get(pipeline, key));
@@ -117,7 +117,10 @@ export class NodeFile implements LogFiles {
   }
 }
 
-/** The generation of each file, in the files' order. A copy of the current file has none until that is truncated. */
+/**
+ * Returns the generation of each file, in the files' order. A copy of the current file gets none until the original is
+ * truncated.
+ */
 async function identify(files: readonly OpenFile[], known: readonly Generation[]): Promise<Map<OpenFile, Generation>> {
   const found = new Map<OpenFile, Generation>();
   const homeless = new Set(known);

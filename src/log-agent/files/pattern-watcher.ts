@@ -8,7 +8,7 @@ import { expandPattern } from './file-patterns.ts';
 const maxFilesPerPattern = 1_000;
 /** Changes within this time are handled together. */
 const settleMs = 200;
-/** For a folder that cannot be watched, usually because it does not exist yet. */
+/** The retry interval for a directory that cannot be watched, usually because it does not exist yet. */
 const retryMs = 1_000;
 
 export class PatternWatcher {
@@ -60,11 +60,11 @@ export class PatternWatcher {
         { pattern, files: files.length, maxFilesPerPattern },
         'a pattern matches too many files; the rest are not read',
       );
-      // Those that are being read stay.
+      // Prefer the files that are already being read.
       const before = new Set(this.filesOf(pattern));
       return files.sort((a, b) => Number(before.has(b)) - Number(before.has(a))).slice(0, maxFilesPerPattern);
     } catch {
-      // An unreadable folder does not prove that its files are gone.
+      // An unreadable directory does not prove that its files are gone.
       this.#refreshIn(retryMs);
       return this.filesOf(pattern);
     }

@@ -1,12 +1,13 @@
 /**
- * A log of the node and what rotation has made of it: `syslog.1` or `auth.log-20260102` beside `syslog`, `audit-2026-01-02T03-04-05Z.log` beside
- * `audit.log`. Compressed ones are left alone: they were read before.
+ * Lists a node log file and its rotated versions: `syslog.1` for `syslog`, `auth.log-20260102` for `auth.log`,
+ * `audit-2026-01-02T03-04-05Z.log` for `audit.log`. Compressed files are ignored, since they were read before
+ * compression.
  */
 import { readdir, stat } from 'node:fs/promises';
 import { basename, dirname, extname, join } from 'node:path';
 import { keyOf, type LogFile, type LogFiles } from './log-folder.ts';
 
-/** The first line, so far: times alone are the same in many of them. */
+/** The fingerprint extends to the end of the first line, because timestamps alone are often not unique. */
 const fingerprintEnd = /\n/;
 
 /** Matches the names that rotation gives to the file `current`. */
@@ -41,7 +42,7 @@ export class PlainFiles implements LogFiles {
     const path = join(this.path, name);
     const stats = await stat(path).catch(() => undefined);
     if (!stats?.isFile() || stats.size === 0) return undefined;
-    // Never from memory: a file that was emptied in place is another one.
+    // Never cache the key: a file that was truncated in place counts as a new file.
     const key = await keyOf(path, fingerprintEnd);
     return key === undefined ? undefined : { path, key, attempt: 0, sizeBytes: stats.size, modifiedMs: stats.mtimeMs };
   }

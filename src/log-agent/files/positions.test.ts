@@ -50,7 +50,7 @@ describe('Positions', () => {
     expect(readFileSync(path, 'utf8').split('\n')[0]).toBe('{"version":1}');
   });
 
-  // Only root can make a disk that is full.
+  // Mounting a small file system needs root.
   it.skipIf(process.getuid?.() !== 0)('goes on while the disk is full, and saves everything afterwards', () => {
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'tmpfs', folder]);
     const errors: unknown[] = [];

@@ -1,25 +1,26 @@
 /**
- * How far each pipeline has sent each file, kept over kills. One file of JSON lines, to which every confirmed batch appends with one write:
+ * Records how far each pipeline has sent each file, in a journal of JSON lines that survives a kill. Each confirmed
+ * batch appends to it with one write:
  *
  *   {"version":1}
- *   ["kube-system/all","1234:2026-01-02T03:04:05.1Z",5120,4096]                   up to here: lines of stdout, of stderr
- *   ["kube-system/all","1234:2026-01-02T03:04:05.1Z",5120,4096,{"lines":12,…}]    the file is gone; these lines of it were not sent, which is still to be told
- *   ["kube-system/all","1234:2026-01-02T03:04:05.1Z"]                             forgotten
- *   ["kube-system/all",{"name":"drops","value":{…}}]                              a note about the pipeline; without a value: forgotten
+ *   ["kube-system/all","1234:2026-01-02T03:04:05.1Z",5120,4096]                   the sent offsets of stdout and stderr
+ *   ["kube-system/all","1234:2026-01-02T03:04:05.1Z",5120,4096,{"lines":12,…}]    a deleted file with an unreported gap
+ *   ["kube-system/all","1234:2026-01-02T03:04:05.1Z"]                             removes the entry
+ *   ["kube-system/all",{"name":"drops","value":{…}}]                              a pipeline note; no value removes it
  *
- * Agents that know no notes read such a line as a forgotten file, which changes nothing.
- * The last line about a file counts. One that was cut off by a kill is ignored: its batch is sent again.
+ * The last line for a file wins. A line truncated by a kill is ignored, so its batch is sent again. Agents that do not
+ * support notes read a note as the removal of an unknown file, which is harmless.
  */
 import { appendFileSync, closeSync, existsSync, openSync, readFileSync } from 'node:fs';
 import { replaceFileSync } from '../../lib/fs/durable-file.ts';
 import type { LogSource } from '../record.ts';
 
 const version = 1;
-/** Then it is written anew. */
+/** The journal is compacted after this many bytes have been appended. */
 const maxJournalBytes = 4 * 1024 * 1024;
 
 export interface FilePosition {
-  /** Everything before this byte has arrived, as far as it is of this stream. */
+  /** The offset up to which this stream's lines have been delivered. */
   readonly stdout: number;
   readonly stderr: number;
   readonly gap?: Gap | undefined;
@@ -28,7 +29,7 @@ export interface FilePosition {
 /** Lines that were deleted before they were sent. */
 export interface Gap {
   readonly lines: number;
-  /** Times of the first and the last of them, RFC 3339. */
+  /** The RFC 3339 times of the first and the last lost line. */
   readonly from: string;
   readonly to: string;
   readonly source: LogSource;
@@ -52,8 +53,9 @@ export class Positions {
   readonly #onError: (error: unknown) => void;
 
   /**
-   * `onError`: a later write has failed. The positions are still right in memory.
-   * @throws Error when a newer version has written the file, or when it cannot be read
+   * `onError` is called if a later write fails; the positions in memory stay correct.
+   *
+   * @throws Error if the file has a newer version or cannot be read
    */
   constructor(path: string, onError: (error: unknown) => void = rethrow) {
     this.#onError = onError;
@@ -66,12 +68,12 @@ export class Positions {
     return this.#byPipeline.get(pipeline)?.get(file);
   }
 
-  /** Files that are gone, of which something is still to be told. */
+  /** Returns the deleted files whose gaps have not been reported yet. */
   gaps(pipeline: string): [file: string, gap: Gap][] {
     return [...(this.#byPipeline.get(pipeline) ?? [])].flatMap(([file, { gap }]) => (gap ? [[file, gap]] : []));
   }
 
-  /** Undefined: the file is gone, or nobody has to know any more. */
+  /** An undefined position removes the file's entry. */
   set(pipeline: string, changes: Iterable<readonly [file: string, position: FilePosition | undefined]>): void {
     let text = '';
     for (const [file, position] of changes) {
@@ -81,12 +83,12 @@ export class Positions {
     this.#append(text);
   }
 
-  /** The files of which a pipeline has a position. */
+  /** Returns the files for which the pipeline has a position. */
   files(pipeline: string): string[] {
     return [...(this.#byPipeline.get(pipeline)?.keys() ?? [])];
   }
 
-  /** By pipeline and name: other state that has to last as long as the positions do. */
+  /** Additional state that is saved with the positions, by pipeline and name. */
   get notes(): ReadonlyMap<string, ReadonlyMap<string, unknown>> {
     return this.#notes;
   }
@@ -119,7 +121,7 @@ export class Positions {
     return this.#byPipeline.size === 0;
   }
 
-  /** The file is gone. What is still to be told of it stays. */
+  /** Removes the positions of a deleted file, except those with an unreported gap. */
   forget(file: string): void {
     for (const [pipeline, files] of this.#byPipeline) {
       const position = files.get(file);
@@ -145,7 +147,7 @@ export class Positions {
     }
   }
 
-  /** Returns the file, open for more. */
+  /** Writes a compacted journal, and returns a descriptor for appending to it. */
   #rewrite(): number {
     const rows = [...this.#byPipeline].flatMap(([pipeline, files]) =>
       [...files].map(([file, position]) => rowOf(pipeline, file, position)),
@@ -164,7 +166,7 @@ function rethrow(error: unknown): never {
   throw error;
 }
 
-/** Undefined removes the entry. */
+/** An undefined value removes the entry. */
 function setNested<T>(all: Map<string, Map<string, T>>, pipeline: string, key: string, value: T | undefined): void {
   const own = all.get(pipeline) ?? new Map<string, T>();
   if (value !== undefined) all.set(pipeline, own.set(key, value));

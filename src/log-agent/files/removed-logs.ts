@@ -1,6 +1,6 @@
 /**
- * Logs of pods that are gone: their folders move to `.removed/` beside those of the others, where they stay until everybody has them, and for a while to be
- * read by people. `pod.json` in each says whose they were.
+ * Keeps the logs of deleted pods. Their directories move to `.removed/` under the logs root, and stay until every
+ * pipeline has sent them and a minimum time for users to read them has passed. `pod.json` in each identifies the pod.
  */
 import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
@@ -19,23 +19,23 @@ export interface RemovedLog {
 export class RemovedLogs {
   readonly #root: string;
 
-  /** `logsRoot`: the folder of all pods' logs. */
+  /** `logsRoot` is the directory that holds all pods' logs. */
   constructor(logsRoot: string) {
     this.#root = join(logsRoot, folderName);
   }
 
-  /** Undefined when there is no such folder. */
+  /** Moves a pod's log directory to `.removed/`. Returns undefined if it does not exist. */
   async take(folder: string, pod: LoggedPod, nowMs: number): Promise<RemovedLog | undefined> {
     if (!(await stat(folder).catch(() => undefined))) return undefined;
     await mkdir(this.#root, { recursive: true, mode: 0o755 });
     await writeFile(join(folder, podFile), JSON.stringify({ version: 1, pod, removedAtMs: nowMs }));
-    // A static pod comes again with the same uid.
+    // The timestamp keeps the name unique, because a static pod is recreated with the same UID.
     const target = join(this.#root, `${basename(folder)}_${nowMs}`);
     await rename(folder, target);
     return { folder: target, pod, removedAtMs: nowMs, sizeBytes: await sizeOf(target) };
   }
 
-  /** What earlier agents have left. */
+  /** Lists the removed logs on disk, including those left by earlier agent processes. */
   async list(): Promise<RemovedLog[]> {
     const names = await readdir(this.#root).catch(() => []);
     const found = await Promise.all(names.map((name) => this.#read(join(this.#root, name))));
@@ -46,7 +46,7 @@ export class RemovedLogs {
     await rm(folder, { recursive: true, force: true });
   }
 
-  /** All files in which there are lines. */
+  /** Returns the paths of all log files of the pod. */
   async files({ folder }: RemovedLog): Promise<string[]> {
     return logsBelow(folder);
   }
@@ -56,7 +56,7 @@ export class RemovedLogs {
       const { pod, removedAtMs } = JSON.parse(await readFile(join(folder, podFile), 'utf8')) as RemovedLog;
       return { folder, pod, removedAtMs, sizeBytes: await sizeOf(folder) };
     } catch {
-      // Nobody knows whose they are.
+      // Without a readable pod.json, the logs cannot be attributed to a pod.
       await rm(folder, { recursive: true, force: true });
       return undefined;
     }

@@ -3,7 +3,7 @@ import { type FileHandle, open, readdir, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { rotatedNames } from './plain-files.ts';
 
-/** Rotation takes moments, so a folder that changes this often is reported as an error. */
+/** Rotation is quick, so a directory that changes during this many attempts is reported as an error. */
 const maxAttempts = 20;
 
 export interface ListedFile {
@@ -11,7 +11,7 @@ export interface ListedFile {
   readonly inode: number;
   readonly sizeBytes: number;
   readonly modifiedMs: number;
-  /** It has the name that programs write to. */
+  /** Whether this is the active file rather than a rotated one. */
   readonly isCurrent: boolean;
 }
 
@@ -20,8 +20,10 @@ export interface OpenFile extends ListedFile {
 }
 
 /**
- * Calls `inspect` with the files that are not empty, oldest first, and repeats that if rotation ran meanwhile.
- * Undefined: the folder is not there. @throws Error of the file system
+ * Calls `inspect` with the non-empty files, oldest first, and repeats that if a rotation happened meanwhile. Returns
+ * undefined if the directory does not exist.
+ *
+ * @throws Error from the file system
  */
 export async function inspectFiles<T>(
   path: string,

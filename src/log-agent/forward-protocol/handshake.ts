@@ -1,12 +1,13 @@
 /**
- * How both sides of Fluentd's forward protocol v1 prove that they know the shared key, without sending it:
+ * The handshake of Fluentd's forward protocol v1, in which both sides prove that they know the shared key without
+ * sending it:
  *
  *     server  HELO  {nonce, auth, keepalive}
  *     client  PING  host name, salt, digest(salt + host name + nonce + key), user, digest(auth + user + password)
  *     server  PONG  accepted, reason, host name, digest(salt + host name + nonce + key)
  *
- * Digests are SHA-512 in hexadecimal. Nonce and salts are bytes that some programs send as texts, so such messages are read with texts as bytes.
- * Pure but for the random salt.
+ * Digests are SHA-512 in hexadecimal. Some programs send the binary nonce and salts as strings, so these messages are
+ * decoded with strings as bytes. Pure, except for the random salt.
  */
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 import { MsgpackReader, type MsgpackValue, MsgpackWriter } from '../../lib/msgpack/index.ts';
@@ -21,7 +22,7 @@ export interface ForwardCredentials {
 
 export interface Helo {
   readonly nonce: Buffer;
-  /** Empty: no user is asked for. */
+  /** Empty if the server does not require a user name. */
   readonly auth: Buffer;
 }
 
@@ -35,7 +36,7 @@ export function isSameDigest(one: string, other: string): boolean {
   return one.length === other.length && timingSafeEqual(Buffer.from(one), Buffer.from(other));
 }
 
-/** Undefined: it is another message. */
+/** Returns undefined if the message is not a HELO. */
 export function readHelo(message: Buffer): Helo | undefined {
   const [name, options] = parts(message);
   if (String(name) !== 'HELO' || typeof options !== 'object' || options === null) return undefined;
@@ -43,7 +44,7 @@ export function readHelo(message: Buffer): Helo | undefined {
   return { nonce: bytesOf(nonce), auth: bytesOf(auth) };
 }
 
-/** Gives the message, and the judge of the answer to it: what is wrong there, or undefined. */
+/** Returns the PING message, and a function that checks the PONG and returns its problem, if any. */
 export function writePing(
   { nonce, auth }: Helo,
   hostname: string,

@@ -1,4 +1,4 @@
-/** The server's side of the sign-in that `handshake.ts` describes. */
+/** The server side of the handshake described in `handshake.ts`. */
 import { randomBytes } from 'node:crypto';
 import { MsgpackReader, MsgpackWriter } from '../../lib/msgpack/index.ts';
 import { bytesOf, digest, type Helo, isSameDigest } from './handshake.ts';
@@ -22,7 +22,11 @@ export function writeHelo(): SentHelo {
   return { nonce, auth, message: writer.take() };
 }
 
-/** `problem`: the sender is refused. @throws MsgpackError */
+/**
+ * Checks a PING and builds the PONG. `problem` is set if the sender is refused.
+ *
+ * @throws MsgpackError
+ */
 export function writePong(
   ping: Buffer,
   { nonce, auth }: Helo,

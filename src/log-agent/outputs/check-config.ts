@@ -1,4 +1,7 @@
-/** What the configuration of each protocol may say. Pure, and without the outputs themselves: masters ask it when a pipeline is written. */
+/**
+ * Validates the configuration of each output protocol. Pure, and does not import the outputs, because masters use it to
+ * validate a pipeline.
+ */
 import { replaceSecrets } from '../../api/log-pipelines/secret-texts.ts';
 import type { LogPipelineOutput } from '../../api/log-pipelines/types.ts';
 import { checkFields, type FieldProblem, fieldProblems } from '../../lib/config/check-fields.ts';
@@ -25,7 +28,7 @@ export type OutputConfig =
 
 interface Protocol<T extends OutputConfig> {
   readonly fields: Fields;
-  /** What the fields' types do not tell; begins with the field's name. */
+  /** Checks constraints beyond the field types. The message begins with the field's name. */
   readonly problem: (config: T) => string | undefined;
 }
 
@@ -55,12 +58,12 @@ const protocols: { readonly [K in OutputConfig['type']]: Protocol<Extract<Output
 
 export const outputTypes = Object.keys(protocols) as readonly OutputConfig['type'][];
 
-/** What each protocol's configuration may have, for schemas and tables. */
+/** The fields of each protocol's configuration, for schemas and documentation tables. */
 export const outputFields = Object.fromEntries(
   Object.entries(protocols).map(([type, { fields }]) => [type, fields]),
 ) as Readonly<Record<OutputConfig['type'], Fields>>;
 
-/** Of templates by the name of their field. */
+/** Returns the first problem among the templates, which are keyed by field name. */
 function wrongTemplate(templates: Readonly<Record<string, string | undefined>>): string | undefined {
   for (const [name, template = ''] of Object.entries(templates)) {
     const problem = templateProblem(template);
@@ -74,7 +77,11 @@ function protocolOf(type: unknown): Protocol<OutputConfig> | undefined {
   return protocols[type as OutputConfig['type']] as unknown as Protocol<OutputConfig>;
 }
 
-/** `where` begins the messages. @throws ConfigError that says what to do */
+/**
+ * `where` is the prefix of error messages.
+ *
+ * @throws ConfigError
+ */
 export function checkOutputConfig(config: unknown, where: string): OutputConfig {
   const protocol = protocolOf((config as { type?: unknown } | undefined)?.type);
   if (!protocol) throw new ConfigError(`${where}: type must be one of ${outputTypes.join(', ')}`);
@@ -90,11 +97,11 @@ export function checkOutputConfig(config: unknown, where: string): OutputConfig 
 
 export interface OutputProblems {
   readonly fields: readonly FieldProblem[];
-  /** About several fields, or one that is not known; in whole sentences. */
+  /** Problems with combinations of fields or with unknown fields, as full sentences. */
   readonly others: readonly string[];
 }
 
-/** The same as it is written, while texts of Secrets are not known. Undefined: there is no such protocol. */
+/** Validates an output whose Secret references are still unresolved. Returns undefined for an unknown protocol. */
 export function outputProblems(output: LogPipelineOutput): OutputProblems | undefined {
   const protocol = protocolOf(output.type);
   if (!protocol) return undefined;
@@ -109,7 +116,7 @@ export function outputProblems(output: LogPipelineOutput): OutputProblems | unde
   return { fields, others: problem === undefined ? [] : [problem] };
 }
 
-/** In place of a text that only agents get: one that is right. */
+/** Replaces Secret references, which only agents resolve, with placeholders that pass validation. */
 function withStandIns(name: string, value: unknown, field: Field | undefined): unknown {
   const one = field?.type === 'list' ? field.of : field;
   let text = { url: 'https://secret', endpoint: 'https://secret', path: '/secret' }[name] ?? 'secret';

@@ -1,4 +1,4 @@
-/** The receivers that there are: for each protocol the output that speaks it. What they may be told is in `check-config.ts`. */
+/** Creates the output for each supported protocol. `check-config.ts` validates their settings. */
 import type { OutputConfig } from './check-config.ts';
 import type { OutputContext } from './context.ts';
 import { ElasticsearchOutput } from './elasticsearch/elasticsearch-output.ts';
@@ -15,7 +15,7 @@ export { addressesOfNodes } from './config/forbidden-addresses.ts';
 export type { OutputContext } from './context.ts';
 export { type LogOutput, OutputError } from './output.ts';
 
-/** Connects when it first sends. The configuration has passed {@link checkOutputConfig}. */
+/** The output connects on its first send. `config` must have passed {@link checkOutputConfig}. */
 export function createOutput(config: OutputConfig, context: OutputContext): LogOutput {
   switch (config.type) {
     case 'forward':

@@ -1,4 +1,7 @@
-/** A receiver of events, as the pipeline sees it. One file or folder here for each protocol; retries and buffering are the pipeline's (`src/log-agent`), not theirs. */
+/**
+ * The interface of a log output, with one implementation per protocol. Retries and buffering belong to the pipeline,
+ * not to the output.
+ */
 import type { LogRecord } from '../record.ts';
 
 export interface LogOutput {
@@ -8,25 +11,25 @@ export interface LogOutput {
    * @throws OutputError
    */
   send(records: readonly LogRecord[], batchId: string, signal: AbortSignal): Promise<void>;
-  /** Ends connections; what is being sent is given up. */
+  /** Closes the connections and aborts sends in progress. */
   close(): Promise<void>;
 }
 
 export interface OutputErrorDetails {
-  /** The same batch may be sent again; otherwise the receiver will never take it. */
+  /** Whether the batch may be retried. If false, the receiver will never accept it. */
   readonly isTemporary: boolean;
-  /** How long the receiver asked to be left alone. */
+  /** The retry delay that the receiver requested. */
   readonly retryAfterMs?: number;
-  /** Events of a batch that was otherwise accepted which the receiver refused for good. */
+  /** The number of events that the receiver refused permanently. */
   readonly refusedCount?: number;
-  /** Only these are to be sent again (their places in the batch); all if it is missing. */
+  /** The batch indexes of the events to retry. If absent, all are retried. */
   readonly again?: readonly number[];
-  /** What the receiver said, in its own words. It is appended to the message. */
+  /** The receiver's own error text, which is appended to the message. */
   readonly reply?: string | undefined;
   readonly cause?: unknown;
 }
 
-/** Says which receiver refused what, and why, in one sentence that can stand in a pipeline's status. */
+/** A failed send. The message names the receiver and the reason in one sentence, suitable for a pipeline's status. */
 export class OutputError extends Error {
   /** The message without the receiver's reply. */
   readonly summary: string;

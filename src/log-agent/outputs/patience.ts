@@ -1,6 +1,6 @@
 /**
- * How long a receiver may take. Each time that it was too slow it gets twice as long: one that is overloaded then gets done with a batch, instead of getting it
- * again and again. Pure.
+ * An adaptive timeout that doubles each time it expires, so that an overloaded receiver can finish a batch instead of
+ * receiving it again and again. Pure.
  */
 const maxFactor = 16;
 
@@ -20,7 +20,7 @@ export class Patience {
     this.#factor = Math.min(this.#factor * 2, maxFactor);
   }
 
-  /** Back step by step: a receiver that needed so long will need it again. */
+  /** Shrinks the timeout gradually, because a slow receiver is likely to be slow again. */
   wasInTime(): void {
     this.#factor = Math.max(this.#factor / 2, 1);
   }

@@ -1,15 +1,18 @@
-/** Sends a batch, in halves if the receiver refuses it as a whole, and reports the fate of all its events in one error. */
+/**
+ * Sends a batch, splitting it in halves if the receiver refuses it as a whole, and reports the outcome of all its
+ * events in one error.
+ */
 import type { LogRecord } from '../record.ts';
 import { OutputError } from './output.ts';
 
-/** The receiver takes less at a time. */
+/** The request exceeds the receiver's size limit. */
 export class TooLargeError extends OutputError {
   constructor(message: string, reply?: string) {
     super(message, { isTemporary: false, reply });
   }
 }
 
-/** The receiver calls the request's content invalid, without saying which events it means. */
+/** The receiver rejects the request's content as invalid, without identifying the events. */
 export class InvalidEventsError extends OutputError {
   constructor(message: string, reply?: string) {
     super(message, { isTemporary: false, reply });
@@ -19,7 +22,11 @@ export class InvalidEventsError extends OutputError {
 /** Limits the search for invalid events in one batch. Parts that are refused after that are dropped whole. */
 const maxSearchSplits = 256;
 
-/** `send` throws with places in the part that it was given. @throws OutputError with places in the batch */
+/**
+ * Errors from `send` have indexes relative to its part.
+ *
+ * @throws OutputError with indexes relative to the whole batch
+ */
 export async function sendInParts(
   records: readonly LogRecord[],
   send: (part: readonly LogRecord[]) => Promise<void>,
@@ -41,7 +48,7 @@ export async function sendInParts(
         await sendPart(middle, end);
         return;
       }
-      // What can be tried again is told first: it needs the longest pause.
+      // Prefer a temporary error, because it determines the retry delay.
       if (!error || (caught.isTemporary && !error.isTemporary)) error = caught;
       const size = end - start;
       const failed = caught.again ?? (caught.isTemporary ? Array.from({ length: size }, (_, place) => place) : []);

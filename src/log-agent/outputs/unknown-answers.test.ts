@@ -1,4 +1,4 @@
-/** Outputs keep a batch unless the receiver's answer is known to be about its events. */
+/** Outputs keep a batch unless the receiver's response is known to be caused by its events. */
 import { once } from 'node:events';
 import { createServer, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';

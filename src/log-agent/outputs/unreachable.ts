@@ -1,4 +1,4 @@
-/** Failures on the way to a receiver say nothing about the batch: it may always be sent again. */
+/** Converts network errors to OutputErrors. They are not caused by the batch, so it can always be retried. */
 import { OutputError } from './output.ts';
 
 const known: Readonly<Record<string, string>> = {
@@ -24,7 +24,7 @@ export function unreachable(receiver: string, error: unknown, again?: readonly n
   return new OutputError(`${receiver}: ${code}`, { ...details, reply: message });
 }
 
-/** Several addresses of a name fail together. */
+/** Unwraps the AggregateError that results when all addresses of a name fail. */
 function innermost(error: Error & { code?: string }): Error & { code?: string } {
   return error instanceof AggregateError && error.errors[0] instanceof Error ? innermost(error.errors[0]) : error;
 }

@@ -1,6 +1,7 @@
 /**
- * Takes events from others' agents by Fluentd's forward protocol v1: Fluentd, Fluent Bit, Docker's log driver, loggers in programs. A message is confirmed
- * when its events are taken; until then its connection is not read, so a sender feels when there is too much.
+ * Receives events over Fluentd's forward protocol v1 from Fluentd, Fluent Bit, Docker's log driver or application
+ * loggers. A message is acknowledged once its events are stored. Until then its connection is not read, which gives the
+ * sender backpressure.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -18,25 +19,27 @@ import { EntryRecords } from './record-of-entry.ts';
 const maxConnections = 512;
 const maxMessageBytes = 32 << 20;
 const maxUnpackedBytes = 128 << 20;
-/** Of messages that are not whole, over all connections. */
+/** The maximum total size of incomplete messages across all connections. */
 const maxWaitingBytes = 256 << 20;
-/** A large message is taken in such parts. */
+/** A large message is passed to `take` in batches of this many records. */
 const recordsAtOnce = 5_000;
-/** Senders may end their half at once and wait for confirmations. */
+/** A sender may half-close right after sending and still wait for acknowledgments. */
 const halves = { allowHalfOpen: true } as const;
 const signInTimeoutMs = 10_000;
 
 export interface ForwardReceiverOptions {
-  /** For events that do not say where they come from, and as the receiver's name. */
+  /** The default node for events that name none, also used in the receiver's host name. */
   readonly node: string;
   readonly host: string;
   readonly port: number;
-  /** PEM. With `ca`, senders must show a certificate of it. */
+  /** PEM data. If `ca` is set, senders must present a certificate signed by it. */
   readonly tls?: { readonly cert: string; readonly key: string; readonly ca?: string | undefined } | undefined;
   readonly sharedKey?: string | undefined;
-  /** Passwords by name; only with a shared key. Absent: the key is enough. */
+  /** Passwords by user name; requires `sharedKey`. If absent, the key alone is enough. */
   readonly users?: Readonly<Record<string, string>> | undefined;
-  /** Resolves when the events are safe: only then are they confirmed. After a rejection the sender sends them again. */
+  /**
+   * Must resolve only when the events are stored; they are then acknowledged. If it rejects, the sender resends them.
+   */
   readonly take: (records: readonly LogRecord[]) => Promise<void>;
   readonly logger: Logger;
 }
@@ -58,7 +61,11 @@ export class ForwardReceiver {
     this.#server.maxConnections = maxConnections;
   }
 
-  /** Gives the port. @throws Error of the system */
+  /**
+   * Returns the bound port.
+   *
+   * @throws Error if the address cannot be bound
+   */
   async listen(): Promise<number> {
     const { host, port } = this.#options;
     this.#server.listen(port, host);
@@ -105,7 +112,7 @@ export class ForwardReceiver {
         for (const message of frames.push(piece)) {
           if (isTrusted) {
             const answer = await this.#take(message, `${connectionId}-${messages++}`);
-            // A sender that does not read its confirmations is not read either.
+            // Stop reading from a sender that does not read its acknowledgments.
             if (answer && !socket.write(answer)) await new Promise((resolve) => socket.write('', resolve));
             continue;
           }
@@ -127,7 +134,7 @@ export class ForwardReceiver {
     }
   }
 
-  /** Gives the confirmation that the sender wants, if any. */
+  /** Stores a message's events, and returns the acknowledgment if the sender requested one. */
   async #take(bytes: Buffer, messageId: string): Promise<Buffer | undefined> {
     const { node, take, logger } = this.#options;
     const message = await readForwardMessage(bytes, maxUnpackedBytes);
@@ -138,7 +145,7 @@ export class ForwardReceiver {
     let records: LogRecord[] = [];
     let [index, skipped] = [0, 0];
     for (const entry of entries) {
-      // A chunk that is sent again has the same name, so its events have the same ids.
+      // A resent chunk has the same ID, so its events get the same IDs.
       if (entry) records.push(events.of(entry, `${chunk ?? messageId}/${index++}`, nowNs));
       else skipped++;
       if (records.length < recordsAtOnce) continue;

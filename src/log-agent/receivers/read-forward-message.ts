@@ -1,9 +1,9 @@
 /**
- * A message of Fluentd's forward protocol v1 in any of its modes:
+ * Decodes a message of Fluentd's forward protocol v1 in any of its modes:
  *
  *     Message                  [tag, time, record, options]
  *     Forward                  [tag, [[time, record], …], options]
- *     PackedForward            [tag, bytes of such entries one behind the other, options]
+ *     PackedForward            [tag, bytes of concatenated entries, options]
  *     CompressedPackedForward  the same, compressed
  *
  * Times are seconds, or extension 0 with nanoseconds; Fluent Bit may send `[time, metadata]` instead.
@@ -20,28 +20,36 @@ import {
 
 const unpackers = { gzip: promisify(gunzip), zstd: promisify(zstdDecompress) } as const;
 const nil = 0xc0;
-/** The protocol's limit. A larger time has another unit, and the time of receipt replaces it. */
+/** The protocol's limit. A larger time must be in another unit, and is replaced by the time of receipt. */
 const maxSeconds = 2 ** 32 - 1;
 const nsPerSecond = 1_000_000_000;
 
 export interface ForwardEntry {
-  /** Undefined: the sender did not say. */
+  /** Undefined if the sender gave no valid time. */
   readonly timeNs: bigint | undefined;
   readonly fields: MsgpackMap;
 }
 
 export interface ForwardMessage {
   readonly tag: string;
-  /** Read while one walks through them, once; undefined is one that is no event. @throws MsgpackError */
+  /**
+   * Decoded lazily, and iterable only once. An invalid entry is undefined.
+   *
+   * @throws MsgpackError during iteration
+   */
   readonly entries: Iterable<ForwardEntry | undefined>;
-  /** Wants to be confirmed by this name. */
+  /** The ID to acknowledge, if the sender requested an acknowledgment. */
   readonly chunk: string | undefined;
 }
 
-/** Undefined: a heartbeat. @throws MsgpackError, Error of zlib */
+/**
+ * Returns undefined for a heartbeat.
+ *
+ * @throws MsgpackError, or an Error from zlib
+ */
 export async function readForwardMessage(bytes: Buffer, maxUnpackedBytes: number): Promise<ForwardMessage | undefined> {
   if (bytes[0] === nil) return undefined;
-  // Old senders have packed entries as a text, which they are not.
+  // Read strings as bytes, because old senders encode the binary packed entries as a string.
   const head = new MsgpackReader(bytes, 'bytes');
   const size = head.enterArray();
   if (!size || !head.isAtBytes) throw new MsgpackError('a message is no list that begins with a tag');

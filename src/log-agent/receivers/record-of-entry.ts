@@ -1,4 +1,7 @@
-/** What another agent sent, as events of this one's: the other way round of `outputs/event/event-form.ts`, and of what Fluent Bit and Fluentd send. Pure. */
+/**
+ * Converts entries received from other agents to records. It is the inverse of `outputs/event/event-form.ts`, and also
+ * understands what Fluent Bit and Fluentd send. Pure.
+ */
 import type { MsgpackMap, MsgpackValue } from '../../lib/msgpack/index.ts';
 import { decodeText } from '../events/decode-text.ts';
 import type { FieldValue, LogRecord, LogSource } from '../record.ts';
@@ -11,28 +14,28 @@ const sourceNames = new Set([
   ...['container_name', 'container_image', 'labels', 'annotations'],
 ]);
 
-/** Of one message: events of a source share one object. */
+/** Converts the entries of one message. Events of the same source share one source object. */
 export class EntryRecords {
   readonly #tag: string;
   readonly #node: string;
   readonly #sources = new Map<string, LogSource>();
 
-  /** `node`: where events come from that do not say so. */
+  /** `node` is the default for events that name no host. */
   constructor(tag: string, node: string) {
     this.#tag = tag;
     this.#node = node;
   }
 
-  /** `id` and `nowNs` are for events that bring none. */
+  /** `id` and `nowNs` are the defaults for entries without an ID or a time. */
   of({ timeNs, fields }: ForwardEntry, id: string, nowNs: bigint): LogRecord {
     const { kubernetes, log_source: kind, log_record_uid: uid, stream: named } = fields;
-    // Fluent Bit calls the text `log`. Beside a message it is a field like any other.
+    // Fluent Bit puts the text in `log`. If `message` is also present, `log` is an ordinary field.
     const textName = fields.message === undefined ? 'log' : 'message';
     const written = fields[textName];
     const text = Buffer.isBuffer(written) ? decodeText(written) : written;
     const stream = named === 'stdout' || named === 'stderr' ? named : '';
     const source = this.#sourceOf(isMap(kubernetes) ? kubernetes : {}, kind);
-    // Whatever the record has no place of its own for stays a field.
+    // Everything without a dedicated property in the record stays a field.
     const own = fieldsOf(fields);
     if (typeof text === 'string') delete own[textName];
     if (stream !== '') delete own.stream;

@@ -1,6 +1,6 @@
 /**
- * Delivered + counted as dropped = written, for each output and each way in which a receiver can fail.
- * A shipper reads real files. Its receiver gives the faulty reply for as long as the first attempt lasts.
+ * Checks that delivered + counted as dropped = written, for each output and each way in which a receiver can fail. A
+ * shipper reads real files, and its receiver returns the faulty reply throughout the first attempt.
  */
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -33,11 +33,11 @@ const statuses = range(200, 599).filter(
   (status) =>
     process.env.TRIMAST_FULL === '1' || status in STATUS_CODES || [260, 299, 444, 499, 520, 599].includes(status),
 );
-/** In every faulty reply. A namespace's pipeline must not report it. */
+/** A marker in every faulty reply. A namespace's pipeline must not expose it in its status. */
 const planted = 'PLANTED';
 const linesIn = (body: Buffer): string[] => body.toString('latin1').match(/line-\d+-\d/g) ?? [];
 
-/** What a receiver does instead of accepting a request, and how many of a batch's three lines that may cost. */
+/** A receiver's faulty behavior, and how many of a batch's three lines may be dropped because of it. */
 interface Fault<T> {
   readonly name: string;
   readonly dropped?: number;
@@ -164,7 +164,7 @@ describe('over HTTP', () => {
   interface Protocol {
     create(url: string): LogOutput;
     readonly confirmation: string;
-    /** Replies to a request that has the bad line. `accept`: the receiver keeps the other lines. */
+    /** Replies to a request with the bad line. With `accept`, the receiver keeps the other lines. */
     readonly refusals: readonly { status: number; accept: boolean; body(lines: readonly string[]): string }[];
   }
   const protocols: Record<string, Protocol> = {

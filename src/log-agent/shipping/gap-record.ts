@@ -1,8 +1,8 @@
-/** What a receiver is told of lines that are missing. Pure. */
+/** Builds the record that notifies a receiver of lost lines. Pure. */
 import type { Gap } from '../files/positions.ts';
 import type { LogRecord } from '../record.ts';
 
-/** `file`: whose lines they were. */
+/** `file` is the key of the file that contained the lines. */
 export function gapRecord(file: string, { lines, from, to, source }: Gap): LogRecord {
   const count = `${lines} ${lines === 1 ? 'line' : 'lines'}`;
   return {

@@ -1,17 +1,17 @@
 /**
- * The logs of a pipeline that have something to read, in turn. A log that is at its end waits for the file system to report a change of its folder. One that
- * is written all the time is not watched, but looked at again after a moment: else every line would be an event.
+ * A round-robin queue of a pipeline's logs that have data to read. A fully read log waits for a file system event on
+ * its directory. A busy log is polled instead, because watching it would cause an event for every line.
  */
 import { type FSWatcher, watch } from 'node:fs';
 import { basename } from 'node:path';
 import type { Clock } from '../../lib/clock.ts';
 import type { ContainerLog } from '../files/container-log.ts';
 
-/** What is written within this time is read together. */
+/** Changes within this time are read together. */
 const gatherMs = 200;
-/** So many changes within one such time are those of a busy log. */
+/** A log with this many changes in one such period counts as busy. */
 const busyChanges = 20;
-/** Where the file system cannot report changes. */
+/** The polling interval for a directory that cannot be watched. */
 const unwatchedMs = 1_000;
 
 interface Entry {
@@ -45,7 +45,7 @@ export class LogQueue {
     return this.#entries.get(name)?.log;
   }
 
-  /** Its folder is another one, too. */
+  /** Renames an entry whose directory has moved, and drops its old watcher. */
   rename(from: string, to: string): void {
     const entry = this.#entries.get(from);
     if (!entry) return;
@@ -65,7 +65,7 @@ export class LogQueue {
     this.#ready = this.#ready.filter((one) => one !== entry);
   }
 
-  /** The next log to read; {@link put} gives it back. */
+  /** Returns the next log to read. The caller returns it with {@link put}. */
   take(): ContainerLog | undefined {
     const entry = this.#ready.shift();
     if (!entry) return undefined;
@@ -75,7 +75,7 @@ export class LogQueue {
     return entry.log;
   }
 
-  /** `hadSomething`: since it was taken. */
+  /** `hadSomething` is whether the read since {@link take} returned data. */
   put(log: ContainerLog, hasMore: boolean, hadSomething: boolean): void {
     const entry = this.#byLog.get(log);
     if (!entry) return;
@@ -85,7 +85,7 @@ export class LogQueue {
     else if (!entry.watcher && !log.hasEnded) this.#await(entry, hadSomething);
   }
 
-  /** Resolves when {@link take} may have something, or when somebody interrupts. */
+  /** Resolves when {@link take} may return a log, or when `interrupt` is called. */
   ready(): Promise<void> {
     if (this.#ready.length > 0) return Promise.resolve();
     return new Promise((resolve) => {
@@ -98,7 +98,7 @@ export class LogQueue {
     this.#wakeUp = undefined;
   }
 
-  /** All are read again from where they were sent to. */
+  /** Rewinds all logs to their saved positions and queues them. */
   rewind(): void {
     for (const entry of this.#entries.values()) {
       entry.log.rewind();
@@ -114,7 +114,7 @@ export class LogQueue {
     const isBusy = hadSomething && entry.changes > 0;
     entry.changes = 0;
     if (isBusy) this.#enqueueIn(entry, gatherMs);
-    // Once more: it may have changed before it was watched.
+    // Read once more, because the log may have changed before the watch began.
     else if (this.#watch(entry)) this.#enqueue(entry);
     else this.#enqueueIn(entry, unwatchedMs);
   }
@@ -130,7 +130,7 @@ export class LogQueue {
       entry.watcher = watcher;
       return true;
     } catch {
-      // It is gone, or the machine has no more watches to give.
+      // The directory is gone, or the system's watch limit is reached.
       return false;
     }
   }
@@ -138,7 +138,7 @@ export class LogQueue {
   #changed(entry: Entry, name: string | null): void {
     entry.changes++;
     this.#enqueueIn(entry, gatherMs);
-    // The folder itself may have been deleted or moved. Its successor needs a new watcher.
+    // Drop the watcher if the log is busy, or if the directory itself may have been deleted or moved.
     if (entry.changes < busyChanges && name !== basename(entry.log.folder)) return;
     entry.watcher?.close();
     entry.watcher = undefined;

@@ -1,6 +1,7 @@
 /**
- * Sends the logs of many containers to one receiver: reads a batch while the one before is under way, and moves positions only when a batch has been
- * confirmed. While the receiver is away at most two batches are in memory; everything else stays in the files.
+ * Sends the logs of many containers to one receiver. It reads the next batch while the previous one is in flight, and
+ * advances the positions only when a batch is confirmed. While the receiver is down, at most two batches are in memory;
+ * the rest stays in the files.
  */
 import { createHash } from 'node:crypto';
 import type { Clock } from '../../lib/clock.ts';
@@ -23,17 +24,17 @@ const maxRetryMs = 15_000;
 const maxAskedPauseMs = 3_600_000;
 
 export interface ShipperOptions {
-  /** Its name among the positions. */
+  /** The pipeline's name, under which its positions are saved. */
   readonly pipeline: string;
   readonly output: LogOutput;
   readonly positions: Positions;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Problems do not quote the receiver; its replies go to the log only. */
+  /** If set, reported problems omit the receiver's replies, which go only to the agent's log. */
   readonly hidesReplies?: boolean;
-  /** After each attempt. Undefined: it has arrived. */
+  /** Called after each attempt. `problem` is undefined on success. */
   onOutcome(problem: string | undefined): void;
-  /** Events that the receiver will never take. Called once for a batch, when its position moves. */
+  /** Reports permanently refused events. Called once per batch, when its positions advance. */
   onRefused(count: number, problem: string): void;
 }
 
@@ -49,9 +50,9 @@ export class Shipper {
   readonly #block = Buffer.allocUnsafeSlow(blockBytes);
   readonly #patience = new Patience(sendTimeoutMs);
   readonly #done: Promise<void>;
-  /** Gaps that are in a batch. */
+  /** The files whose gap records are in a pending batch. */
   readonly #toldGaps = new Set<string>();
-  /** What waits for a moment in which nothing is under way. */
+  /** Tasks that wait until no batch is in flight. */
   #still: { readonly work: () => Promise<void>; readonly resolve: () => void }[] = [];
   #endPause: (() => void) | undefined;
   #loggedProblem: string | undefined;
@@ -63,18 +64,18 @@ export class Shipper {
   }
 
   add(name: string, log: ContainerLog): void {
-    // The one before may still be under way.
+    // A batch from the previous log with this name may still be in flight.
     if (this.#queue.get(name)) void this.replace(name, () => log);
     else this.#queue.add(name, log);
   }
 
-  /** The container is gone, and its folder lies elsewhere under another name. */
+  /** Marks a deleted container's log as finished, and re-keys it by the directory to which it was moved. */
   moved(name: string, folder: string): void {
     this.#queue.get(name)?.end(folder);
     this.#queue.rename(name, folder);
   }
 
-  /** Runs `work` while nothing is under way and nothing is in memory that is not in the positions; then reading begins again from those. */
+  /** Runs `work` while no batch is in flight or buffered. Reading then resumes from the saved positions. */
   whileStill(work: () => Promise<void>): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#still.push({ work: () => work().catch(reject), resolve });
@@ -83,7 +84,7 @@ export class Shipper {
     });
   }
 
-  /** In place of the one of this name: it goes on from where that was confirmed. */
+  /** Replaces the log with this name. The new log resumes from the confirmed position. */
   replace(name: string, make: () => ContainerLog): Promise<void> {
     return this.whileStill(async () => {
       this.#queue.remove(name);
@@ -98,7 +99,7 @@ export class Shipper {
     });
   }
 
-  /** What is under way is given up, and sent again by the next one. */
+  /** Aborts the batch in flight, which the next shipper sends again. */
   async stop(): Promise<void> {
     this.#abort.abort();
     this.#queue.interrupt();
@@ -139,7 +140,7 @@ export class Shipper {
     }
   }
 
-  /** Resolves when there is something to send, or with less when somebody wants stillness. */
+  /** Resolves when there is a batch to send, or early if `whileStill` or `stop` is waiting. */
   async #fill(): Promise<Batch> {
     const batch: Batch = { records: [], marks: new Map() };
     let bytes = 0;
@@ -176,7 +177,7 @@ export class Shipper {
     }
   }
 
-  /** False: it was given up, and its events are to be read again. */
+  /** Returns false if the batch was abandoned and its events must be read again. */
   async #deliver({ records, marks }: Batch): Promise<boolean> {
     const { output, positions, pipeline, clock, onOutcome, onRefused } = this.#options;
     const { signal } = this.#abort;
@@ -211,7 +212,7 @@ export class Shipper {
         cancel();
       }
     }
-    // Not before: a batch that is given up is read again, and its refused events would count twice.
+    // Count refusals only now: an abandoned batch is read again, and its refused events would count twice.
     if (refused.count > 0) onRefused(refused.count, refused.problem);
     positions.set(pipeline, marks);
     for (const [file, position] of marks) if (!position) this.#toldGaps.delete(file);
@@ -242,7 +243,7 @@ export class Shipper {
   }
 }
 
-/** The same for the same events. */
+/** Derives a batch ID that is the same for the same events. */
 function batchIdOf(records: readonly LogRecord[]): string {
   const hash = createHash('sha256');
   hash.update(`${records.length}/${records[0]?.id}/${records.at(-1)?.id}`);

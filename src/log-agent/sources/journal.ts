@@ -1,5 +1,6 @@
 /**
- * The node's journal, where systemd keeps one. `journalctl` follows it; the place of the last event that is safe is a file, from which the next start goes on.
+ * Follows the node's systemd journal with `journalctl`. The cursor of the last stored event is saved in a file, from
+ * which the next start resumes.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -17,13 +18,13 @@ const maxBatchRecords = 1_000;
 
 export interface JournalOptions {
   readonly node: string;
-  /** Keeps the place. */
+  /** The file in which the cursor is saved. */
   readonly cursorFile: string;
-  /** Resolves when they are safe. */
+  /** Must resolve only when the records are stored. */
   take(records: readonly LogRecord[]): Promise<void>;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** For tests: another program than journalctl. */
+  /** Replaces journalctl in tests. */
   readonly program?: readonly [command: string, ...args: string[]];
 }
 
@@ -97,7 +98,7 @@ export class JournalReader {
         batch.push(record.record);
         last = record.cursor;
         writing ??= write();
-        // Its pipe is full then, and the journal waits.
+        // Backpressure: once its pipe is full, journalctl waits.
         if (batch.length >= maxBatchRecords) await writing;
       }
       await writing;
@@ -112,7 +113,7 @@ export class JournalReader {
 
 type JournalField = string | readonly number[] | readonly string[] | null | undefined;
 
-/** Of a line of `journalctl --output=json`. Pure. */
+/** Parses a line of `journalctl --output=json`. Pure. */
 export function journalRecord(line: string, source: LogSource): { record: LogRecord; cursor: string } | undefined {
   let entry: Record<string, JournalField>;
   try {
@@ -147,7 +148,7 @@ function named(name: string, value: JournalField): Record<string, string> {
   return text === '' ? {} : { [name]: text };
 }
 
-/** Fields that are no UTF-8 come as bytes, and those that came twice as a list. */
+/** journalctl encodes non-UTF-8 fields as byte arrays, and repeated fields as lists. */
 function textOf(value: JournalField): string {
   if (typeof value === 'string') return value;
   if (!Array.isArray(value)) return '';

@@ -9,7 +9,7 @@ import { Spool } from './spool.ts';
 const source = { kind: 'event', node: 'n', labels: {}, annotations: {} } as const;
 const record = (text: string): LogRecord => ({ source, id: '1', timeNs: 1n, stream: '', text, fields: {} });
 
-// Only root can make a disk that is full.
+// Mounting a small file system needs root.
 test.skipIf(process.getuid?.() !== 0)('a full disk takes a record whole or refuses it, and spoils none', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'trimast-spool-'));
   execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'tmpfs', folder]);

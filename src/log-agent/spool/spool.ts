@@ -1,6 +1,7 @@
 /**
- * Events that have no file of their own (the journal's, the API server's, Kubernetes' and those of others' agents), kept on disk until every pipeline has sent
- * them. The folder looks like that of a container, so that the same reader, positions and limits serve both.
+ * Stores events that have no log file (journal entries, audit events, Kubernetes Events and events from other agents)
+ * on disk until every pipeline has sent them. The directory has a container's layout, so the same reader, positions and
+ * limits apply.
  */
 import { type FileHandle, mkdir, open, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -23,7 +24,11 @@ export class Spool {
     this.#files = files;
   }
 
-  /** Resolves when the disk has them. @throws Error of the disk; nobody may count on any of them then */
+  /**
+   * Resolves when the records are synced.
+   *
+   * @throws Error from the disk, in which case none of them may be assumed stored
+   */
   add(records: readonly LogRecord[]): Promise<void> {
     const added = this.#last.then(() => this.#write(records));
     this.#last = added.catch(() => undefined);
@@ -42,11 +47,11 @@ export class Spool {
     const writtenAt = new Date().toISOString();
     const text = Buffer.from(records.map((record) => spoolLines(record, writtenAt)).join(''));
     try {
-      // Unlike `write`, all of it or an error.
+      // Unlike `write`, `appendFile` writes everything or throws.
       await this.#file.appendFile(text);
       await this.#file.datasync();
     } catch (error) {
-      // Opening it anew ends what a full disk has cut off.
+      // Reopening the file terminates a line that a full disk has truncated.
       await this.#file.close().catch(() => undefined);
       this.#file = undefined;
       throw error;
@@ -60,7 +65,7 @@ export class Spool {
     try {
       const { size } = await file.stat();
       const { buffer, bytesRead } = await file.read(Buffer.alloc(1), 0, 1, Math.max(0, size - 1));
-      // Half a line of an agent that was killed, or of a full disk, must not swallow the next one.
+      // Terminate a partial line left by a kill or a full disk, so that it does not corrupt the next one.
       if (bytesRead === 1 && buffer[0] !== 0x0a) await file.write('\n');
       this.#bytes = size;
       return file;
@@ -82,7 +87,7 @@ export class Spool {
     await this.tidy();
   }
 
-  /** Leaves those that somebody still has to send to the kept files. */
+  /** Deletes rotated files that have been sent. `KeptFiles` deletes the others later. */
   async tidy(): Promise<void> {
     const names = await readdir(this.folder).catch(() => []);
     for (const name of names) {

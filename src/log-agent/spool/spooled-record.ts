@@ -1,4 +1,4 @@
-/** Events in the lines of a spool: a line is what the runtime would write of a container that prints each event as JSON. Pure. */
+/** The line format of a spool: the CRI log format, with each event as JSON. Pure. */
 import { type LogPipeline, logSystemNamespace } from '../../api/log-pipelines/types.ts';
 import { selectorMatches } from '../../api/meta/label-selector.ts';
 import { maxEventLength } from '../events/event-joiner.ts';
@@ -8,16 +8,16 @@ import { contentReader, type Transform } from '../events/transform.ts';
 import { asText, lineOf } from '../outputs/event/event-form.ts';
 import type { LogRecord, LogSource } from '../record.ts';
 
-/** What the runtime splits, too; a reader joins the parts. */
+/** Long lines are split at the same length as the runtime uses, and the reader joins the parts. */
 const maxPartLength = 16 * 1024;
 const maxSources = 10_000;
-/** In UTF-16 units. A larger event loses its end. */
+/** In UTF-16 code units. A larger event is truncated. */
 const maxRecordLength = 8 * 1024 * 1024;
 const keptLength = 1024 * 1024;
-/** What a reader of the spool has to join. */
+/** The maximum size in bytes of an event that a spool reader must join. */
 export const maxSpooledBytes = 4 * maxRecordLength;
 
-/** `writtenAt`: RFC 3339. */
+/** Encodes a record as spool lines. `writtenAt` is an RFC 3339 time. */
 export function spoolLines({ timeNs, ...record }: LogRecord, writtenAt: string): string {
   const head = { timeNs: String(timeNs), ...record };
   let text = JSON.stringify(head);
@@ -27,7 +27,7 @@ export function spoolLines({ timeNs, ...record }: LogRecord, writtenAt: string):
   }
   let lines = '';
   for (let at = 0; at < text.length; ) {
-    // Not between the halves of a surrogate pair.
+    // Do not split a surrogate pair.
     const end = at + maxPartLength + ((text.codePointAt(at + maxPartLength - 1) ?? 0) > 0xffff ? 1 : 0);
     lines += `${writtenAt} stdout ${end >= text.length ? 'F' : 'P'} ${text.slice(at, end)}\n`;
     at = end;
@@ -35,14 +35,18 @@ export function spoolLines({ timeNs, ...record }: LogRecord, writtenAt: string):
   return lines;
 }
 
-/** A record that receivers would refuse for its size becomes several of text, with the ids `ID#0`, `ID#1`, … */
+/** Splits a record that is too large for receivers into text records with the IDs `ID#0`, `ID#1`, … */
 export function splitRecord(record: LogRecord): LogRecord[] {
   if (Buffer.byteLength(lineOf(record)) <= maxEventLength) return [record];
   const pieces = splitText(asText(record).text, maxEventLength);
   return pieces.map((text, index) => ({ ...record, id: `${record.id}#${index}`, text, fields: {} }));
 }
 
-/** What a pipeline sends of them. @throws Error when a pattern cannot be read */
+/**
+ * Returns the transform that a pipeline applies to spooled events.
+ *
+ * @throws Error for an invalid pattern
+ */
 export function spooledTransform({ metadata, spec }: LogPipeline): Transform {
   const contentOf = contentReader(spec, eventFormat(spec.parse).parse);
   const sources = new Map<string, LogSource>();
@@ -66,7 +70,7 @@ export function spooledTransform({ metadata, spec }: LogPipeline): Transform {
   };
 }
 
-/** A pipeline of a namespace sees what is of that namespace; one of the system's may choose namespaces. */
+/** A namespace's pipeline sees only that namespace's events. A system pipeline may filter by namespace and labels. */
 function isVisible(
   own: string | undefined,
   pods: LogPipeline['spec']['pods'],
@@ -79,7 +83,7 @@ function isVisible(
   return selector === undefined || Object.keys(labels).length === 0 || selectorMatches(selector, labels);
 }
 
-/** Undefined: it was cut off when its writer was killed. Nobody has been told that it is safe, so it came again. */
+/** Returns undefined for a truncated line. Such a record was never confirmed, so its sender has sent it again. */
 function readRecord(text: string): LogRecord | undefined {
   try {
     const { timeNs, ...record } = JSON.parse(text) as Omit<LogRecord, 'timeNs'> & { timeNs: string };

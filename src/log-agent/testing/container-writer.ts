@@ -22,7 +22,7 @@ export class ContainerWriter {
     appendFileSync(this.path, lines.map((line) => `${time} ${stream} ${tag} ${line}\n`).join(''));
   }
 
-  /** Returns where the file lies now. */
+  /** Returns the rotated file's path. */
   rotate(): string {
     const rotated = `${this.path}.20260102-${String(this.#rotations++).padStart(9, '0')}`;
     renameSync(this.path, rotated);

@@ -1,4 +1,4 @@
-/** A receiver over HTTP that keeps what it is sent, and answers as a test says. */
+/** A fake HTTP receiver that records requests and returns scripted responses. */
 import { once } from 'node:events';
 import { createServer, type IncomingHttpHeaders, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -22,7 +22,7 @@ export interface Answer {
 
 export class HttpReceiver {
   readonly received: Received[] = [];
-  /** For the next requests, in this order; later ones get {@link usual}. */
+  /** The responses to the next requests, in order. Later requests get {@link usual}. */
   readonly answers: Answer[] = [];
   usual: (received: Received) => Answer = () => ({});
   url = '';

@@ -1,4 +1,4 @@
-/** A receiver in memory that can be away, refuse, or lose its answers. */
+/** An in-memory output that can simulate an unreachable receiver. */
 import { type LogOutput, OutputError } from '../outputs/output.ts';
 import type { LogRecord } from '../record.ts';
 
@@ -20,7 +20,7 @@ export class MemoryOutput implements LogOutput {
     return this.records.map(({ text }) => text);
   }
 
-  /** Resolves when so many have come. */
+  /** Resolves when at least `count` records have arrived. */
   async received(count: number): Promise<void> {
     while (this.records.length < count) await this.#changed.promise;
   }

@@ -1,4 +1,4 @@
-/** Events as the pipeline makes them, for tests and measurements. */
+/** Sample records for tests and benchmarks. */
 import type { LogRecord, LogSource } from '../record.ts';
 
 export const sampleSource: LogSource = {

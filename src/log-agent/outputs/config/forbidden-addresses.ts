@@ -1,6 +1,7 @@
 /**
- * Agents run on the nodes' own network, so a pipeline could name what only the node may reach: its own services, and what a cloud tells its machines at a
- * link-local address. Pipelines that anybody but the cluster's administrators may write get this list as `reach.forbidden`.
+ * Agents use the host network, so a pipeline could target addresses that only the node should reach: its local services
+ * and the cloud's link-local metadata service. Pipelines that non-administrators can write get this list as
+ * `reach.forbidden`.
  */
 import { BlockList } from 'node:net';
 
@@ -15,7 +16,7 @@ export function addressesOfNodes(): BlockList {
   list.addSubnet('224.0.0.0', 4);
   list.addAddress('255.255.255.255');
   list.addSubnet('ff00::', 8, 'ipv6');
-  // Where Amazon's machines ask over IPv6.
+  // The IPv6 address of the AWS metadata service.
   list.addAddress('fd00:ec2::254', 'ipv6');
   return list;
 }

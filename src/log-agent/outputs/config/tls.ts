@@ -1,4 +1,7 @@
-/** Who a receiver is believed to be, and who the agent is there. PEM texts, not paths: they come from Secrets and ConfigMaps. */
+/**
+ * The CAs trusted for a receiver, and the agent's client certificate. The values are PEM text, not paths, because they
+ * come from Secrets and ConfigMaps.
+ */
 import type { FieldsOf } from '../../../lib/config/fields.ts';
 import type { Trust } from '../../../lib/outgoing/index.ts';
 

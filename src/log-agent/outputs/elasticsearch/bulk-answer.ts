@@ -1,4 +1,4 @@
-/** What became of each event of a bulk request. Pure. */
+/** Parses the result of each event from a bulk response. Pure. */
 import { OutputError } from '../output.ts';
 
 interface BulkAnswer {
@@ -12,19 +12,22 @@ interface BulkAnswer {
 }
 
 const isThere = 409;
-/** Status 400 alone is not enough: a closed index and the limit of shards have it, too. */
+/**
+ * Matches errors caused by the event itself. Status 400 alone is not enough: a closed index and the shard limit also
+ * return it.
+ */
 const aboutEvent =
   /^413 |^400 (\w*(mapp|pars|invalid_index_name)\w*:|illegal_argument_exception: .*(mapper|mapping|field|immense term))/is;
 
 export interface FailedItem {
-  /** In the request. */
+  /** The event's index in the request. */
   readonly place: number;
   /** The event will never be accepted in this form. */
   readonly isPermanent: boolean;
   readonly reason: string;
 }
 
-/** @throws OutputError when the answer cannot be read */
+/** @throws OutputError if the response cannot be parsed */
 export function failedItems(text: string, receiver: string, count: number): FailedItem[] {
   const { errors, items = [] } = read(text, receiver);
   if (errors === false) return [];
@@ -38,7 +41,7 @@ export function failedItems(text: string, receiver: string, count: number): Fail
   });
 }
 
-/** `failed` is not empty. */
+/** `failed` must not be empty. */
 export function errorOf(failed: readonly FailedItem[], receiver: string, count: number): OutputError {
   const again = failed.flatMap(({ place, isPermanent }) => (isPermanent ? [] : place)).sort((a, b) => a - b);
   const message = `${receiver} did not take ${failed.length} of ${count} events`;
@@ -56,7 +59,7 @@ function read(text: string, receiver: string): BulkAnswer {
     const answer = JSON.parse(text);
     if (typeof answer === 'object' && answer !== null) return answer;
   } catch {
-    // Told below.
+    // Reported by the error below.
   }
   throw new OutputError(`${receiver} does not answer like Elasticsearch: is the URL right?`, { isTemporary: true });
 }

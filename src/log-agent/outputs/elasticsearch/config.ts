@@ -1,7 +1,7 @@
 import type { FieldsOf } from '../../../lib/config/fields.ts';
 import { type HttpConfig, httpFields } from '../http/config.ts';
 
-/** Elasticsearch and OpenSearch, by their bulk API. */
+/** The output for Elasticsearch and OpenSearch, through the bulk API. */
 export interface ElasticsearchConfig extends HttpConfig {
   readonly type: 'elasticsearch';
   readonly index?: string | undefined;
@@ -29,7 +29,7 @@ export const elasticsearchFields = {
   },
 } satisfies FieldsOf<ElasticsearchConfig>;
 
-/** The server would refuse every event. */
+/** Rejects index names for which the server would refuse every event. */
 export function indexProblem({ index }: ElasticsearchConfig): string | undefined {
   return index !== undefined && /^(?:$|[-_+])/.test(index)
     ? 'index must not be empty or begin with -, _ or +'

@@ -1,6 +1,6 @@
 /**
- * Writes batches by the bulk API. Each event is created under an id of its own, so one that is sent again is found to be there already (409), which counts as
- * success; data streams take nothing but such creations.
+ * Writes batches through the bulk API. Each event is created with its own ID, so a resent event gets status 409, which
+ * counts as success. Data streams accept only such `create` operations.
  */
 import { createHash } from 'node:crypto';
 import type { LogRecord, LogSource } from '../../record.ts';
@@ -16,7 +16,7 @@ import { errorOf, type FailedItem, failedItems } from './bulk-answer.ts';
 import { type ElasticsearchConfig, elasticsearchDefaults } from './config.ts';
 
 const longestIdBytes = 512;
-/** Only this of the answer, which otherwise is as long as the request. */
+/** Limits the response to these fields; otherwise it is as long as the request. */
 const wanted = 'errors,items.create.status,items.create.error.type,items.create.error.reason';
 
 export class ElasticsearchOutput implements LogOutput {
@@ -81,13 +81,13 @@ export class ElasticsearchOutput implements LogOutput {
   }
 }
 
-/** As JSON. */
+/** Returns the document ID as a JSON string. An ID that is too long is hashed. */
 function documentId(id: string): string {
   const isShort = id.length * 3 <= longestIdBytes || Buffer.byteLength(id) <= longestIdBytes;
   return JSON.stringify(isShort ? id : createHash('sha256').update(id).digest('base64url'));
 }
 
-/** What Elasticsearch takes as the name of an index. */
+/** Converts a name to a valid Elasticsearch index name. */
 function indexName(name: string): string {
   return name
     .toLowerCase()
@@ -95,7 +95,10 @@ function indexName(name: string): string {
     .slice(0, 255);
 }
 
-/** Dots in names are objects there, and `app` cannot be a text beside `app.kubernetes.io/name`. */
+/**
+ * Replaces dots in label and annotation keys. Elasticsearch reads dots as nesting, so `app` would conflict with
+ * `app.kubernetes.io/name`.
+ */
 function undottedForm(source: LogSource): ReturnType<typeof sourceForm> {
   const undotted = (values: Readonly<Record<string, string>>) =>
     Object.fromEntries(Object.entries(values).map(([name, value]) => [name.replaceAll('.', '_'), value]));

@@ -1,4 +1,4 @@
-/** Against a receiver that keeps documents as the bulk API does. */
+/** Tests the output against a fake receiver that stores documents like the bulk API. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { LogRecord } from '../../record.ts';
 import { HttpReceiver } from '../../testing/http-receiver.ts';
@@ -9,7 +9,7 @@ import { ElasticsearchOutput } from './elasticsearch-output.ts';
 let receiver: HttpReceiver;
 let output: ElasticsearchOutput;
 const documents = new Map<string, { message: string }>();
-/** Statuses of the next items. */
+/** The statuses that the receiver returns for the next items. */
 let statuses: number[] = [];
 
 beforeEach(async () => {

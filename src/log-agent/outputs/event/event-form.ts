@@ -1,12 +1,16 @@
 /**
- * An event as one flat object, which is what all receivers without a form of their own get: `message`, `stream`, `log_record_uid`, `kubernetes` with
- * the names that Fluentd's and Fluent Bit's Kubernetes filters use, and the event's own fields beside them. Pure.
+ * The flat object form of an event, used for all receivers that have no schema of their own: `message`, `stream`,
+ * `log_record_uid`, `kubernetes` (with the names that the Fluentd and Fluent Bit Kubernetes filters use), and the
+ * event's own fields. Pure.
  */
 import type { FieldValue, LogRecord, LogSource } from '../../record.ts';
 
 export type Fields = Readonly<Record<string, FieldValue>>;
 
-/** The id of the event, by which a receiver knows doubles (`log.record.uid` in OpenTelemetry's conventions). */
+/**
+ * The field with the event's ID, which lets a receiver detect duplicates (`log.record.uid` in OpenTelemetry's
+ * conventions).
+ */
 export const idField = 'log_record_uid';
 const timeField = '@timestamp';
 const sourceField = 'log_source';
@@ -14,7 +18,7 @@ const tagField = 'log_tag';
 const fileField = 'log_file';
 const reservedNames = new Set(['stream', 'kubernetes', timeField, idField, sourceField]);
 
-/** What all events of a source have in common. */
+/** Returns the fields shared by all events of a source. */
 export function sourceForm(source: LogSource): Fields {
   const { kind, node, namespace, pod, podUid, container, image, tag, file, labels, annotations } = source;
   const kubernetes = {
@@ -35,7 +39,7 @@ export function sourceForm(source: LogSource): Fields {
   };
 }
 
-/** The event's own fields; one whose name is taken is called `field_NAME`. */
+/** Returns the event's own fields. A field with a reserved name is renamed to `field_NAME`. */
 export function ownFields(record: LogRecord): Fields {
   const { fields } = record;
   let hasConflict = false;
@@ -62,7 +66,7 @@ export function lineOf({ text, fields }: LogRecord): string {
   return text === '' && Object.keys(fields).length > 0 ? JSON.stringify(fields) : text;
 }
 
-/** The same event without fields: they follow its text as JSON. */
+/** Returns the event with its fields appended to the text as JSON. */
 export function asText(record: LogRecord): LogRecord {
   const { text, fields } = record;
   if (Object.keys(fields).length === 0) return record;

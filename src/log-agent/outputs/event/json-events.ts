@@ -1,4 +1,7 @@
-/** Events as JSON, one a line ({@link sourceForm} says what they have). What events of a source have in common is encoded once. */
+/**
+ * Encodes events as JSON lines, in the form described in `event-form.ts`. The part shared by a source's events is
+ * encoded once.
+ */
 import type { LogRecord, LogSource } from '../../record.ts';
 import { encodeSafely } from './encode-safely.ts';
 import { idField, ownFields, sourceForm } from './event-form.ts';
@@ -13,7 +16,7 @@ export class JsonEvents {
     this.#sourceForm = form;
   }
 
-  /** Without a line end. */
+  /** Encodes one event, without a trailing newline. */
   of(record: LogRecord): string {
     const { source, stream, text, timeNs } = record;
     const message = text === '' ? '' : `,"message":${JSON.stringify(text)}`;

@@ -1,13 +1,14 @@
 /**
- * Names that depend on where an event comes from: `kube.{namespace}.{pod}`. Known are `kind`, `node`, `namespace`, `pod`, `container`, `tag`, `file`, `labels.NAME` and
- * `annotations.NAME`. What a source does not have reads as its kind (`journal`, `audit`, `event`). Pure.
+ * Templates for names that depend on an event's source, such as `kube.{namespace}.{pod}`. The placeholders are `kind`,
+ * `node`, `namespace`, `pod`, `container`, `tag`, `file`, `labels.NAME` and `annotations.NAME`. A missing value is
+ * replaced by the source's kind (`journal`, `audit`, `event`). Pure.
  */
 import type { LogSource } from '../../record.ts';
 
 const plain = ['kind', 'node', 'namespace', 'pod', 'container', 'tag', 'file'] as const;
 const placeholder = /\{([^{}]*)\}/g;
 
-/** Where a name cannot be used; undefined if it can. */
+/** Returns an error message if the template has an unknown placeholder. */
 export function templateProblem(text: string): string | undefined {
   const unknown = [...text.matchAll(placeholder)].find(([, name = '']) => !isKnown(name));
   if (!unknown) return undefined;
@@ -15,13 +16,13 @@ export function templateProblem(text: string): string | undefined {
   return `has ${unknown[0]}, but known are ${known}, {labels.NAME} and {annotations.NAME}`;
 }
 
-/** Makes each name once for a source. */
+/** Expands a template, and caches the result per source. */
 export class SourceTemplate {
   readonly #text: string;
   readonly #names = new WeakMap<LogSource, string>();
   readonly #finish: (name: string) => string;
 
-  /** `finish` makes a name of it that the receiver takes. */
+  /** `finish` converts the expansion into a name that the receiver accepts. */
   constructor(text: string, finish: (name: string) => string = (name) => name) {
     this.#text = text;
     this.#finish = finish;

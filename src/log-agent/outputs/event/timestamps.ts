@@ -1,4 +1,7 @@
-/** Nanoseconds since 1970 as RFC 3339 with all nine digits. Events come in order of time, so the second is mostly that of the one before. */
+/**
+ * Formats nanoseconds since 1970 as RFC 3339 with nine fractional digits. It caches the last second, which consecutive
+ * events usually share.
+ */
 const second = 1_000_000_000n;
 
 export class Timestamps {
@@ -9,7 +12,7 @@ export class Timestamps {
     let nanoseconds = Number(timeNs - this.#secondNs);
     if (nanoseconds < 0 || nanoseconds >= 1e9) {
       const seconds = timeNs / second;
-      // First, because it throws for a time that is out of range.
+      // Do this before updating the cached second, because it throws for an out-of-range time.
       this.#text = new Date(Number(seconds) * 1000).toISOString().slice(0, -4);
       this.#secondNs = seconds * second;
       nanoseconds = Number(timeNs - this.#secondNs);

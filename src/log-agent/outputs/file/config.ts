@@ -1,6 +1,6 @@
 import { type FieldsOf, largest } from '../../../lib/config/fields.ts';
 
-/** A file on each node: one event a line, as JSON. */
+/** The output to a file on each node, with one JSON event per line. */
 export interface FileConfig {
   readonly type: 'file';
   readonly path: string;

@@ -1,6 +1,6 @@
 /**
- * Writes batches to a file on the node, and confirms them when the disk has them. A batch is in the file as a whole or not at all: what a failure or a kill
- * leaves of one is cut off before the next.
+ * Appends batches to a file on the node, and confirms each once it is synced. A failed write is rolled back, and an
+ * incomplete last line left by a kill is truncated before the next batch.
  */
 import { constants } from 'node:fs';
 import { type FileHandle, mkdir, open, rename } from 'node:fs/promises';
@@ -28,7 +28,7 @@ export class FileOutput implements LogOutput {
     this.#maxFiles = maxFiles;
   }
 
-  /** One batch at a time. */
+  /** Batches are written one at a time. */
   send(records: readonly LogRecord[], _batchId: string, signal: AbortSignal): Promise<void> {
     const sent = this.#last.then(async () => {
       if (signal.aborted) throw this.#failure(signal.reason);
@@ -54,7 +54,7 @@ export class FileOutput implements LogOutput {
       await file.datasync();
       this.#length += lines.length;
     } catch (error) {
-      // The next batch opens it anew, and cuts off what is there of this one.
+      // Roll back the partial batch. The next batch reopens the file.
       const file = this.#file;
       this.#file = undefined;
       await file?.truncate(this.#length).catch(() => undefined);
@@ -65,7 +65,7 @@ export class FileOutput implements LogOutput {
 
   async #open(): Promise<FileHandle> {
     await mkdir(dirname(this.#path), { recursive: true, mode: 0o750 });
-    // A link or a pipe that somebody put there is refused.
+    // The flags ensure that a symlink or FIFO at this path is refused.
     const file = await open(this.#path, O_RDWR | O_CREAT | O_NOFOLLOW | O_NONBLOCK, 0o640);
     try {
       const stats = await file.stat();
@@ -98,7 +98,7 @@ export class FileOutput implements LogOutput {
   }
 }
 
-/** Where the last whole line ends. */
+/** Returns the offset after the last complete line. */
 async function endOfLines(file: FileHandle, size: number): Promise<number> {
   const buffer = Buffer.allocUnsafe(tailBytes);
   for (let end = size; end > 0; ) {

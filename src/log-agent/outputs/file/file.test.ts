@@ -15,7 +15,7 @@ function open(config: Partial<FileConfig> = {}): FileOutput {
   return output;
 }
 
-/** Ids of the events in a file. */
+/** Returns the IDs of the events in a file. */
 function idsIn(name: string): string[] {
   const lines = readFileSync(join(folder, 'new', name), 'utf8').split('\n');
   expect(lines.pop()).toBe('');

@@ -1,6 +1,6 @@
 /**
- * A batch as messages of the forward protocol, one for each tag: PackedForward, or CompressedPackedForward with gzip. A chunk's id follows from the batch
- * and its tag, so a chunk that is sent again has the same.
+ * Encodes a batch as forward protocol messages, one per tag: PackedForward, or CompressedPackedForward with gzip. A
+ * chunk's ID is derived from the batch ID and the tag, so a resent chunk keeps its ID.
  */
 import { createHash } from 'node:crypto';
 import { promisify } from 'node:util';
@@ -10,14 +10,14 @@ import type { LogRecord } from '../../record.ts';
 import type { SourceTemplate } from '../event/template.ts';
 import type { EventEncoder } from './encode-events.ts';
 
-/** Nearly as small as the default for logs, at a third of the work. */
+/** On logs, gzip level 1 compresses nearly as well as the default, for a third of the CPU. */
 const level = 1;
 const compress = promisify(gzip);
 
 export interface Chunk {
   /** 128 bits, base64. */
   readonly id: string;
-  /** Of its events in the batch. */
+  /** The indexes of the chunk's events in the batch. */
   readonly places: readonly number[];
   readonly message: Buffer;
 }
@@ -25,7 +25,7 @@ export interface Chunk {
 export interface ChunkOptions {
   readonly tag: SourceTemplate;
   readonly isCompressed: boolean;
-  /** The receiver shall confirm it. */
+  /** Whether to request an acknowledgment. */
   readonly isAcknowledged: boolean;
 }
 

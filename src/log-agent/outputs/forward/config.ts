@@ -1,7 +1,7 @@
 import { type FieldsOf, largest } from '../../../lib/config/fields.ts';
 import { type TlsConfig, tlsFields } from '../config/tls.ts';
 
-/** Fluentd, Fluent Bit, the OpenTelemetry collector and others, by Fluentd's forward protocol v1. */
+/** The output for Fluentd's forward protocol v1: Fluentd, Fluent Bit, the OpenTelemetry collector and others. */
 export interface ForwardConfig {
   readonly type: 'forward';
   readonly servers: readonly string[];

@@ -1,4 +1,7 @@
-/** Events as entries of the forward protocol: `[time, {name: value}]`, with the time as extension 0 (seconds and nanoseconds, 4 bytes each). */
+/**
+ * Encodes events as forward protocol entries: `[time, {name: value}]`, with the time as extension 0 (seconds and
+ * nanoseconds, 4 bytes each).
+ */
 import { MsgpackWriter } from '../../../lib/msgpack/index.ts';
 import type { FieldValue, LogRecord, LogSource } from '../../record.ts';
 import { encodeSafely } from '../event/encode-safely.ts';
@@ -8,7 +11,7 @@ const second = 1_000_000_000n;
 /** Times that the protocol cannot express are clamped. */
 const maxSeconds = 2 ** 32 - 1;
 
-/** What nearly every event has, encoded once. */
+/** The keys and values that nearly every event has, encoded once. */
 const messageName = texts('message');
 const streamParts = {
   stdout: texts('stream', 'stdout', idField),
@@ -24,11 +27,11 @@ interface SourcePart {
 export class EventEncoder {
   readonly #writer = new MsgpackWriter();
   readonly #sources = new WeakMap<LogSource, SourcePart>();
-  /** Of the event before: mostly it is the same. */
+  /** The previous event's second, which is usually unchanged. */
   #seconds = 0;
   #secondNs = 0n;
 
-  /** The entries of the records at these places, one behind the other. */
+  /** Returns the concatenated entries of the records at these indexes. */
   encode(records: readonly LogRecord[], places: readonly number[]): Buffer {
     const chosen = places.map((place) => records[place]!);
     return encodeSafely(chosen, (some) => this.#entries(some));

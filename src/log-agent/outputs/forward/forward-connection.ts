@@ -1,18 +1,21 @@
-/** One connection to a receiver of the forward protocol: sign-in, then chunks, each of which is over when the receiver has named it. */
+/**
+ * One connection to a forward protocol receiver. It performs the handshake, and then sends chunks, each of which
+ * completes when the receiver acknowledges its ID.
+ */
 import type { Duplex } from 'node:stream';
 import { MsgpackFrames, MsgpackReader } from '../../../lib/msgpack/index.ts';
 import { connectStream, type StreamOptions } from '../../../lib/outgoing/index.ts';
 import { type ForwardCredentials, readHelo, signInRefused, writePing } from '../../forward-protocol/handshake.ts';
 import type { Chunk } from './chunks.ts';
 
-/** The receiver may be gone, or only slow. */
+/** An acknowledgment timed out. The receiver may be gone, or only slow. */
 export class NothingConfirmed extends Error {}
 
 /** Its `cause` is the receiver's reason. */
 export class SignInRefused extends Error {}
 
 const signInTimeoutMs = 10_000;
-/** Receivers send names of chunks and a few words. */
+/** Receivers send only acknowledgments and handshake messages. */
 const maxAnswerBytes = 64 * 1024;
 
 interface Waiting {
@@ -29,7 +32,7 @@ export class ForwardConnection {
   readonly #socket: Duplex;
   readonly #frames = new MsgpackFrames(maxAnswerBytes);
   readonly #chunks = new Map<string, Waiting>();
-  /** Takes the next message of the sign-in. */
+  /** Receives the next handshake message. */
   #signIn: ((message: Buffer) => void) | undefined;
   #ended: Error | undefined;
 
@@ -40,7 +43,7 @@ export class ForwardConnection {
     socket.on('close', () => this.close(new Error('the receiver closed the connection')));
   }
 
-  /** @throws Error that says what went wrong */
+  /** @throws Error if the connection or the handshake fails */
   static async open(to: StreamOptions, signIn: SignIn, signal: AbortSignal): Promise<ForwardConnection> {
     const connection = new ForwardConnection(await connectStream(to, signal));
     if (signIn.credentials) await connection.#prove(signIn.hostname, signIn.credentials);
@@ -51,7 +54,11 @@ export class ForwardConnection {
     return this.#ended === undefined;
   }
 
-  /** Until the receiver has confirmed it. @throws Error if the connection ends before */
+  /**
+   * Resolves when the receiver acknowledges the chunk.
+   *
+   * @throws Error if the connection ends first
+   */
   send({ id, message }: Chunk, timeoutMs: number): Promise<void> {
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     if (this.#ended) return Promise.reject(this.#ended);
@@ -62,7 +69,7 @@ export class ForwardConnection {
     return promise.finally(() => clearTimeout(timer));
   }
 
-  /** Until the system has taken it: for receivers that confirm nothing. */
+  /** Resolves when the socket has accepted the chunk. Used without acknowledgments. */
   write({ message }: Chunk): Promise<void> {
     if (this.#ended) return Promise.reject(this.#ended);
     return new Promise((resolve, reject) => {

@@ -1,6 +1,6 @@
 /**
- * Sends batches to one of several receivers of Fluentd's forward protocol. Each agent begins with a receiver of its own choice, which spreads them, and
- * stays there until it fails.
+ * Sends batches to one of several forward protocol receivers. Each agent starts with a random receiver, which spreads
+ * the load, and keeps it until it fails.
  */
 import { splitHostPort } from '../../../lib/outgoing/index.ts';
 import type { LogRecord, LogSource } from '../../record.ts';
@@ -49,7 +49,7 @@ export class ForwardOutput implements LogOutput {
     const { compression = 'gzip', acknowledge = true, servers } = this.#config;
     const options = { tag: this.#tag, isCompressed: compression === 'gzip', isAcknowledged: acknowledge };
     let left = await makeChunks(records, batchId, this.#encoder, options);
-    // A kept connection may have ended just now, which says nothing about its receiver: hence one attempt more.
+    // Allow one extra attempt, because a reused connection may have just closed although its receiver is healthy.
     for (let attempt = 0; ; attempt++) {
       const name = servers[this.#server]!;
       try {
@@ -73,7 +73,7 @@ export class ForwardOutput implements LogOutput {
             });
           throw unreachable(`forward ${name}`, error, again);
         }
-        // Others may have gone on to the next already.
+        // A concurrent send may already have advanced to the next server.
         if (servers[this.#server] === name) this.#server = (this.#server + 1) % servers.length;
       }
     }
@@ -85,7 +85,7 @@ export class ForwardOutput implements LogOutput {
     this.#connection?.close(reason);
   }
 
-  /** All at once. Gives those that were not confirmed. */
+  /** Sends the chunks concurrently, and returns those that were not acknowledged. */
   async #sendChunks(
     connection: ForwardConnection,
     chunks: readonly Chunk[],

@@ -1,4 +1,7 @@
-/** Both sides of the forward protocol against each other; the messages of others' agents are written here by hand, from the protocol's specification. */
+/**
+ * Tests the forward output against the forward receiver. Messages of other agents are written by hand from the protocol
+ * specification.
+ */
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { gzipSync } from 'node:zlib';
@@ -35,7 +38,7 @@ function output(servers: string[], config: Partial<ForwardConfig> = {}): Forward
   return one;
 }
 
-/** The same but for the tag, which only the receiver knows. */
+/** Returns the records as the receiver reports them, with the tag added. */
 const withTag = (records: LogRecord[]) =>
   records.map(({ source: { attempt: _, ...source }, ...record }) => {
     const { namespace, pod, container } = source;
@@ -247,7 +250,7 @@ describe('messages of others', () => {
   });
 
   test('entries that old senders have packed as a text', async () => {
-    // A text of 16 bits length, with bytes that are no UTF-8 in the time.
+    // A str16 value whose timestamp bytes are not valid UTF-8.
     const header = Buffer.from([0x92, 0xa1, 0x74, 0xda, packed.length >> 8, packed.length & 255]);
     expect((await exchange(Buffer.concat([header, packed]))).texts).toEqual(['one', 'two']);
   });

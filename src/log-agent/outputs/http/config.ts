@@ -3,7 +3,7 @@ import { type TlsConfig, tlsFields } from '../config/tls.ts';
 
 export const userAgent = 'trimast-log-agent';
 
-/** What all receivers that are reached by HTTP have. */
+/** The settings shared by all HTTP outputs. */
 export interface HttpConfig {
   readonly url: string;
   readonly headers?: Readonly<Record<string, string>> | undefined;
@@ -33,7 +33,7 @@ export function httpProblem({ url, headers = {}, username, token }: HttpConfig):
   return wrong && `headers: ${JSON.stringify(wrong[0])} cannot be sent as a header`;
 }
 
-/** Names in lower case. */
+/** Returns the configured headers, including authorization, with lower-case names. */
 export function headersOf({ headers = {}, username, password = '', token }: HttpConfig): Record<string, string> {
   const own = Object.fromEntries(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]));
   if (token !== undefined) return { authorization: `Bearer ${token}`, ...own };
@@ -41,7 +41,7 @@ export function headersOf({ headers = {}, username, password = '', token }: Http
   return { authorization: `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`, ...own };
 }
 
-/** With this path, if the URL has none. */
+/** Returns the URL with `path` if it has no path of its own. */
 export function urlWith(url: string, path: string): URL {
   const whole = new URL(url);
   if (whole.pathname === '/') whole.pathname = path;

@@ -1,4 +1,4 @@
-/** Posts batches to a receiver that is reached by HTTP, and says of its refusals whether they are about the batch. */
+/** Posts batches to an HTTP receiver, and classifies its errors as caused by the batch or temporary. */
 import { promisify } from 'node:util';
 import { gunzipSync, gzip } from 'node:zlib';
 import { bodyOf, OutgoingClient } from '../../../lib/outgoing/index.ts';
@@ -12,7 +12,7 @@ import { retryAfterMs } from './retry-after.ts';
 
 const maxAnswerBytes = 64 << 20;
 const toldCharacters = 300;
-/** Until somebody has put a name, a right or a path in order. */
+/** The retry delay after errors that need an operator to fix credentials, permissions or the URL. */
 const misconfiguredPauseMs = 30_000;
 const compress = promisify(gzip);
 const level = 1;
@@ -20,12 +20,12 @@ const level = 1;
 export interface HttpAnswer {
   readonly status: number;
   readonly body: Buffer;
-  /** In lower case; absent if the reply has none. */
+  /** In lower case; absent if the response has none. */
   readonly contentType?: string | undefined;
   readonly retryAfterMs: number | undefined;
 }
 
-/** Whether the status is one with which receivers confirm. The caller still has to understand the body. */
+/** Whether the status indicates success. The caller must still check the body. */
 export function isSuccess({ status }: HttpAnswer): boolean {
   return status === 200 || status === 201 || status === 202 || status === 204;
 }
@@ -36,7 +36,7 @@ export function excerptOf(body: Buffer): string {
 }
 
 export class HttpSender {
-  /** For messages: protocol and URL. */
+  /** The protocol and origin, for error messages. */
   readonly receiver: string;
   readonly #url: URL;
   readonly #headers: Readonly<Record<string, string>>;
@@ -49,7 +49,11 @@ export class HttpSender {
     this.#client = new OutgoingClient({ ...trustOf(config.tls), ...reach });
   }
 
-  /** Any answer to a body that is sent with gzip. @throws OutputError if there is none */
+  /**
+   * Posts the body with gzip, and returns the response whatever its status.
+   *
+   * @throws OutputError if there is no response
+   */
   async post(body: Uint8Array, contentType: string, signal: AbortSignal): Promise<HttpAnswer> {
     try {
       const headers = { 'content-type': contentType, 'content-encoding': 'gzip', ...this.#headers };
@@ -69,14 +73,14 @@ export class HttpSender {
   }
 
   /**
-   * The error for an answer that is no success. The batch is kept unless `isAboutEvents`: a status alone proves nothing,
-   * because a proxy may have sent it.
+   * Returns the error for an unsuccessful response. The batch is kept unless `isAboutEvents`: a status alone proves
+   * nothing, because a proxy may have sent it.
    */
   refusal(answer: HttpAnswer, isAboutEvents = false): OutputError {
     const { status, body, retryAfterMs: asked } = answer;
     const reply = excerptOf(body);
     const message = `${this.receiver} answered ${status}${isSuccess(answer) ? ' with an unexpected body' : ''}`;
-    // The OpenTelemetry collector says it with 400, in the words of Go's library.
+    // The OpenTelemetry collector reports an oversized body as 400, with Go's error text.
     if (status === 413 || (status === 400 && reply.includes('request body too large')))
       return new TooLargeError(message, reply);
     if (isAboutEvents) return new InvalidEventsError(message, reply);

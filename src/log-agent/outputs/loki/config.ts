@@ -1,7 +1,7 @@
 import type { FieldsOf } from '../../../lib/config/fields.ts';
 import { type HttpConfig, httpFields } from '../http/config.ts';
 
-/** Grafana Loki, by its push API. */
+/** The output for Grafana Loki's push API. */
 export interface LokiConfig extends HttpConfig {
   readonly type: 'loki';
   readonly tenant?: string | undefined;
@@ -10,7 +10,7 @@ export interface LokiConfig extends HttpConfig {
 }
 
 export const lokiDefaults = {
-  /** With the node, each agent has streams of its own, in which its events are in order, also after a time without Loki. */
+  /** The node label gives each agent its own streams, which keeps their events in order even after a Loki outage. */
   labels: { namespace: '{namespace}', container: '{container}', node: '{node}' },
   maxRequestBytes: 4_000_000,
 } as const;

@@ -1,6 +1,7 @@
 /**
- * Batches in the JSON form of Loki's push API: streams by labels, in each of them `[time, line, metadata]`. With gzip it is smaller than protobuf with
- * snappy, and both are made by native code. The line is the event's text, or its fields as JSON if it has none.
+ * Encodes batches as JSON for Loki's push API: one stream per label set, with `[time, line, metadata]` entries. With
+ * gzip this is smaller than protobuf with snappy, and both steps run in native code. The line is the event's text, or
+ * its fields as JSON if it has no text.
  */
 import type { FieldValue, LogRecord, LogSource } from '../../record.ts';
 import { idField, lineOf } from '../event/event-form.ts';
@@ -9,7 +10,7 @@ import { SourceTemplate } from '../event/template.ts';
 interface SourcePart {
   /** JSON of the stream's labels. */
   readonly labels: string;
-  /** Metadata of every event of the source, as members of an object. */
+  /** The metadata shared by the source's events, as JSON object members. */
   readonly metadata: string;
   /** Names that an event's own fields cannot have. */
   readonly taken: ReadonlySet<string>;
@@ -19,12 +20,12 @@ export class StreamsEncoder {
   readonly #labels: readonly (readonly [string, SourceTemplate])[];
   readonly #sources = new WeakMap<LogSource, SourcePart>();
 
-  /** Templates by name. */
+  /** `labels` maps label names to templates. */
   constructor(labels: Readonly<Record<string, string>>) {
     this.#labels = Object.entries(labels).map(([name, template]) => [name, new SourceTemplate(template)]);
   }
 
-  /** Without metadata only the lines are left. */
+  /** If `hasMetadata` is false, entries have only a time and a line. */
   encode(records: readonly LogRecord[], hasMetadata: boolean): Buffer {
     const streams = new Map<string, string>();
     for (const record of records) {
@@ -80,7 +81,7 @@ function sourceMetadata(source: LogSource): Record<string, string> {
   };
 }
 
-/** Loki wants texts. */
+/** Encodes fields as structured metadata, whose values must be strings. */
 function metadataOf(fields: Readonly<Record<string, FieldValue>>, taken?: ReadonlySet<string>): string {
   let all = '';
   let used: Set<string> | undefined;
@@ -90,7 +91,7 @@ function metadataOf(fields: Readonly<Record<string, FieldValue>>, taken?: Readon
     let name = validName(field);
     used ??= new Set();
     if (taken?.has(name)) name = `field_${name}`;
-    // `a.b` and `a_b` have the same valid name.
+    // Keep names unique: `a.b` and `a_b` sanitize to the same name.
     const wanted = name;
     while (used.has(name)) name = name === wanted ? `${wanted}_${used.size}` : `${name}_`;
     used.add(name);
@@ -99,12 +100,12 @@ function metadataOf(fields: Readonly<Record<string, FieldValue>>, taken?: Readon
   return all;
 }
 
-/** Half a surrogate pair would be an escape of which Loki's parser says that the text has no end, and the whole batch would be refused. */
+/** Replaces lone surrogates, because Loki's JSON parser rejects their escapes and would refuse the whole batch. */
 function quoted(text: string): string {
   return JSON.stringify(text.toWellFormed());
 }
 
-/** Of letters, digits and _. */
+/** Sanitizes a name to letters, digits and underscores. */
 function validName(name: string): string {
   return name.replace(/[^a-zA-Z0-9_]/g, '_').replace(/^(?=\d|$)/, '_');
 }

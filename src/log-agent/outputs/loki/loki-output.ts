@@ -1,4 +1,7 @@
-/** Pushes batches to Loki. It drops by itself what has the same time and text in the same stream, so nothing that is sent again appears twice. */
+/**
+ * Pushes batches to Loki. Loki drops entries with the same time and text in the same stream, so resending causes no
+ * duplicates.
+ */
 import type { LogRecord } from '../../record.ts';
 import type { OutputContext } from '../context.ts';
 import { encodeSafely } from '../event/encode-safely.ts';
@@ -18,7 +21,7 @@ export class LokiOutput implements LogOutput {
   readonly #sender: HttpSender;
   readonly #encoder: StreamsEncoder;
   readonly #maxBytes: number;
-  /** Until this Loki says that it takes none: those with an old schema do not. */
+  /** Cleared when Loki rejects structured metadata, as it does with an old schema. */
   #hasMetadata = true;
 
   constructor(config: LokiConfig, context: OutputContext) {

@@ -99,7 +99,7 @@ test('one that takes no metadata gets the lines alone', async () => {
 describe('refusals', () => {
   const ofIngester = (count: number) =>
     `entry with timestamp 2026-12-23 04:26:40 +0000 UTC ignored, reason: 'entry too far behind, …',\nuser 'fake', total ignored: ${count} out of 4 for stream: {a="b"}`;
-  // The third of five is the first that is new enough.
+  // The third of the five events is the first that is recent enough.
   const ofDistributor = `entry for stream '{a="b"}' has timestamp too old: 2026-12-23T04:26:40Z, oldest acceptable timestamp is: 2026-12-23T04:26:42Z`;
   test.each([
     [

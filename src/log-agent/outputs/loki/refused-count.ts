@@ -1,6 +1,7 @@
 /**
- * How many events Loki refused of a push that it answered with 400: it takes the others. Ingesters count them for each stream; distributors name the oldest
- * time that they take, or the longest line. Of another reason, all may be refused. Pure.
+ * Determines how many events Loki refused in a push that returned 400; Loki accepts the others. Ingesters report a
+ * count per stream, and distributors report the oldest accepted time or the maximum line size. For other errors, all
+ * events may have been refused. Pure.
  */
 import type { LogRecord } from '../../record.ts';
 import { lineOf } from '../event/event-form.ts';
@@ -12,12 +13,12 @@ export function isAboutEvents(said: string): boolean {
   );
 }
 
-/** A released export. All events count if the reply does not tell. */
+/** A released export. Counts all events if the response gives no number. */
 export function refusedCount(said: string, records: readonly LogRecord[]): number {
   return knownRefusedCount(said, records) ?? records.length;
 }
 
-/** Undefined: the reply does not tell. */
+/** Returns undefined if the count cannot be derived from the response. */
 export function knownRefusedCount(said: string, records: readonly LogRecord[]): number | undefined {
   let counted = 0;
   for (const [, count] of said.matchAll(/total ignored: (\d+) out of/g)) counted += Number(count);

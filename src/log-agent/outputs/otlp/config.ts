@@ -1,14 +1,14 @@
 import type { FieldsOf } from '../../../lib/config/fields.ts';
 import { type HttpConfig, httpFields } from '../http/config.ts';
 
-/** The OpenTelemetry collector, and everything else that takes OTLP: Loki, Elasticsearch, most services. */
+/** The OTLP output, for the OpenTelemetry collector, Loki, Elasticsearch and most hosted services. */
 export interface OtlpConfig extends HttpConfig {
   readonly type: 'otlp';
   readonly protocol?: 'grpc' | 'http' | undefined;
   readonly maxRequestBytes?: number | undefined;
 }
 
-/** Below what collectors take at a time by default: 4 MiB by gRPC. */
+/** Below the collector's default gRPC message limit of 4 MiB. */
 export const defaultMaxRequestBytes = 4_000_000;
 
 export const otlpFields = {

@@ -1,13 +1,14 @@
 /**
- * Batches as `ExportLogsServiceRequest` (proto/opentelemetry), written by hand: through objects it takes several times as long. Attributes have the names
- * of OpenTelemetry's semantic conventions; what the events of a source have in common is encoded once.
+ * Encodes batches as `ExportLogsServiceRequest` (proto/opentelemetry) by hand, which is several times faster than
+ * building message objects. Attribute names follow OpenTelemetry's semantic conventions. The part shared by a source's
+ * events is encoded once.
  */
 import { ProtoWriter } from '../../../lib/lean-grpc/index.ts';
 import type { FieldValue, LogRecord, LogSource } from '../../record.ts';
 import { severityOf } from './severity.ts';
 
 const scope = 'trimast/log-agent';
-/** What nearly every event has, encoded once. */
+/** The attributes that nearly every event has, encoded once. */
 const streamAttributes = {
   stdout: encoded((writer) => writeAttribute(writer, 6, 'log.iostream', 'stdout')),
   stderr: encoded((writer) => writeAttribute(writer, 6, 'log.iostream', 'stderr')),
@@ -28,7 +29,7 @@ export class LogsEncoder {
       if (known) known.push(record);
       else bySource.set(record.source, [record]);
     }
-    // Made before the message is begun: they use the same writer.
+    // Encode the resources before beginning the message, because they use the same writer.
     const resources = [...bySource.keys()].map((source) => this.#resourceOf(source));
     const writer = this.#writer.begin();
     let index = 0;
@@ -102,7 +103,7 @@ function writeRecord(writer: ProtoWriter, record: LogRecord, nowNs: bigint): voi
   writeValue(writer, 2, id);
   writer.close(idAttribute);
   for (const name in fields) if (name !== bodyField) writeAttribute(writer, 6, name, fields[name]!);
-  // So that a receiver finds the trace that a line belongs to.
+  // Lets the receiver correlate the line with its trace.
   const { trace_id: traceId, span_id: spanId } = fields;
   if (typeof traceId === 'string' && hex32.test(traceId)) writer.bytes(9, Buffer.from(traceId, 'hex'));
   if (typeof spanId === 'string' && hex16.test(spanId)) writer.bytes(10, Buffer.from(spanId, 'hex'));
@@ -117,7 +118,7 @@ function writeAttribute(writer: ProtoWriter, field: number, name: string, value:
   writer.close(start);
 }
 
-/** As AnyValue. */
+/** Writes the value as an AnyValue message. */
 function writeValue(writer: ProtoWriter, field: number, value: FieldValue): void {
   const start = writer.open(field);
   if (typeof value === 'string') writer.explicitText(1, value);

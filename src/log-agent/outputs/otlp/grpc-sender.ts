@@ -1,4 +1,7 @@
-/** Unary gRPC calls with a body that is encoded already, over one HTTP/2 connection that is made when it is needed (gRPC's `PROTOCOL-HTTP2.md`). */
+/**
+ * Makes unary gRPC calls with a pre-encoded body, over one HTTP/2 connection that is opened on demand (gRPC's
+ * `PROTOCOL-HTTP2.md`).
+ */
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, type IncomingHttpHeaders } from 'node:http2';
 import { promisify } from 'node:util';
 import { gunzipSync, gzip } from 'node:zlib';
@@ -33,7 +36,11 @@ export class GrpcSender {
     this.#headers = headers;
   }
 
-  /** Any answer. @throws Error of the connection, or the signal's reason */
+  /**
+   * Returns the response, whatever its status.
+   *
+   * @throws Error from the connection, or the signal's reason
+   */
   async call(path: string, message: Uint8Array, signal: AbortSignal): Promise<GrpcAnswer> {
     const packed = await compress(message, { level });
     const prefix = Buffer.alloc(prefixBytes);
@@ -49,7 +56,7 @@ export class GrpcSender {
       te: 'trailers',
       ...this.#headers,
     });
-    // Who is given up on for being silent may be gone without a word: the next call gets a new connection.
+    // An aborted call may mean that the receiver vanished silently, so the next call gets a new connection.
     const abort = () => session.destroy();
     signal.addEventListener('abort', abort, { once: true });
     try {
@@ -84,7 +91,7 @@ export class GrpcSender {
     const forget = () => {
       if (this.#session === session) this.#session = undefined;
     };
-    // A receiver that stops says so first; then the next batch gets a new connection.
+    // After a GOAWAY or a failure, the next batch opens a new connection.
     session.on('goaway', forget);
     session.on('close', forget);
     session.on('error', forget);
@@ -126,7 +133,7 @@ function answerOf(stream: ClientHttp2Stream): Promise<GrpcAnswer> {
   });
 }
 
-/** @throws Error when the answer cannot be read */
+/** @throws Error if the response cannot be parsed */
 function readAnswer(headers: IncomingHttpHeaders, body: Buffer): GrpcAnswer {
   const httpStatus = Number(headers[':status']);
   const status = String(headers['grpc-status'] ?? '');

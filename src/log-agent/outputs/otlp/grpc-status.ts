@@ -1,23 +1,26 @@
-/** What OTLP says of gRPC's answers: which may be sent again, and when. Pure. */
+/** Interprets gRPC statuses as the OTLP specification requires: which may be retried, and when. Pure. */
 import { grpcStatus, ProtoReader } from '../../../lib/lean-grpc/index.ts';
 
 const retryInfo = 'type.googleapis.com/google.rpc.RetryInfo';
 
-/** `retryDelayMs`: of the answer's RetryInfo. Overload counts only with that: without it, it may be a quota that does not pass. */
+/**
+ * `retryDelayMs` comes from the response's RetryInfo. RESOURCE_EXHAUSTED is retryable only with it, because it may
+ * otherwise be a permanent quota.
+ */
 export function isRetryable(code: number, retryDelayMs: number | undefined): boolean {
   const { cancelled, deadlineExceeded, aborted, outOfRange, unavailable, dataLoss, resourceExhausted } = grpcStatus;
   if (code === resourceExhausted) return retryDelayMs !== undefined;
   return ([cancelled, deadlineExceeded, aborted, outOfRange, unavailable, dataLoss] as number[]).includes(code);
 }
 
-/** gRPC's statuses for answers of something between that does not speak it (gRPC's `http-grpc-status-mapping.md`). */
+/** Maps the HTTP status of a non-gRPC intermediary to a gRPC status (gRPC's `http-grpc-status-mapping.md`). */
 export function codeOfHttp(status: number): number {
   const { internal, unauthenticated, permissionDenied, unimplemented, unavailable, unknown } = grpcStatus;
   if ([429, 502, 503, 504].includes(status)) return unavailable;
   return { 400: internal, 401: unauthenticated, 403: permissionDenied, 404: unimplemented }[status] ?? unknown;
 }
 
-/** From a `google.rpc.Status`. */
+/** Extracts the RetryInfo delay from an encoded `google.rpc.Status`. */
 export function retryDelayMsOf(details: Uint8Array): number | undefined {
   const status = new ProtoReader(details);
   while (status.next()) {
@@ -37,9 +40,12 @@ export function retryDelayMsOf(details: Uint8Array): number | undefined {
   return undefined;
 }
 
-/** What a refusal over HTTP says: OTLP has a `google.rpc.Status` there, too. Something between answers in its own words, which stay as they are. */
+/**
+ * Extracts the message from an OTLP/HTTP error body, which is a `google.rpc.Status`. Other bodies, such as a proxy's,
+ * are returned unchanged.
+ */
 export function messageOf(answer: Buffer): Buffer {
-  // The first field is a code or a text: no text begins like that.
+  // A Status starts with the tag of its code or message field, which plain text never does.
   if (answer[0] !== 0x08 && answer[0] !== 0x12) return answer;
   try {
     const status = new ProtoReader(answer);
@@ -48,7 +54,7 @@ export function messageOf(answer: Buffer): Buffer {
       status.skip();
     }
   } catch {
-    // It is none.
+    // The body is not a Status message.
   }
   return answer;
 }

@@ -105,7 +105,7 @@ async function sendByGrpc(
     throw new OutputError(`${receiver} answered with an unreadable message`, { isTemporary: true });
   }
   const said = `${receiver} answered ${nameOf(code)}`;
-  // What gRPC's libraries say of a message beyond their limit, mostly 4 MiB.
+  // Matches the errors of gRPC libraries for a message above their limit, usually 4 MiB.
   const isTooLarge = code === grpcStatus.resourceExhausted && /larger than|exceeds maximum size/.test(message);
   if (isTooLarge || answer.httpStatus === 413) throw new TooLargeError(said, message);
   if (code === grpcStatus.invalidArgument) throw new InvalidEventsError(said, message);

@@ -5,7 +5,10 @@ import {
   ExportLogsServiceResponseSchema,
 } from '../../../gen/opentelemetry/proto/collector/logs/v1/logs_service_pb.ts';
 
-/** Undefined: the body is no export response, so it confirms nothing. Some services reply to protobuf with JSON. */
+/**
+ * Returns undefined if the body is not an export response, which then confirms nothing. Some services reply to protobuf
+ * with JSON.
+ */
 export function readResponse(body: Buffer, contentType = ''): ExportLogsServiceResponse | undefined {
   try {
     const isJson = body.length > 0 && contentType.includes('json');

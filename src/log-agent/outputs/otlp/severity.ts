@@ -1,4 +1,7 @@
-/** Names of levels, as programs write them, to OpenTelemetry's numbers (logs data model, "Displaying Severity"). 0: unknown. Pure. */
+/**
+ * Maps level names to OpenTelemetry severity numbers (logs data model, "Displaying Severity"). Unknown names map to 0.
+ * Pure.
+ */
 const numbers: Readonly<Record<string, number>> = {
   trace: 1,
   debug: 5,

@@ -1,7 +1,7 @@
 import type { FieldsOf } from '../../../lib/config/fields.ts';
 import { type TlsConfig, tlsFields } from '../config/tls.ts';
 
-/** S3 and everything that speaks it: an object for each batch, one event a line as JSON, with gzip. */
+/** The output for S3-compatible storage: one gzipped object of JSON lines per batch. */
 export interface S3Config {
   readonly type: 's3';
   readonly bucket: string;

@@ -1,5 +1,5 @@
 /**
- * Writes each batch as an object. Its name follows from the batch, so a batch that is sent again replaces itself:
+ * Writes each batch as an object. The name is derived from the batch, so a resent batch overwrites its own object:
  *
  *     PREFIX/2026/12/23/04/worker-1-042640-3f9a0c5d8b1c7f11.ndjson.gz     (hour, node, and time of the first event; a hash)
  */
@@ -22,7 +22,10 @@ import { unreachable } from '../unreachable.ts';
 import { defaultRegion, type S3Config } from './config.ts';
 
 const compress = promisify(gzip);
-/** Of events before compression. Each object costs a request, so smaller batches wait for this pause between them, in which later ones grow. */
+/**
+ * Batches below this uncompressed size are spaced by a pause, which lets later ones grow, because each object costs a
+ * request.
+ */
 const largeBytes = 512 * 1024;
 const defaultPauseMs = 10_000;
 const maxAnswerBytes = 1 << 20;
@@ -67,7 +70,7 @@ export class S3Output implements LogOutput {
       }
       const message = `${receiver} answered ${answer.statusCode}`;
       if (answer.statusCode === 413) throw new TooLargeError(message, reply);
-      // Nothing else that a storage refuses is about the events.
+      // No other error is caused by the events, so the batch is retried.
       const pauseMs = retryAfterMs(answer.headers['retry-after'], Date.now());
       throw new OutputError(message, {
         isTemporary: true,

@@ -1,7 +1,7 @@
 import type { FieldsOf } from '../../../lib/config/fields.ts';
 import { type TlsConfig, tlsFields } from '../config/tls.ts';
 
-/** Syslog servers, by RFC 5424. */
+/** The output for syslog servers (RFC 5424). */
 export interface SyslogConfig {
   readonly type: 'syslog';
   readonly server: string;

@@ -1,9 +1,11 @@
 /**
- * Events as syslog messages (RFC 5424):
+ * Encodes events as syslog messages (RFC 5424):
  *
- *     <14>1 2026-12-23T04:26:40.123456Z worker-1 web web-x2x4z - [kubernetes@32473 id="…" namespace="shop" pod="…"][fields@32473 level="info"] text
+ *     <14>1 2026-12-23T04:26:40.123456Z worker-1 web web-x2x4z - [kubernetes@32473 id="…" namespace="shop"
+ *     pod="…"][fields@32473 level="info"] text
  *
- * 32473 is the number that RFC 5612 leaves to whoever has none of his own. An event without text has its fields as JSON there instead.
+ * 32473 is the enterprise number that RFC 5612 reserves for examples. An event without text has its fields as JSON in
+ * place of the text.
  */
 import { splitText } from '../../events/split-text.ts';
 import type { FieldValue, LogRecord, LogSource } from '../../record.ts';
@@ -12,7 +14,7 @@ import { Timestamps } from '../event/timestamps.ts';
 import { syslogSeverity } from './severity.ts';
 
 const nothing = '-';
-/** A piece has room for this much text, however long its header is. */
+/** Each part of a split message carries at least this much text, however long its header is. */
 const minPieceBytes = 256;
 
 export class MessageEncoder {
@@ -29,7 +31,7 @@ export class MessageEncoder {
     return `${this.#header(record, record.id)}${own} ${lineOf(record)}`;
   }
 
-  /** One message, or several with the ids `ID#0`, `ID#1`, … if one would be longer than `maxBytes`. */
+  /** Returns one message, or several with the IDs `ID#0`, `ID#1`, … if one would exceed `maxBytes`. */
   encodeWithin(record: LogRecord, maxBytes: number): string[] {
     const whole = this.encode(record);
     if (Buffer.byteLength(whole) <= maxBytes) return [whole];
@@ -43,7 +45,7 @@ export class MessageEncoder {
     const { names, data } = this.#partsOf(source);
     const level = fields.level ?? fields.severity;
     const priority = this.#facility * 8 + syslogSeverity(typeof level === 'string' ? level : '');
-    // Microseconds are the most that it takes.
+    // RFC 5424 allows at most microsecond precision.
     const time = `${this.#timestamps.of(timeNs).slice(0, 26)}Z`;
     return `<${priority}>1 ${time} ${names} - [kubernetes@32473 id="${escaped(id)}"${data}]`;
   }
@@ -64,7 +66,7 @@ export class MessageEncoder {
   }
 }
 
-/** Printable ASCII without spaces. */
+/** Sanitizes a header field to printable ASCII without spaces. */
 function name(text: string | undefined, longest: number): string {
   return text?.replace(/[^!-~]/g, '_').slice(0, longest) || nothing;
 }

@@ -1,15 +1,17 @@
 /**
- * What was written to a syslog connection and may not have been read when it ends. Syslog has no acknowledgements, so
- * this is sent again: a duplicate has an ID, whereas a gap would go unnoticed.
+ * Keeps the data written to a syslog connection that the server may not have read when the connection ends. Syslog has
+ * no acknowledgments, so that data is resent: a duplicate can be recognized by its ID, but a gap would go unnoticed.
  */
 
 /** Linux buffers at most 4 MiB at the sender and 6 MiB at the receiver. */
 const maxBytes = 10 << 20;
-/** TCP gives a silent server up after about 15 minutes. */
+/** TCP gives up on a silent server after about 15 minutes. */
 const maxAgeMs = 20 * 60_000;
-/** A server that closes in order has read all that had arrived, so only what crossed its FIN is in doubt. */
+/**
+ * After an orderly close the server has read everything that arrived, so only data that crossed its FIN may be lost.
+ */
 const crossingMs = 5_000;
-/** A message that makes the server hang up must not come back for ever. */
+/** A message that makes the server disconnect must not be resent forever. */
 const maxResends = 3;
 
 export interface Chunk {
@@ -30,7 +32,10 @@ export class ResendWindow {
     }
   }
 
-  /** `isOrderly`: the connection ended with the server's FIN, not with a reset or a timeout. */
+  /**
+   * Returns the chunks to resend. `isOrderly` means that the connection ended with the server's FIN, not a reset or
+   * timeout.
+   */
   inDoubt(endedMs: number, isOrderly: boolean): Chunk[] {
     const sinceMs = endedMs - (isOrderly ? crossingMs : maxAgeMs);
     return this.#written

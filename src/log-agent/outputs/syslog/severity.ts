@@ -1,4 +1,4 @@
-/** Names of levels, as programs write them, to syslog's severities (RFC 5424, 6.2.1). What says nothing is informational. Pure. */
+/** Maps level names to syslog severities (RFC 5424, 6.2.1). Unknown names map to informational. Pure. */
 const severities: Readonly<Record<string, number>> = {
   emerg: 0,
   emergency: 0,

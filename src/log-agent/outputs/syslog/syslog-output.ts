@@ -19,7 +19,7 @@ import { type Chunk, ResendWindow } from './resend-window.ts';
 const userFacility = 1;
 /** The most that fits into a datagram, with room for its headers. */
 const datagramBytes = 65_000;
-/** While no new batch comes along, what is in doubt is tried by itself. */
+/** The delays before possibly lost data is resent if no new batch arrives. */
 const resendPauseMs = { first: 1_000, later: 10_000 };
 const resendTimeoutMs = 30_000;
 
@@ -46,7 +46,7 @@ export class SyslogOutput implements LogOutput {
     this.#encoder = new MessageEncoder(config.facility ?? userFacility);
   }
 
-  /** One batch at a time. */
+  /** Batches are sent one at a time. */
   send(records: readonly LogRecord[], _batchId: string, signal: AbortSignal): Promise<void> {
     const sent = this.#last.then(async () => {
       try {
@@ -76,7 +76,7 @@ export class SyslogOutput implements LogOutput {
     return encodeSafely([record], ([one]) => this.#encoder.encodeWithin(one!, maxBytes));
   }
 
-  /** Each message behind its length (RFC 6587, 3.4.1; RFC 5425, 4.3). */
+  /** Writes each message with a length prefix (RFC 6587, 3.4.1; RFC 5425, 4.3). */
   async #write(records: readonly LogRecord[], signal: AbortSignal): Promise<void> {
     let all = '';
     for (const record of records) {
@@ -94,7 +94,7 @@ export class SyslogOutput implements LogOutput {
     for (const chunk of chunks) window.add(chunk, performance.now());
   }
 
-  /** The open connection, if any. What one that has ended leaves in doubt is put aside for the next. */
+  /** Returns the open connection, if any. If it has ended, queues its possibly lost data for the next one. */
   #current(): Connection | undefined {
     if (!this.#connection?.stream.destroyed) return this.#connection;
     const { window, ended = { atMs: performance.now(), isOrderly: false } } = this.#connection;
@@ -131,7 +131,7 @@ export class SyslogOutput implements LogOutput {
       stream.destroy();
       this.#resendAfter(resendPauseMs.first);
     };
-    // Servers say nothing, so an end is all that can be heard.
+    // Syslog servers send no data, so read only to detect the end of the connection.
     stream.on('error', () => end(false));
     stream.on('end', () => end(true));
     stream.resume();
@@ -143,7 +143,7 @@ export class SyslogOutput implements LogOutput {
     const named = splitHostPort(this.#config.server);
     const { lookup, forbidden, route } = this.#context.reach ?? {};
     const { addresses, port } = (await route?.({ ...named, protocol: 'udp' })) ?? { ...named, addresses: [named.host] };
-    // Nothing tells whether a datagram has arrived, so the family that servers most often listen on is preferred.
+    // Prefer IPv4, on which servers most often listen, because a lost datagram cannot be detected.
     const host = addresses.find((address) => !isIPv6(address)) ?? addresses[0]!;
     const type = isIPv6(host) ? 'udp6' : 'udp4';
     const socket =

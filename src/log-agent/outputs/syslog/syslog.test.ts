@@ -67,7 +67,7 @@ test.each(['tcp', 'tls'] as const)(
     expect(text.toString()).toBe(framed);
     text = Buffer.alloc(0);
     got = Promise.withResolvers();
-    // The end of the connection may still be on its way.
+    // Poll, because the output may not have seen the close yet.
     const sendAgain = async () => {
       await one.send(records, 'b', signal);
       return text.toString();
