@@ -34,20 +34,20 @@ test.each<[object, string | undefined]>([
     { output: { type: 's3', bucket: secret, endpoint: secret, accessKeyId: secret, secretAccessKey: secret } },
     undefined,
   ],
-])('a pipeline is refused when it is written: %j', (spec, problem) => {
+])('validates the pipeline spec %j', (spec, problem) => {
   const problems = problemsOf(pipeline(spec));
   if (problem === undefined) expect(problems).toEqual([]);
   else expect(problems.join()).toContain(problem);
 });
 
-test('sizes that are no numbers are refused', () => {
+test('rejects a size that is not a number', () => {
   const spec = { output: { type: 'file', path: '/a', maxBytes: '10MB' } };
   expect(problemsOf(pipeline(spec, 'kube-system'))).toEqual([
     'spec.output.maxBytes: Invalid value: "10MB": must be a whole number from 1 on',
   ]);
 });
 
-test('one that was taken by an earlier version can still be labelled, but not changed', () => {
+test('an invalid pipeline stored by an earlier version can be labelled, but not given another invalid spec', () => {
   const old = pipeline({ output: { type: 'ftp' } });
   const labelled = { ...old, metadata: { ...old.metadata, labels: { a: 'b' } } };
   expect(kind!.strategy.validateUpdate?.(labelled, old)).toEqual([]);

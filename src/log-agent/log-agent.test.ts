@@ -97,7 +97,7 @@ describe('LogAgent', () => {
     expect(output.records[499]?.source.attempt).toBe(1);
   });
 
-  it('keeps what is not sent while the receiver is away, and lets it go afterwards', async () => {
+  it('keeps unsent files while the receiver is down, and releases them afterwards', async () => {
     const container = writer();
     output.isAway = true;
     const agent = await start();
@@ -115,7 +115,7 @@ describe('LogAgent', () => {
     expect(existsSync(rotated)).toBe(false);
   });
 
-  it('tells exactly what is missing when there is no room', async () => {
+  it('reports exactly which lines were lost when the disk limit is exceeded', async () => {
     const container = writer();
     output.isAway = true;
     const totals: number[] = [];
@@ -164,7 +164,7 @@ describe('LogAgent', () => {
     expect(totals).toEqual([1, 1]);
   });
 
-  it('sends the logs of a pod that is gone to their end, and then deletes them', async () => {
+  it('sends all logs of a deleted pod, and then deletes them', async () => {
     const container = writer();
     output.isAway = true;
     const agent = await start();
@@ -187,7 +187,7 @@ describe('LogAgent', () => {
       .toBe(2);
   });
 
-  it('learns later whose logs they are', async () => {
+  it("picks up a pod's metadata when it arrives or changes later", async () => {
     pods.clear();
     writer().write(numbered(0, 10));
     const selector = { matchLabels: { app: 'web' } };
@@ -203,7 +203,7 @@ describe('LogAgent', () => {
     expect(output.records[19]?.source.labels).toEqual({ app: 'web', tier: 'front' });
   });
 
-  it('leaves out pods that opted out, other namespaces, and what is older than the pipeline', async () => {
+  it('skips opted-out pods, other namespaces, and lines older than the pipeline', async () => {
     const silent = { ...pod, uid: 'u2', name: 'silent', annotations: { 'trimast.io/logs': 'off' } };
     const other = { ...pod, uid: 'u3', name: 'other', namespace: 'bank' };
     for (const one of [silent, other]) {

@@ -69,7 +69,7 @@ const record = (id: string, namespace?: string): LogRecord => ({
   fields: { count: 1 },
 });
 
-test('a file of the node is sent from when the pipeline began, through its rotation and restarts of the agent', async () => {
+test("a node file is sent from the pipeline's start, across rotations and agent restarts", async () => {
   writeFileSync(file, 'old one\n');
   const wanted = pipeline({ sources: ['node'], nodeFiles: [file] });
   await start(wanted);
@@ -131,7 +131,7 @@ test('a pattern follows the files that it matches, and new ones from their first
   expect([positions.isEmpty, positions.notes.size]).toEqual([true, 0]);
 });
 
-test('events that others hand over are parsed, and large ones are split after the rules', async () => {
+test('submitted events are parsed, and large ones are split after the rules are applied', async () => {
   await start(pipeline({ sources: ['received'], parse: { format: 'json' }, rules: [{ drop: 'secret' }] }));
   const big = `x${'😀€'.repeat(60_000)}`;
   await agent!.take('forward', [
@@ -145,7 +145,7 @@ test('events that others hand over are parsed, and large ones are split after th
   expect(output.texts.join('') === JSON.stringify({ big })).toBe(true);
 });
 
-test('events that others hand over are safe once taken, and seen by whom their namespace concerns', async () => {
+test("submitted events survive a restart, and a namespace's pipeline sees only its own", async () => {
   const wanted = [pipeline({ sources: ['events'] }), pipeline({ sources: ['events', 'received'] }, 'shop')];
   await start(...wanted);
   for (const output of outputs.values()) output.isAway = true;
@@ -160,7 +160,7 @@ test('events that others hand over are safe once taken, and seen by whom their n
   await expect(agent!.take('forward', [record('d')])).rejects.toThrow('no LogPipeline has the source "received"');
 });
 
-test('the journal goes on after the last event that was safe', async () => {
+test('the journal reader resumes after the last stored event', async () => {
   const program = join(folder, 'journalctl.mjs');
   writeFileSync(
     program,

@@ -6,7 +6,7 @@ import { silentLogger } from '../lib/logger.ts';
 import { metrics } from '../lib/metrics/registry.ts';
 import { PipelineStatuses, type StatusApi } from './pipeline-statuses.ts';
 
-it('dropped events add up over nodes, lost replies and restarts, and stay after good batches', async () => {
+it('the total of dropped events sums over nodes, and survives lost replies, restarts and later successful batches', async () => {
   const clock = new ManualClock();
   let pipeline: LogPipeline = { metadata: { namespace: 'shop', name: 'all' }, spec: { output: { type: 'x' } } };
   let writes = 0;

@@ -39,7 +39,7 @@ function sent(
 const textsOf = (format: LogFormat, text: string) => sent({ format }, text.split('\n')).map((record) => record.text);
 
 describe('forEachLine', () => {
-  it('reads time, stream, tag and text, whatever characters there are', () => {
+  it('reads time, stream, tag and text, including non-ASCII text', () => {
     const text = `${time} stdout F one\n2026-01-02T05:04:05.5+02:00 stderr P zwölf €\nno CRI line\n${time} stdout F:x \n`;
     const base = BigInt(Date.parse('2026-01-02T03:04:05Z')) * 1_000_000n;
     expect(linesOf(text).map(({ timeNs, stream, partial, text }) => [timeNs - base, stream, partial, text])).toEqual([
@@ -50,7 +50,7 @@ describe('forEachLine', () => {
     ]);
   });
 
-  it('finds every line at its place', () => {
+  it('reports the byte offset of every line', () => {
     const line = fc.string({ unit: 'binary' }).map((text) => text.replaceAll('\n', ' '));
     fc.assert(
       fc.property(fc.array(line), (texts) => {
@@ -66,7 +66,7 @@ describe('forEachLine', () => {
 });
 
 describe('EventJoiner', () => {
-  it('joins what the runtime has split, each stream by itself, and says from where to read again', () => {
+  it('joins partial lines per stream, and reports where unfinished events begin', () => {
     const events: string[] = [];
     const joiner = new EventJoiner(undefined, ({ text }) => events.push(text));
     const lines = linesOf(
@@ -79,7 +79,7 @@ describe('EventJoiner', () => {
     expect(events).toEqual(['three, four', 'one, two']);
   });
 
-  it.each(['ä', '€', '😀'])('makes %s whole again wherever the runtime has cut it', (character) => {
+  it.each(['ä', '€', '😀'])('reassembles %s wherever the runtime split it', (character) => {
     const bytes = Buffer.from(character);
     for (let cut = 1; cut < bytes.length; cut++) {
       const events: string[] = [];
@@ -91,21 +91,18 @@ describe('EventJoiner', () => {
     }
   });
 
-  it.each(['x', 'ä'])(
-    'makes events of a line of %s without end that receivers take, and loses none of it',
-    (letter) => {
-      const piece = letter.repeat((16 * 1024) / Buffer.byteLength(letter));
-      const events: string[] = [];
-      const joiner = new EventJoiner(undefined, ({ text }) => events.push(text));
-      for (const line of linesOf(`${time} stdout P ${piece}\n`.repeat(40))) joiner.push('f', line);
-      joiner.flush(true);
-      expect(events.join('')).toHaveLength(40 * piece.length);
-      // Loki's default `max_line_size`.
-      expect(Math.max(...events.map((text) => Buffer.byteLength(text)))).toBeLessThanOrEqual(256 * 1024);
-    },
-  );
+  it.each(['x', 'ä'])('splits an endless line of %s into events within the size limit, without loss', (letter) => {
+    const piece = letter.repeat((16 * 1024) / Buffer.byteLength(letter));
+    const events: string[] = [];
+    const joiner = new EventJoiner(undefined, ({ text }) => events.push(text));
+    for (const line of linesOf(`${time} stdout P ${piece}\n`.repeat(40))) joiner.push('f', line);
+    joiner.flush(true);
+    expect(events.join('')).toHaveLength(40 * piece.length);
+    // Loki's default `max_line_size`.
+    expect(Math.max(...events.map((text) => Buffer.byteLength(text)))).toBeLessThanOrEqual(256 * 1024);
+  });
 
-  it('takes a line whose last piece makes it too long', () => {
+  it('handles a line whose last part exceeds the size limit', () => {
     const piece = 'x'.repeat(16 * 1024);
     for (let pieces = 13; pieces < 18; pieces++) {
       const events: string[] = [];
@@ -116,7 +113,7 @@ describe('EventJoiner', () => {
     }
   });
 
-  it('loses and invents nothing, whatever the format', () => {
+  it('neither loses nor adds text in any format', () => {
     const part = fc.constantFrom(
       ...[
         '',
@@ -188,18 +185,18 @@ Error: no
 };
 
 describe('stack traces', () => {
-  it.each(Object.entries(traces))('%s: is one event between two others', (format, trace) => {
+  it.each(Object.entries(traces))('%s: a trace becomes one event, separate from its neighbors', (format, trace) => {
     expect(textsOf(format as LogFormat, `before\n${trace}\nafter this`)).toEqual(['before', trace, 'after this']);
   });
 
-  it('go by a first line of the own', () => {
+  it('are grouped by a custom firstLine pattern', () => {
     const records = sent({ firstLine: '^\\d{4}-' }, ['2026-01 one', ' more', 'and more', '2026-02 two']);
     expect(records.map(({ text }) => text)).toEqual(['2026-01 one\n more\nand more', '2026-02 two']);
   });
 });
 
 describe('formats', () => {
-  it('json, logfmt and regex make fields; what is not in the format stays text', () => {
+  it('json, logfmt and regex extract fields, and other lines stay text', () => {
     const one = (parse: NonNullable<LogPipelineSpec['parse']>, line: string) =>
       sent(parse, [line]).map(({ text, fields }) => ({ text, fields }))[0];
     expect(one({ format: 'json' }, '{"a":{"b":1}}')).toEqual({ text: '', fields: { a: { b: 1 } } });
@@ -213,7 +210,7 @@ describe('formats', () => {
     expect(one({ format: 'regex', pattern }, 'GET /x')).toEqual({ text: '', fields: { verb: 'GET', path: '/x' } });
   });
 
-  it('logfmt takes back what was printed', () => {
+  it('logfmt parses printed fields back to the same values', () => {
     const name = fc.stringMatching(/^[a-z_.]{1,8}$/);
     fc.assert(
       fc.property(fc.dictionary(name, fc.string(), { minKeys: 1 }), (fields) => {
@@ -229,7 +226,7 @@ describe('rules', () => {
   const json = (value: object, rules: NonNullable<LogPipelineSpec['rules']>) =>
     sent({ format: 'json' }, [JSON.stringify(value)], { rules })[0]?.fields;
 
-  it('drop, mask and rename fields, however deep', () => {
+  it('drop, mask and rename fields, including nested ones', () => {
     const event = { user: { name: 'a', password: 'b' }, card: 411, msg: 'card 4111, $1' };
     expect(
       json(event, [
@@ -299,7 +296,7 @@ describe('content', () => {
     expect(sent(regex, ['error: @bob left'], { rules: [{ drop: 'user' }] })).toMatchObject([{ text: 'left' }]);
   });
 
-  it('color codes are no names', () => {
+  it('color codes do not become part of field names', () => {
     const [record] = sent({ format: 'logfmt' }, ['\x1b[36mINFO\x1b[0m started \x1b[36mport\x1b[0m=80']);
     expect(record!.fields).toEqual({ port: '80' });
   });

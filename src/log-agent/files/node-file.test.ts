@@ -70,7 +70,7 @@ describe.each([
   it.each([
     ['by renaming', () => renameSync(file, `${file}.1`)],
     ['by copytruncate', copyTruncate],
-  ])('%s: each line is sent once, with an id of its own', async (_, rotate) => {
+  ])('%s: each line is sent once, with a unique id', async (_, rotate) => {
     start();
     await drain();
     for (const round of [1, 2, 3]) {
@@ -128,7 +128,7 @@ it('unconfirmed lines keep their ids in the copy, and another node has other ids
   ]);
 });
 
-it('a file is sent from its first line if its folder is made after the pipeline', async () => {
+it('a file is sent from its first line if its directory is created after the pipeline', async () => {
   rmSync(dirname(file), { recursive: true });
   start();
   await drain();
@@ -138,7 +138,7 @@ it('a file is sent from its first line if its folder is made after the pipeline'
   expect(await drain()).toEqual(['one', 'two']);
 });
 
-it('goes on from the positions of the released agent', async () => {
+it('resumes from the positions of the released agent', async () => {
   writeFileSync(`${file}.1`, 'sent 1\nunsent 1\n');
   writeFileSync(file, 'sent 2\nunsent 2\n');
   const row = (path: string, firstLine: string) => JSON.stringify(['p', `${statSync(path).ino}:${firstLine}`, 7, 7]);

@@ -16,7 +16,7 @@ beforeEach(() => {
 afterEach(() => rmSync(folder, { recursive: true }));
 
 describe('Positions', () => {
-  it('reads what version 1 has written, but for the line that a kill has cut off', () => {
+  it('reads a version 1 file, ignoring a line truncated by a kill', () => {
     copyFileSync(join(import.meta.dirname, 'testdata/positions-1.jsonl'), path);
     const positions = new Positions(path);
     expect(positions.get('kube-system/all', first)).toEqual({ stdout: 300, stderr: 290 });
@@ -26,7 +26,7 @@ describe('Positions', () => {
     positions.close();
   });
 
-  it('has after a kill what was set before, and keeps gaps of files that are gone until they are told', () => {
+  it('keeps positions across a kill, and keeps the gaps of deleted files until they are reported', () => {
     const gap = {
       lines: 2,
       from: 'a',
@@ -51,7 +51,7 @@ describe('Positions', () => {
   });
 
   // Mounting a small file system needs root.
-  it.skipIf(process.getuid?.() !== 0)('goes on while the disk is full, and saves everything afterwards', () => {
+  it.skipIf(process.getuid?.() !== 0)('keeps working while the disk is full, and saves everything afterwards', () => {
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'tmpfs', folder]);
     const errors: unknown[] = [];
     const positions = new Positions(path, (error) => errors.push(error));
@@ -70,7 +70,7 @@ describe('Positions', () => {
     }
   });
 
-  it('leaves a file of a newer version alone', () => {
+  it('refuses a file of a newer version and leaves it unchanged', () => {
     writeFileSync(path, '{"version":2}\n');
     expect(() => new Positions(path)).toThrow('install the newer agent');
     expect(readFileSync(path, 'utf8')).toBe('{"version":2}\n');

@@ -67,7 +67,7 @@ test('events are created once, however often they are sent', async () => {
   });
 });
 
-test('ids that are too long are shortened to the same each time', async () => {
+test('an id that is too long is shortened deterministically', async () => {
   await send([sampleRecord(0, { id: 'ä'.repeat(300) })]);
   await send([sampleRecord(0, { id: 'ä'.repeat(300) })]);
   expect([...documents.keys()]).toEqual([expect.stringMatching(/^logs-kubernetes-shop\/[\w-]{43}$/)]);
@@ -77,7 +77,7 @@ describe('refusals', () => {
   test.each([
     { type: 'index_closed_exception', reason: 'closed' },
     { type: 'illegal_argument_exception', reason: 'this action would add [2] total shards' },
-  ])('%j is not about the event, which is kept', async (error) => {
+  ])('%j is not caused by the event, so the event is retried', async (error) => {
     receiver.answers.push({ body: JSON.stringify({ errors: true, items: [{ create: { status: 400, error } }] }) });
     await expect(send(sampleRecords(1))).rejects.toMatchObject({ again: [0], refusedCount: 0 });
   });
@@ -89,7 +89,7 @@ describe('refusals', () => {
     expect([...documents.values()].map(({ message }) => message)).toEqual([undefined, '{"level":"info"}']);
   });
 
-  test('those of single events are told apart', async () => {
+  test('distinguishes temporary from permanent failures of single events', async () => {
     statuses = [201, 429, 400, 201, 503];
     await expect(send(sampleRecords(5))).rejects.toMatchObject({
       isTemporary: true,
@@ -112,12 +112,12 @@ describe('refusals', () => {
       { isTemporary: true, message: expect.stringMatching(/is the URL right/) },
     ],
     [{ status: 200, body: '{"tagline":"hello"}' }, { isTemporary: true }],
-  ])('%j of all means %j', async (answer, expected) => {
+  ])('the response %j to a whole request results in %j', async (answer, expected) => {
     receiver.answers.push(answer);
     await expect(send(sampleRecords(2))).rejects.toMatchObject(expected);
   });
 
-  test('one that takes less at a time gets halves', async () => {
+  test('halves the batch after status 413', async () => {
     receiver.answers.push({ status: 413 }, { status: 413 });
     await send(sampleRecords(4));
     expect(documents.size).toBe(4);

@@ -7,7 +7,7 @@ describe('JsonEvents', () => {
   const parsed = (changes: Parameters<typeof sampleRecord>[1]) =>
     JSON.parse(new JsonEvents().of(sampleRecord(1, changes)));
 
-  test('an event has its time to the nanosecond, its text, its id and where it comes from', () => {
+  test('encodes the nanosecond time, text, id and source of an event', () => {
     expect(parsed({ text: 'a "b"\nc', stream: 'stderr' })).toEqual({
       '@timestamp': '2026-12-23T04:26:40.123457789Z',
       message: 'a "b"\nc',
@@ -25,7 +25,7 @@ describe('JsonEvents', () => {
     });
   });
 
-  test('own fields stand beside it, and none is lost to a name that is taken', () => {
+  test("adds the event's own fields, and renames those with reserved names", () => {
     const fields = { message: 'own', stream: 7, level: 'info', kubernetes: null };
     expect(parsed({ text: '', fields })).toMatchObject({ message: 'own', field_stream: 7, field_kubernetes: null });
     expect(parsed({ fields })).toMatchObject({
@@ -35,7 +35,7 @@ describe('JsonEvents', () => {
     });
   });
 
-  test('the time is right before and after a change of the second', () => {
+  test('formats times correctly across a second boundary', () => {
     const events = new JsonEvents();
     const times = [0n, 999_999_999n, 1_000_000_000n, 5n].map(
       (timeNs) => JSON.parse(events.of(sampleRecord(0, { timeNs })))['@timestamp'],
@@ -46,13 +46,13 @@ describe('JsonEvents', () => {
 });
 
 describe('SourceTemplate', () => {
-  test('names are made of what a source has, else of its kind', () => {
+  test('fills placeholders from the source, and falls back to its kind', () => {
     const template = new SourceTemplate('kube.{namespace}.{labels.app}', (name) => name.toUpperCase());
     expect(template.of(sampleSource)).toBe('KUBE.SHOP.WEB');
     expect(template.of({ kind: 'journal', node: 'n', labels: {}, annotations: {} })).toBe('KUBE.JOURNAL.JOURNAL');
   });
 
-  test('what is unknown is told with what is known', () => {
+  test('reports an unknown placeholder and lists the known ones', () => {
     expect(templateProblem('a.{pod}.{labels.x/y}')).toBeUndefined();
     expect(templateProblem('a.{Pod}')).toMatch(/^has \{Pod\}, but known are \{kind\}, /);
   });

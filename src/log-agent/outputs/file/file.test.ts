@@ -30,7 +30,7 @@ afterEach(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test('batches stand behind each other, also after a restart, and what was left of one is cut off', async () => {
+test('appends batches in order, also after a restart, and truncates an incomplete line', async () => {
   const records = sampleRecords(4);
   await Promise.all([open().send(records.slice(0, 2), 'a', signal), output.send(records.slice(2, 3), 'b', signal)]);
   await output.close();
@@ -39,7 +39,7 @@ test('batches stand behind each other, also after a restart, and what was left o
   expect(idsIn('all.ndjson')).toEqual(records.map(({ id }) => id));
 });
 
-test('large files are put aside, and so many are kept as one wants', async () => {
+test('rotates at maxBytes and keeps maxFiles files', async () => {
   open({ maxBytes: 1, maxFiles: 3 });
   for (let index = 0; index < 5; index++) await output.send([sampleRecord(index)], String(index), signal);
   expect(readdirSync(join(folder, 'new')).sort()).toEqual(['all.ndjson', 'all.ndjson.1', 'all.ndjson.2']);

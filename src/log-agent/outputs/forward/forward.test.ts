@@ -84,14 +84,14 @@ describe('events arrive as they were sent', () => {
 });
 
 describe('when receivers fail', () => {
-  test('the next one gets what the first did not take', async () => {
+  test('the next receiver gets the batch that the first one did not accept', async () => {
     const broken = await receiver({ take: () => Promise.reject(new Error('disk full')) });
     const { at, got } = await receiver();
     await output([broken.at, at]).send(sampleRecords(5), 'b', signal);
     expect(got).toHaveLength(5);
   });
 
-  test('a connection that ended while nothing was sent costs nothing', async () => {
+  test('reconnects if an idle connection was closed', async () => {
     let cut: Socket | undefined;
     const { at, got } = await receiver();
     const [host, port] = at.split(':') as [string, string];
@@ -106,7 +106,7 @@ describe('when receivers fail', () => {
     expect(got).toHaveLength(2);
   });
 
-  test('only what was not confirmed is to be sent again', async () => {
+  test('only unacknowledged events are marked for retry', async () => {
     const take = async ([first]: readonly LogRecord[]) => {
       if (first!.source.pod === 'db-0') throw new Error('disk full');
     };
@@ -117,7 +117,7 @@ describe('when receivers fail', () => {
     await expect(output([at]).send(records, 'b', signal)).rejects.toMatchObject({ isTemporary: true, again: [1, 3] });
   });
 
-  test('one that is away, or confirms nothing, is told', async () => {
+  test('an unreachable or unacknowledging receiver is reported as an error', async () => {
     const silent = createServer((socket) => void socket.resume());
     const at = `${ownHost}:${await listen(silent)}`;
     const sent = output([at], { acknowledgeTimeoutMs: 100 }).send(sampleRecords(1), 'b', signal);
@@ -127,7 +127,7 @@ describe('when receivers fail', () => {
     await expect(output([`${ownHost}:1`]).send(sampleRecords(1), 'b', signal)).rejects.toThrow('nobody listens there');
   });
 
-  test('one that is slow gets more time, until it gets done', async () => {
+  test('a slow receiver gets a longer timeout until it succeeds', async () => {
     const taken: number[] = [];
     const take = async (records: readonly LogRecord[]) => {
       await new Promise((resolve) => setTimeout(resolve, 300));
@@ -146,7 +146,7 @@ describe('when receivers fail', () => {
     expect(taken.length).toBeGreaterThan(0);
   });
 
-  test('sending ends when it is given up', async () => {
+  test('aborting the signal ends the send', async () => {
     const silent = createServer((socket) => void socket.resume());
     const one = output([`${ownHost}:${await listen(silent)}`]);
     const giveUp = new AbortController();
@@ -170,7 +170,7 @@ async function listen(server: Server): Promise<number> {
   return (server.address() as { port: number }).port;
 }
 
-describe('messages of others', () => {
+describe('messages from other agents', () => {
   const entry = (writer: MsgpackWriter, name: string, value: string, seconds = 1_500_000_000) => {
     writer.array(2);
     writer.number(seconds);
@@ -203,7 +203,7 @@ describe('messages of others', () => {
     return { texts: got.map(({ text }) => text), acks: acks.map((ack) => ({ ...(ack as object) })), got };
   }
 
-  test('all modes, heartbeats between them, and confirmations for who wants them', async () => {
+  test('accepts all modes and heartbeats, and acknowledges on request', async () => {
     const { texts, acks, got } = await exchange(
       message((writer) => {
         writer.array(4);
@@ -249,13 +249,13 @@ describe('messages of others', () => {
     });
   });
 
-  test('entries that old senders have packed as a text', async () => {
+  test('accepts entries that old senders pack as a string', async () => {
     // A str16 value whose timestamp bytes are not valid UTF-8.
     const header = Buffer.from([0x92, 0xa1, 0x74, 0xda, packed.length >> 8, packed.length & 255]);
     expect((await exchange(Buffer.concat([header, packed]))).texts).toEqual(['one', 'two']);
   });
 
-  test('what is no message ends the connection, and no other', async () => {
+  test('invalid input closes the connection without delivering events', async () => {
     expect(await exchange(Buffer.from('GET / HTTP/1.1\r\n\r\n'))).toMatchObject({ texts: [], acks: [] });
   });
 });

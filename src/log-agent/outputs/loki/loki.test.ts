@@ -56,7 +56,7 @@ test('events go to a stream for each container and node, with everything else as
   expect(other.values).toEqual([[String(records[1]!.timeNs), '{"level":"info"}', expect.anything()]]);
 });
 
-test("an event's field does not take the place of where the event came from", async () => {
+test("an event's field does not override the metadata of its source", async () => {
   await send([sampleRecord(0, { fields: { pod: 'other', stream: 'x', log_record_uid: 'y', image: 'z' } })]);
   const metadata = receiver.received[0]!.body.toString().match(/"(?:field_)?(?:pod|stream|log_record_uid|image)":"/g);
   expect(metadata?.toSorted()).toEqual(
@@ -64,7 +64,7 @@ test("an event's field does not take the place of where the event came from", as
   );
 });
 
-test('half a character does not cost the batch', async () => {
+test('a lone surrogate is replaced, so that the batch is accepted', async () => {
   await send([sampleRecord(0, { text: 'cut \ud83d', fields: { user: '\udc00' } })]);
   expect(receiver.received[0]!.body.toString()).not.toMatch(/\\ud/i);
   expect(pushed()[0][0].values[0]).toEqual([
@@ -74,12 +74,12 @@ test('half a character does not cost the batch', async () => {
   ]);
 });
 
-test('an empty line stays one', async () => {
+test('an empty line is sent as an empty line', async () => {
   await send(sampleRecords(1, { text: '' }));
   expect(pushed()[0][0].values[0][1]).toBe('');
 });
 
-test('large batches go in parts', async () => {
+test('large batches are split', async () => {
   await send(sampleRecords(20), { maxRequestBytes: 2_000, labels: { app: '{labels.app}' } });
   const values = pushed().flatMap(([{ stream, values }]) => {
     expect(stream).toEqual({ app: 'web' });
@@ -88,7 +88,7 @@ test('large batches go in parts', async () => {
   expect(values.map(([, line]: string[]) => line)).toEqual(sampleRecords(20).map(({ text }) => text));
 });
 
-test('one that takes no metadata gets the lines alone', async () => {
+test('falls back to plain lines if Loki rejects structured metadata', async () => {
   const body = 'stream \'{a="b"}\' includes structured metadata, but this feature is disallowed. Please see …';
   receiver.answers.push({ status: 400, body });
   await send(sampleRecords(2));
@@ -123,7 +123,7 @@ describe('refusals', () => {
       { isTemporary: true, retryAfterMs: 2_000 },
     ],
     [{ status: 401 }, { isTemporary: true }],
-  ])('%j means %j', async (answer, expected) => {
+  ])('the response %j results in %j', async (answer, expected) => {
     receiver.answers.push(answer);
     const records = sampleRecords(5).map((record, index) => ({
       ...record,
@@ -133,7 +133,7 @@ describe('refusals', () => {
   });
 });
 
-test('of a batch with one long line only that counts as dropped', async () => {
+test('counts only the oversized line of a batch as dropped', async () => {
   receiver.answers.push({ status: 400, body: "max entry size '100' bytes exceeded for stream '{}'" });
   const records = [sampleRecord(0), sampleRecord(1, { text: 'x'.repeat(101) })];
   await expect(send(records)).rejects.toMatchObject({ isTemporary: false, refusedCount: 1 });
@@ -146,7 +146,7 @@ test('an event with too much metadata is sent as text, and the others as they ar
   expect(pushed().at(-1)[0].values[0][1]).toBe('wide {"big":"x"}');
 });
 
-test('fields whose names become alike keep their values', async () => {
+test('fields whose sanitized names collide keep their values', async () => {
   await send([sampleRecord(0, { fields: { 'a.b': 'dot', a_b: 'underscore' } })]);
   expect(Object.values(pushed()[0][0].values[0][2])).toEqual(expect.arrayContaining(['dot', 'underscore']));
 });

@@ -41,7 +41,7 @@ test('a batch is one object, also when it is sent again', async () => {
   expect(lines.map((line) => JSON.parse(line).log_record_uid)).toEqual(records.map(({ id }) => id));
 });
 
-test('small batches have a pause between them, large ones do not wait', async () => {
+test('small batches are spaced by a pause, and large ones are not', async () => {
   output = open(hourMs);
   await output.send(sampleRecords(1), 'a', signal);
   const giveUp = new AbortController();

@@ -3,7 +3,7 @@ import { ResendWindow } from './resend-window.ts';
 
 const chunk = (text: string, resends = 0) => ({ frames: Buffer.from(text), resends });
 
-test('a reset puts minutes in doubt, an orderly end only seconds', () => {
+test('resends minutes of data after a reset, but only seconds after an orderly close', () => {
   const window = new ResendWindow();
   window.add(chunk('ancient'), 0);
   window.add(chunk('old'), 3_000_000);
@@ -12,7 +12,7 @@ test('a reset puts minutes in doubt, an orderly end only seconds', () => {
   expect(window.inDoubt(3_601_000, true)).toEqual([chunk('new', 1)]);
 });
 
-test('the window holds no more than the kernels can, and nothing is resent for ever', () => {
+test('holds no more than the kernel buffers can, and limits the number of resends', () => {
   const window = new ResendWindow();
   const frames = Buffer.alloc(1 << 20);
   for (let count = 0; count < 50; count++) window.add({ frames, resends: 0 }, 0);

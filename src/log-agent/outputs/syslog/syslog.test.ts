@@ -39,7 +39,7 @@ test('a message has priority, time, names and structured data', () => {
 });
 
 test.each(['tcp', 'tls'] as const)(
-  'messages go behind their lengths over %s, also after the server has closed',
+  'sends length-prefixed messages over %s, and reconnects after the server closes',
   async (transport) => {
     const ca = await createCa('logs');
     const { certificatePem: cert, keyPem: key } = await issueCertificate(ca, {
@@ -87,7 +87,7 @@ test('each message is a datagram over UDP', async () => {
   await expect.poll(() => got).toEqual(expected);
 });
 
-test('a server that is away is told', async () => {
+test('an unreachable server is a temporary error', async () => {
   await expect(output(1, {}).send(records, 'a', signal)).rejects.toMatchObject({
     isTemporary: true,
     message: `syslog ${ownHost}:1: nobody listens there`,
@@ -126,16 +126,19 @@ test('an empty line stays empty', () => {
   expect(new MessageEncoder(1).encode(sampleRecord(0, { text: '' }))).toMatch(/\] $/);
 });
 
-test.each(['resetAndDestroy', 'end'] as const)('what a server drops before %s is sent again unasked', async (cut) => {
-  let connections = 0;
-  let text = '';
-  const server = createServer((socket) => {
-    socket.on('error', () => undefined);
-    if (++connections === 1) socket.once('data', () => socket[cut]());
-    else socket.on('data', (piece) => (text += piece));
-  });
-  await once(server.listen(0, ownHost), 'listening');
-  ends.push(() => server.close());
-  await output((server.address() as AddressInfo).port, {}).send([records[1]!], 'a', signal);
-  await expect.poll(() => text, { timeout: 30_000 }).toBe(`${Buffer.byteLength(expected[1]!)} ${expected[1]}`);
-});
+test.each(['resetAndDestroy', 'end'] as const)(
+  'data that a server drops before %s is resent without a new batch',
+  async (cut) => {
+    let connections = 0;
+    let text = '';
+    const server = createServer((socket) => {
+      socket.on('error', () => undefined);
+      if (++connections === 1) socket.once('data', () => socket[cut]());
+      else socket.on('data', (piece) => (text += piece));
+    });
+    await once(server.listen(0, ownHost), 'listening');
+    ends.push(() => server.close());
+    await output((server.address() as AddressInfo).port, {}).send([records[1]!], 'a', signal);
+    await expect.poll(() => text, { timeout: 30_000 }).toBe(`${Buffer.byteLength(expected[1]!)} ${expected[1]}`);
+  },
+);
