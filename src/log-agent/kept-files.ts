@@ -89,7 +89,7 @@ export class KeptFiles {
     try {
       await this.#makeRoom([...(await this.#lookAtDue()), ...(await this.#lookAtRemoved())]);
     } catch (error) {
-      this.#options.logger.warn({ err: error }, 'kept logs not looked at');
+      this.#options.logger.warn({ err: error }, 'cannot clean up the kept log files');
     } finally {
       this.#isLooking = false;
     }
@@ -140,7 +140,7 @@ export class KeptFiles {
     let bytes = kept.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
     for (const one of kept.toSorted((a, b) => a.sinceMs - b.sinceMs)) {
       if (bytes <= maxKeptBytes) return;
-      logger.info({ bytes, maxKeptBytes }, 'the oldest of the kept logs are deleted: there is no room for more');
+      logger.info({ bytes, maxKeptBytes }, 'deleting the oldest kept logs: their disk limit is exceeded');
       await one.delete();
       bytes -= one.sizeBytes;
     }

@@ -122,7 +122,7 @@ export class LogAgent {
    */
   get #started(): Promise<void> {
     const { logger } = this.#options;
-    this.#found ??= this.#find().catch((error) => logger.error({ err: error }, 'logs of pods not found'));
+    this.#found ??= this.#find().catch((error) => logger.error({ err: error }, 'cannot list the existing pod logs'));
     return this.#found;
   }
 
@@ -179,7 +179,7 @@ export class LogAgent {
         if (this.#pipelines.get(name)?.containers.has(file) || this.#notes.isNewFile(name, file)) continue;
         await new NodeFile({ file, pipeline: name, positions: this.#positions })
           .markStart()
-          .catch((error) => logger.warn({ err: error, file }, 'node file not read, will be tried again'));
+          .catch((error) => logger.warn({ err: error, file }, 'cannot read a node file; retrying later'));
       }
     }
   }
@@ -267,7 +267,7 @@ export class LogAgent {
     try {
       return await this.#removed.take(folder, pod, clock.nowMs());
     } catch (error) {
-      logger.warn({ err: error, folder }, 'logs of a pod that is gone not kept');
+      logger.warn({ err: error, folder }, 'cannot keep the logs of a deleted pod');
       return undefined;
     }
   }
@@ -298,7 +298,7 @@ export class LogAgent {
         hidesReplies: pipeline.metadata.namespace !== logSystemNamespace,
         onOutcome: (problem) => onState(pipeline, problem),
         onRefused: (count, problem) => {
-          onState(pipeline, `${count} events were refused for good: ${problem}`);
+          onState(pipeline, `${count} events were permanently refused: ${problem}`);
           this.#countDrops(pipeline, count, problem);
         },
         clock,

@@ -121,7 +121,7 @@ export class PipelineStatuses {
         known.cancelTimer = undefined;
         return;
       }
-      logger.debug({ err: error, pipeline: nameOf(pipeline) }, 'status of a log pipeline not written');
+      logger.debug({ err: error, pipeline: nameOf(pipeline) }, 'cannot write the status of a log pipeline');
       known.failures++;
     }
     known.cancelTimer = undefined;

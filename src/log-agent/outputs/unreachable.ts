@@ -8,8 +8,8 @@ const known: Readonly<Record<string, string>> = {
   ETIMEDOUT: 'no response in time',
   ENOTFOUND: 'no such name',
   EAI_AGAIN: 'the name could not be looked up',
-  EHOSTUNREACH: 'no way to that address',
-  ENETUNREACH: 'no way to that address',
+  EHOSTUNREACH: 'no route to that address',
+  ENETUNREACH: 'no route to that address',
   ERR_IP_BLOCKED: 'pipelines of a namespace may not send to the nodes themselves',
 };
 

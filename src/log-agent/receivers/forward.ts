@@ -153,7 +153,7 @@ export class ForwardReceiver {
       records = [];
     }
     if (records.length > 0) await take(records);
-    if (skipped > 0) logger.warn({ tag, skipped }, 'a sender sent entries that are no events');
+    if (skipped > 0) logger.warn({ tag, skipped }, 'skipped entries from a sender that are not valid events');
     if (chunk === undefined) return undefined;
     const writer = new MsgpackWriter();
     writer.map(1);

@@ -160,7 +160,7 @@ export class Shipper {
         for (const [file, position] of result?.marks ?? []) batch.marks.set(file, position);
         this.#queue.put(log, result?.hasMore ?? false, result !== undefined);
       } catch (error) {
-        this.#options.logger.error({ err: error, folder: log.folder }, 'log not read, will be tried again');
+        this.#options.logger.error({ err: error, folder: log.folder }, 'cannot read a log; retrying later');
         this.#queue.put(log, false, true);
       }
     }

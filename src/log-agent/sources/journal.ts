@@ -58,7 +58,7 @@ export class JournalReader {
     try {
       await this.#follow();
     } catch (error) {
-      logger.warn({ err: error }, 'journal not read, will be tried again');
+      logger.warn({ err: error }, 'cannot read the journal; retrying later');
     }
     if (this.#isStopped) return;
     this.#cancelTimer = clock.setTimer(retryMs, () => {

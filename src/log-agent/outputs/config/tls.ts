@@ -12,9 +12,9 @@ export interface TlsConfig {
 }
 
 export const tlsFields = {
-  ca: { type: 'text', meaning: 'Authorities that are believed, PEM.', default: "the machine's" },
+  ca: { type: 'text', meaning: 'Trusted CA certificates, PEM.', default: "the machine's" },
   cert: { type: 'text', meaning: "The agent's certificate, PEM, for receivers that ask for one." },
-  key: { type: 'text', meaning: 'The key of that, PEM.' },
+  key: { type: 'text', meaning: 'The private key of that certificate, PEM.' },
 } satisfies FieldsOf<TlsConfig>;
 
 export function trustOf({ ca, cert, key }: TlsConfig = {}): Trust {

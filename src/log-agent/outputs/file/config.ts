@@ -15,20 +15,20 @@ export const fileFields = {
   path: {
     type: 'text',
     required: true,
-    meaning: 'The file, absolute. Its folder is made if need be; the agent writes there as root.',
+    meaning: 'Absolute path of the file. Its directory is created if needed; the agent writes there as root.',
   },
   maxBytes: {
     type: 'number',
     min: 1,
     max: largest,
-    meaning: 'A file that is larger is put aside as `PATH.1`, and a new one begins.',
+    meaning: 'At this size the file is rotated to `PATH.1`.',
     default: `${fileDefaults.maxBytes} (100 MiB)`,
   },
   maxFiles: {
     type: 'number',
     min: 1,
     max: 1_000,
-    meaning: 'So many are kept, the one that is written included.',
+    meaning: 'Number of files to keep, including the current one.',
     default: String(fileDefaults.maxFiles),
   },
 } satisfies FieldsOf<FileConfig>;

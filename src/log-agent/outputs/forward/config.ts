@@ -29,7 +29,7 @@ export const forwardFields = {
     required: true,
     meaning: 'Receivers; the usual port is 24224. Each agent uses one of them, and the next when that fails.',
   },
-  tag: { type: 'text', meaning: 'Tag of the events, by their source.', default: `"${forwardDefaults.tag}"` },
+  tag: { type: 'text', meaning: "Template for the events' tag.", default: `"${forwardDefaults.tag}"` },
   compression: { type: 'text', values: ['gzip', 'none'], meaning: 'How batches are compressed.', default: '"gzip"' },
   acknowledge: {
     type: 'boolean',
@@ -40,11 +40,11 @@ export const forwardFields = {
     type: 'number',
     min: 100,
     max: largest,
-    meaning: 'A receiver that confirms nothing for so long is left for the next.',
+    meaning: 'A receiver that confirms nothing for this long is replaced by the next one.',
     default: String(forwardDefaults.acknowledgeTimeoutMs),
   },
   sharedKey: { type: 'text', meaning: "The receiver's shared key." },
-  username: { type: 'text', meaning: 'User, for receivers that want one besides the shared key.' },
+  username: { type: 'text', meaning: 'User name, for receivers that require one in addition to the shared key.' },
   password: { type: 'text', meaning: "The user's password." },
-  tls: { type: 'object', fields: tlsFields, meaning: 'With TLS; `{}` believes the authorities of the machine.' },
+  tls: { type: 'object', fields: tlsFields, meaning: "Enables TLS; `{}` trusts the machine's CAs." },
 } satisfies FieldsOf<ForwardConfig>;

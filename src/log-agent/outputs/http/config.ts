@@ -14,12 +14,16 @@ export interface HttpConfig {
 }
 
 export const httpFields = {
-  url: { type: 'text', required: true, meaning: 'Where it is: `https://host:port`, with a path if it has one.' },
+  url: {
+    type: 'text',
+    required: true,
+    meaning: 'Address of the receiver: `https://host:port`, optionally with a path.',
+  },
   headers: { type: 'map', of: { type: 'text' }, meaning: 'Headers of each request.' },
   username: { type: 'text', meaning: 'User (basic authentication).' },
   password: { type: 'text', meaning: "The user's password." },
   token: { type: 'text', meaning: 'Token (bearer authentication), instead of a user.' },
-  tls: { type: 'object', fields: tlsFields, meaning: 'Whom to believe, for URLs that begin with https.' },
+  tls: { type: 'object', fields: tlsFields, meaning: 'TLS settings for https URLs.' },
 } satisfies FieldsOf<HttpConfig>;
 
 export function httpProblem({ url, headers = {}, username, token }: HttpConfig): string | undefined {

@@ -22,14 +22,14 @@ export const lokiFields = {
   labels: {
     type: 'map',
     of: { type: 'text' },
-    meaning: 'Labels of the streams, by source. Few values each: everything else is structured metadata.',
+    meaning: 'Templates for the stream labels. Keep their values few: everything else is structured metadata.',
     default: 'namespace, container and node',
   },
   maxRequestBytes: {
     type: 'number',
     min: 1_000,
     max: 100 << 20,
-    meaning: 'Larger batches go in parts; counted before compression.',
+    meaning: 'Larger batches are split; measured before compression.',
     default: String(lokiDefaults.maxRequestBytes),
   },
 } satisfies FieldsOf<LokiConfig>;

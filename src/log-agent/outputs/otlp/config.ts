@@ -24,7 +24,7 @@ export const otlpFields = {
     type: 'number',
     min: 1_000,
     max: 64 << 20,
-    meaning: 'Larger batches go in parts; counted before compression.',
+    meaning: 'Larger batches are split; measured before compression.',
     default: String(defaultMaxRequestBytes),
   },
 } satisfies FieldsOf<OtlpConfig>;

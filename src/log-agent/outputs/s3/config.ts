@@ -18,18 +18,18 @@ export const defaultRegion = 'us-east-1';
 
 export const s3Fields = {
   type: { type: 'text', values: ['s3'], required: true, meaning: 'Which protocol.' },
-  bucket: { type: 'text', required: true, meaning: 'The bucket. It must be there.' },
-  prefix: { type: 'text', meaning: 'What the names of objects begin with.', default: '"logs"' },
+  bucket: { type: 'text', required: true, meaning: 'The bucket. It must already exist.' },
+  prefix: { type: 'text', meaning: 'Prefix of the object names.', default: '"logs"' },
   endpoint: {
     type: 'text',
-    meaning: 'Where the storage is: `https://host:port`; buckets are the first part of the path.',
+    meaning: 'Address of the storage: `https://host:port`. The bucket is the first part of the path.',
     default: 'that of AWS for the region',
   },
   region: { type: 'text', meaning: 'Region.', default: `"${defaultRegion}"` },
-  accessKeyId: { type: 'text', required: true, meaning: 'Id of the key. It needs the right `s3:PutObject`.' },
+  accessKeyId: { type: 'text', required: true, meaning: 'Access key ID. It needs the permission `s3:PutObject`.' },
   secretAccessKey: { type: 'text', required: true, meaning: 'The key.' },
-  sessionToken: { type: 'text', meaning: 'Of temporary credentials.' },
-  tls: { type: 'object', fields: tlsFields, meaning: 'Whom to believe.' },
+  sessionToken: { type: 'text', meaning: 'Session token for temporary credentials.' },
+  tls: { type: 'object', fields: tlsFields, meaning: 'TLS settings.' },
 } satisfies FieldsOf<S3Config>;
 
 export function s3Problem({ bucket, endpoint }: S3Config): string | undefined {

@@ -20,7 +20,7 @@ export const syslogFields = {
   transport: {
     type: 'text',
     values: ['tcp', 'tls', 'udp'],
-    meaning: 'How. Over TCP and TLS each message is preceded by its length.',
+    meaning: 'The transport. Over TCP and TLS each message is preceded by its length.',
     default: '"tcp"',
   },
   facility: {
@@ -37,5 +37,5 @@ export const syslogFields = {
     meaning: "A longer record is split into several messages. Set it to the server's limit.",
     default: `${defaultMaxMessageBytes}; at most 65000 over UDP`,
   },
-  tls: { type: 'object', fields: tlsFields, meaning: 'Whom to believe, for the transport `tls`.' },
+  tls: { type: 'object', fields: tlsFields, meaning: 'TLS settings for the transport `tls`.' },
 } satisfies FieldsOf<SyslogConfig>;
