@@ -1,4 +1,7 @@
-/** Who may do what in the registry: decided by the API server, with the same rules as everything else in the cluster. */
+/**
+ * Authentication and authorization for the registry. The API server decides, with the same rules as for the rest of the
+ * cluster.
+ */
 import type { IncomingMessage } from 'node:http';
 import type { Pod } from '../api/generated/types/core-v1.ts';
 import type { CatalogWriter } from './catalog/catalog.ts';
@@ -7,30 +10,34 @@ import type { Repository } from './repository.ts';
 export interface RegistryUser {
   readonly name: string;
   readonly groups: readonly string[];
-  /** When the user's credential ends, and with it every token that is issued for it. */
+  /** When the user's credential expires. Tokens issued for it expire no later. */
   readonly endsMs?: number;
 }
 
-/** As on the resource `images` of `registry.trimast.io`: to pull, to push, to delete. */
+/** The RBAC verbs on `images.registry.trimast.io` for pull, push and delete. */
 export type RegistryVerb = 'get' | 'create' | 'delete';
 
 export interface RegistryAccess<User extends RegistryUser = RegistryUser> {
-  /** Undefined: nobody in particular. @throws RegistryError UNAUTHORIZED for credentials that are not accepted */
+  /**
+   * Returns undefined for an anonymous request.
+   *
+   * @throws RegistryError UNAUTHORIZED for invalid credentials
+   */
   identify(request: IncomingMessage): Promise<User | undefined>;
   may(user: User, verb: RegistryVerb, namespace: string, repository?: string): Promise<boolean>;
-  /** For a first push into a namespace that does not exist. */
+  /** Checked on the first push into a namespace that does not exist. */
   mayCreateNamespace(user: User, namespace: string): Promise<boolean>;
-  /** Stands for the user at every master. */
+  /** Returns a token for the user that every master accepts. */
   issueToken(user: User, lifeSeconds: number): string;
-  /** Absent: the registry writes as the master, and every pod holds the images that it names. */
+  /** If absent, the registry writes as the master, and every pod protects the images that it names from deletion. */
   actorFor?(user: User): RegistryActor | undefined;
 }
 
 /** The user for whom the registry acts in one request. */
 export interface RegistryActor {
-  /** Its writes are authorized already, and admitted as the user. */
+  /** Writes through this are already authorized, and pass admission as the user. */
   readonly writer: CatalogWriter;
-  /** Whether the pod's own credentials let it pull. Only such a pod holds an image. */
+  /** Whether the pod's own credentials allow the pull. Only such a pod protects an image from deletion. */
   podMayPull(pod: Pod, repository: Repository): Promise<boolean>;
   /** Whether a message may name this pod or workload to the user. */
   maySee(pod: Pod): Promise<boolean>;
