@@ -5,7 +5,7 @@ const hexLengths = { sha256: 64, sha512: 128 } as const;
 
 export type Algorithm = keyof typeof hexLengths;
 
-/** A text that {@link isDigest} holds for. */
+/** A string that satisfies {@link isDigest}. */
 export type Digest = string;
 
 export function isDigest(text: string): boolean {
@@ -26,7 +26,7 @@ export function digestOf(algorithm: Algorithm, content: Uint8Array): Digest {
   return finish(algorithm, createHash(algorithm).update(content));
 }
 
-/** Ends the hash. */
+/** Finalizes the hash and returns its digest. */
 export function finish(algorithm: Algorithm, hash: Hash): Digest {
   return `${algorithm}:${hash.digest('hex')}`;
 }

@@ -1,4 +1,4 @@
-/** Credentials as Docker keeps them (`config.json`, Secrets of the type `kubernetes.io/dockerconfigjson`). Pure. */
+/** Parses Docker credentials (`config.json`, and Secrets of type `kubernetes.io/dockerconfigjson`). Pure. */
 
 export interface DockerLogin {
   readonly username: string;
@@ -14,7 +14,7 @@ export interface AuthEntry {
 
 export type AuthEntries = Readonly<Record<string, AuthEntry>>;
 
-/** Undefined: it has no user. */
+/** Returns undefined if the entry has no user name. */
 export function loginOf({ username, password, auth }: AuthEntry): DockerLogin | undefined {
   if (username) return { username, password: password ?? '' };
   const [name = '', ...rest] = Buffer.from(auth ?? '', 'base64')
@@ -23,7 +23,9 @@ export function loginOf({ username, password, auth }: AuthEntry): DockerLogin | 
   return name === '' ? undefined : { username: name, password: rest.join(':') };
 }
 
-/** Of a Secret, by registry. The API server validates these; one that slipped through has none. */
+/**
+ * Returns a Secret's credentials by registry. A malformed Secret, which the API server normally rejects, yields none.
+ */
 export function authEntries({
   data = {},
 }: {

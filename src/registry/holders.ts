@@ -1,10 +1,16 @@
-/** Who holds an image against deletion. Naming an image is not enough: any team can name another team's. */
+/**
+ * Decides which pods protect an image from deletion. Naming the image is not enough, because any team can name another
+ * team's image.
+ */
 import type { RegistryActor } from './access.ts';
 import type { Catalog } from './catalog/catalog.ts';
 import { pulledDigests, type Use } from './pods-using.ts';
 import type { Repository } from './repository.ts';
 
-/** Describes the first user that has pulled the image or may pull it, as far as the actor may know of that user. */
+/**
+ * Describes the first pod or workload that has pulled the image or may pull it. Its name is hidden if the actor may not
+ * see it.
+ */
 export async function firstHolder(
   uses: readonly Use[],
   repository: Repository,
@@ -15,7 +21,7 @@ export async function firstHolder(
     const isOwn = metadata?.namespace === repository.namespace;
     const name = `${kind === 'Pod' ? 'pod' : kind} ${metadata?.namespace}/${metadata?.name}`;
     if (isOwn || !actor) return name;
-    // The same name may be that of another registry's image, so the digest has to be one of ours.
+    // Another registry may have an image of the same name, so the pulled digest must exist in this one.
     const pulled = await Promise.all(pulledDigests(pod, repository).map((digest) => catalog.image(repository, digest)));
     if (pulled.some(Boolean) || (await actor.podMayPull(pod, repository)))
       return (await actor.maySee(pod)) ? name : 'a pod of another namespace';

@@ -1,9 +1,11 @@
 /**
- * What a namespace holds: manifests and tags in the cluster's state (`catalog/`), blobs on nodes (`blobs/`), and the rules between them.
+ * A namespace's images: manifests and tags in the cluster state (`catalog/`), blobs on nodes (`blobs/`), and the rules
+ * that keep them consistent.
  *
- * A blob without a manifest is removed by the leader (`upkeep/`). Whoever pushes counts on blobs before the manifest names them, so each time that a client
- * makes sure of one a *hold* is written down. It lasts for {@link holdMs}, or until the manifest that came after it is deleted. That write also makes a
- * removal fail that was decided just before.
+ * The leader garbage-collects blobs that no manifest references (`upkeep/`). A push relies on its blobs before the
+ * manifest references them, so a *hold* is recorded whenever a client uploads or checks a blob. A hold lasts for
+ * {@link holdMs}, or until the manifest pushed after it is deleted. Writing it also makes a concurrent removal fail
+ * with a conflict.
  */
 
 import type { Namespace, Pod } from '../api/generated/types/core-v1.ts';
@@ -25,7 +27,7 @@ import { parseQuota } from './quota.ts';
 import { RegistryError } from './registry-error.ts';
 import { fullName, type Repository } from './repository.ts';
 
-/** Times of objects have no parts of a second. */
+/** Object timestamps have only second precision. */
 const secondMs = 1_000;
 
 type BlobSpec = ImageBlob['spec'];
@@ -34,11 +36,11 @@ export interface HoldingsOptions {
   readonly client: ApiClient;
   readonly catalog: Catalog;
   readonly blobs: KeptBlobs;
-  /** All pods, as far as this master knows them. */
+  /** Returns all pods known to this master. */
   readonly pods: UsingPods;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Absent: the master itself. */
+  /** If absent, the master acts as itself. */
   readonly actor?: RegistryActor | undefined;
 }
 
@@ -53,12 +55,16 @@ export class Holdings {
     this.blobs = options.blobs;
   }
 
-  /** The same holdings, changed in the name of a user. */
+  /** Returns a view that makes its changes on behalf of `actor`. */
   as(actor: RegistryActor | undefined): Holdings {
     return new Holdings({ ...this.#options, actor });
   }
 
-  /** Makes sure that the namespace is there before somebody pushes into it. @throws RegistryError NAME_UNKNOWN */
+  /**
+   * Ensures that the namespace exists before a push, creating it if the user may.
+   *
+   * @throws RegistryError NAME_UNKNOWN
+   */
   async prepare(namespace: string, mayCreate: (namespace: string) => Promise<boolean>): Promise<void> {
     const { client, actor, logger } = this.#options;
     if (await this.#namespace(namespace)) return;
@@ -80,7 +86,7 @@ export class Holdings {
     return this.catalog.blob(namespace, digest);
   }
 
-  /** Whether a node still has it. `hold`: and it is to stay for a push. */
+  /** Whether a node still has the blob. With `hold`, also records a hold for a push. */
   async confirm({ namespace, name }: Repository, { spec }: ImageBlob, hold: boolean): Promise<boolean> {
     if ((await this.blobs.pin(spec)).length === 0) return false;
     if (hold) await this.catalog.changeBlob(namespace, spec.digest, (before) => before && this.#held(before, name));
@@ -89,7 +95,7 @@ export class Holdings {
 
   read({ namespace }: Repository, { spec }: ImageBlob, start: number, end: number, signal: AbortSignal) {
     const onMissing = (node: string) => {
-      // The leader sees that a copy is missing, and has another one made.
+      // Remove the node from the record, so that the leader creates a replacement copy.
       const without = (before: BlobSpec | undefined) =>
         before && { ...before, nodes: before.nodes.filter((one) => one !== node) };
       this.#options.catalog
@@ -99,7 +105,7 @@ export class Holdings {
     return this.blobs.read(spec, start, end, onMissing, signal);
   }
 
-  /** Adds what comes, as long as the namespace has room for it. */
+  /** Appends data to an upload, within the namespace's quota. */
   async append(
     namespace: string,
     upload: string,
@@ -114,14 +120,15 @@ export class Holdings {
     return this.blobs.append(upload, offset, limitedSource, signal);
   }
 
-  /** Ends an upload. All copies are on disks then, and the blob is known. */
+  /** Completes an upload. On return, all copies are on disk and the blob is recorded. */
   async commit({ namespace, name }: Repository, upload: string, digest: Digest): Promise<void> {
     const kept = await this.blobs.commit(upload, digest);
     await this.#add(namespace, name, kept);
   }
 
   /**
-   * Takes a blob over from another namespace, or finds it in this one. `from`: undefined: wherever it may be seen. False: it has to be pushed.
+   * Mounts a blob from the namespace `from`, or from any visible namespace if that is undefined. Returns false if the
+   * blob must be pushed.
    */
   async mount(
     { namespace, name }: Repository,
@@ -142,14 +149,18 @@ export class Holdings {
     return false;
   }
 
-  /** Records a blob that nodes have already. False: none has it any more. */
+  /** Records a blob that is already on nodes. Returns false if no node has it any more. */
   async adopt({ namespace, name }: Repository, blob: KeptBlob): Promise<boolean> {
     const nodes = await this.blobs.pin(blob);
     if (nodes.length > 0) await this.#add(namespace, name, { ...blob, nodes });
     return nodes.length > 0;
   }
 
-  /** False: there is none. @throws RegistryError DENIED while an image needs it */
+  /**
+   * Returns false if the blob does not exist.
+   *
+   * @throws RegistryError DENIED if an image references it
+   */
   async removeBlob({ namespace }: Repository, digest: Digest): Promise<boolean> {
     for (;;) {
       const blob = await this.catalog.blob(namespace, digest);
@@ -159,12 +170,16 @@ export class Holdings {
         const name = `${namespace}/${image.spec.repository}@${image.spec.digest}`;
         throw refusal(`${name} needs this blob: delete that image, and the blob goes with it`);
       }
-      // Else somebody has just begun to count on it.
+      // On a conflict, check again: a push may have just placed a hold on the blob.
       if (await this.catalog.removeBlob(blob)) return true;
     }
   }
 
-  /** Adds a manifest whose parts are all there. @throws RegistryError MANIFEST_BLOB_UNKNOWN */
+  /**
+   * Adds a manifest, provided that all its blobs and child manifests exist.
+   *
+   * @throws RegistryError MANIFEST_BLOB_UNKNOWN
+   */
   async addManifest(repository: Repository, digest: Digest, content: Buffer, facts: ManifestFacts): Promise<void> {
     const { namespace, name } = repository;
     const missing = (what: string) =>
@@ -172,7 +187,7 @@ export class Holdings {
     await Promise.all([
       ...facts.blobs.map((blob) =>
         this.catalog.changeBlob(namespace, blob, (before) => {
-          // One without a node is only announced, or lost.
+          // A record without nodes is only a quota reservation, or the blob is lost.
           if (before?.nodes.length) return this.#held(before, name);
           if (facts.neededBlobs.includes(blob)) throw missing(blob);
           return undefined;
@@ -185,7 +200,7 @@ export class Holdings {
     await this.catalog.addImage(repository, digest, content, facts);
   }
 
-  /** Adds a manifest and then its tags, so that a tag never stands for something incomplete. */
+  /** Adds a manifest and then its tags, so that a tag never points to an incomplete image. */
   async push(
     repository: Repository,
     digest: Digest,
@@ -195,12 +210,12 @@ export class Holdings {
   ): Promise<void> {
     await this.addManifest(repository, digest, content, facts);
     await Promise.all(tags.map((tag) => this.catalog.setTag(repository, tag, digest)));
-    // It may have been pruned before it had its tag.
+    // The manifest may have been pruned before its tag was written.
     if (tags.length > 0 && !(await this.catalog.image(repository, digest)))
       await this.addManifest(repository, digest, content, facts);
   }
 
-  /** Removes a manifest that had no tag. False: a tag or an index names it by now, so it stays. */
+  /** Removes an untagged manifest. Returns false and keeps it if a tag now reaches it, directly or through an index. */
   async removeUntagged(repository: Repository, image: Image): Promise<boolean> {
     const { digest, mediaType } = image.spec;
     const isNamed = async () => (await this.#tagsReaching(repository, digest)).length > 0;
@@ -216,7 +231,7 @@ export class Holdings {
     return true;
   }
 
-  /** The digests of this repository that these pods hold, each with a sentence that says who does. */
+  /** Returns the repository's digests that these pods protect, each with a reason that names the pod. */
   async usedDigests(repository: Repository, pods: readonly Pod[]): Promise<Map<Digest, string>> {
     const uses = usesOf(pods, repository).filter(({ reference }) => isDigest(reference));
     const used = new Map<Digest, string>();
@@ -227,7 +242,11 @@ export class Holdings {
     return used;
   }
 
-  /** Removes a manifest and all its tags. False: there is none. @throws RegistryError DENIED while it is in use */
+  /**
+   * Removes a manifest and all its tags. Returns false if it does not exist.
+   *
+   * @throws RegistryError DENIED if it is in use
+   */
   async removeManifest(repository: Repository, digest: Digest): Promise<boolean> {
     const image = await this.catalog.image(repository, digest);
     if (!image) return false;
@@ -258,7 +277,7 @@ export class Holdings {
     return tags.map(({ spec }) => spec).filter((tag) => digests.has(tag.digest));
   }
 
-  /** Ends the holds of the push that made this image. */
+  /** Releases the holds of the push that created this image. */
   async #releaseHolds({ namespace, name }: Repository, image: Image): Promise<void> {
     const madeMs = Date.parse(String(image.metadata?.creationTimestamp)) + secondMs;
     const isOver = (hold: { repository: string; since: string }) =>
@@ -273,7 +292,7 @@ export class Holdings {
     );
   }
 
-  /** Manifests that were there only for this one: of an index, its platforms; of any, what is said about it (signatures). */
+  /** Removes the manifests that only this one needed: an index's platforms, and referrers such as signatures. */
   async #removeParts(repository: Repository, { spec }: Image): Promise<void> {
     const { namespace, name } = repository;
     const tagged = new Set((await this.catalog.tags(namespace, name)).map((tag) => tag.spec.digest));
@@ -285,13 +304,17 @@ export class Holdings {
     for (const { spec: part } of parts) {
       if (tagged.has(part.digest) || needed.has(part.digest)) continue;
       await this.removeManifest(repository, part.digest).catch((error: unknown) => {
-        // A pod names this very part.
+        // A refusal is expected if a pod uses this part directly.
         if (!(error instanceof RegistryError)) throw error;
       });
     }
   }
 
-  /** The manifest stays. False: there is none. @throws RegistryError DENIED while a pod uses it */
+  /**
+   * Removes a tag but keeps its manifest. Returns false if the tag does not exist.
+   *
+   * @throws RegistryError DENIED if a pod uses it
+   */
   async removeTag(repository: Repository, tag: string): Promise<boolean> {
     const found = await this.catalog.tag(repository, tag);
     if (!found) return false;
@@ -308,7 +331,7 @@ export class Holdings {
     if (holder) throw refusal(`${holder} uses this image: delete the pod first, or give it another image`);
   }
 
-  /** A pod names the index, and runs one of its manifests. */
+  /** Returns the indexes that contain the manifest. A pod that names an index runs one of its manifests. */
   async #indexesWith({ namespace, name }: Repository, digest: Digest): Promise<Digest[]> {
     const all = await this.catalog.images(namespace, name);
     return all.filter(({ spec }) => spec.manifests?.includes(digest)).map(({ spec }) => spec.digest);
@@ -325,8 +348,10 @@ export class Holdings {
   }
 
   /**
-   * Where there is a quota, a new blob is written down without a node first. Only what came before it counts against it, so of pushes at the same moment, by
-   * whichever masters, those stay that fit. @throws RegistryError DENIED
+   * Under a quota, first records a new blob without nodes, as a reservation. Only earlier records count against it, so
+   * of concurrent pushes through any masters, exactly those that fit succeed.
+   *
+   * @throws RegistryError DENIED
    */
   async #reserve(namespace: string, repository: string, digest: Digest, sizeBytes: number): Promise<void> {
     const quota = await this.#quota(namespace);
@@ -343,7 +368,7 @@ export class Holdings {
     throw quota.refusal(usedBytes - sizeBytes);
   }
 
-  /** What all blobs of the namespace may take. Undefined: as much as there is. */
+  /** Returns the namespace's quota for all its blobs, or undefined if it has none. */
   async #quota(
     namespace: string,
   ): Promise<{ bytes: number; refusal: (usedBytes: number) => RegistryError } | undefined> {

@@ -1,10 +1,14 @@
-/** How much the images of a namespace may take. Pure. */
+/** The image storage quota of a namespace. Pure. */
 import { parseQuantity } from '../api/meta/quantity.ts';
 import { RegistryError } from './registry-error.ts';
 
 const nanosPerUnit = 1_000_000_000n;
 
-/** In bytes, of `10Gi`. @throws RegistryError for a text that is no amount: nothing is pushed until it is put right */
+/**
+ * Parses a quantity such as `10Gi` into bytes.
+ *
+ * @throws RegistryError for an invalid quantity, which blocks pushes until it is corrected
+ */
 export function parseQuota(text: string): number {
   try {
     return Number(parseQuantity(text).nanos / nanosPerUnit);

@@ -1,6 +1,6 @@
-/** What the registry refuses, with the codes of the OCI distribution specification ("Error codes"). */
+/** Registry errors, with the codes of the OCI distribution specification ("Error codes"). */
 
-/** With the HTTP status that goes with each, where nothing else is said. */
+/** The default HTTP status of each code. */
 const statuses = {
   BLOB_UNKNOWN: 404,
   BLOB_UPLOAD_INVALID: 400,

@@ -1,20 +1,24 @@
-/** Names of repositories: the first part is the Kubernetes namespace that they belong to. Pure. */
+/** Repository names, whose first part is the Kubernetes namespace that owns the repository. Pure. */
 import { RegistryError } from './registry-error.ts';
 
 const namePattern = /^[a-z0-9]+(?:(?:\.|_|__|-+)[a-z0-9]+)*(?:\/[a-z0-9]+(?:(?:\.|_|__|-+)[a-z0-9]+)*)*$/;
 const tagPattern = /^[a-zA-Z0-9_][a-zA-Z0-9._-]{0,127}$/;
 const namespacePattern = /^[a-z0-9](?:[-a-z0-9]{0,61}[a-z0-9])?$/;
-/** With the host's name a reference must fit into 255 characters for many clients. */
+/** Leaves space for the host name, because many clients limit a reference to 255 characters. */
 const maxNameLength = 200;
 const defaultNamespace = 'default';
 
 export interface Repository {
   readonly namespace: string;
-  /** Without the namespace. */
+  /** The name without the namespace. */
   readonly name: string;
 }
 
-/** `app` is `default/app`. @throws RegistryError NAME_INVALID */
+/**
+ * A name without a slash, such as `app`, means `default/app`.
+ *
+ * @throws RegistryError NAME_INVALID
+ */
 export function parseRepository(text: string): Repository {
   const refuse = (why: string) =>
     new RegistryError('NAME_INVALID', `"${text.slice(0, 300)}" names no repository: ${why}`);
@@ -28,7 +32,7 @@ export function parseRepository(text: string): Repository {
   return { namespace, name: text.slice(slash + 1) };
 }
 
-/** Without a namespace: what other registries call a repository. */
+/** Whether the text is a valid OCI repository name. It does not check for a namespace. */
 export function isRepositoryName(text: string): boolean {
   return text.length <= maxNameLength && namePattern.test(text);
 }

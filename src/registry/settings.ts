@@ -1,4 +1,7 @@
-/** What administrators have said of the registry, in the object `ImageRegistry cluster`. It counts on every master a moment after it was written. */
+/**
+ * The registry's settings, from the object `ImageRegistry cluster`. A change takes effect on every master shortly after
+ * it is written.
+ */
 import {
   defaultCacheSize,
   defaultCopies,
@@ -15,20 +18,20 @@ const dockerHub = 'docker.io';
 const dockerHubServer = 'registry-1.docker.io';
 
 export interface RegistrySettings {
-  /** On so many nodes each blob is kept. */
+  /** The number of nodes that store each blob. */
   readonly copies: number;
   readonly caches: readonly CacheSettings[];
 }
 
-/** Another registry of which images are kept. */
+/** An upstream registry whose images are cached. */
 export interface CacheSettings {
-  /** As images name it. */
+  /** The registry as written in image names. */
   readonly registry: string;
-  /** `https://HOST`, without a slash at the end. */
+  /** `https://HOST`, without a trailing slash. */
   readonly server: string;
-  /** Name of the Secret with its account. */
+  /** The name of the Secret with its credentials. */
   readonly secret: string | undefined;
-  /** PEM. */
+  /** Additional trusted CAs, as PEM. */
   readonly ca?: string | undefined;
   readonly maxBytes: number;
 }
@@ -38,7 +41,7 @@ export async function readSettings(client: ApiClient): Promise<RegistrySettings>
   const found = await client
     .get<TypedObject & ImageRegistry>(registryResources.registries, { name: registryName }, options)
     .catch((error: unknown) => {
-      // Somebody has deleted it, or this cluster has only begun.
+      // The object was deleted, or the cluster has not created it yet.
       if (isReason(error, 'NotFound')) return undefined;
       throw error;
     });

@@ -146,7 +146,7 @@ describe('BlobFolder', () => {
 
 describe('decodeSums', () => {
   it('reads what version 1 has written', () => {
-    // Of "hello".
+    // The checksum file of "hello".
     const stored = Buffer.from('5453554d01000000050000000000000086a61036690842f0', 'hex');
     const sums = decodeSums(stored);
     expect(sums?.sizeBytes).toBe(5);

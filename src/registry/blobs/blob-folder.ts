@@ -1,13 +1,14 @@
 /**
- * The blobs that one node keeps, on its disk:
+ * The blobs that one node stores on its disk:
  *
- *   uploads/ID              what arrives; removed when nothing has been added for an hour
+ *   uploads/ID              an upload in progress; removed after an hour without new data
  *   blobs/ALGORITHM/HH/HEX  a blob, by its digest; HH are the first two digits
  *   blobs/…/HEX.sums        its checksums (`block-sums.ts`)
- *   blobs/…/HEX.damaged     a file whose content has another digest; never served, removed at the next start
+ *   blobs/…/HEX.damaged     a file that does not match its digest; never served, removed at the next start
  *   blobs/epochs/           see `epoch-files.ts`
  *
- * A blob appears under its name only when all of it is on the disk and has that digest. What is read is checked block by block before it goes out.
+ * A blob appears under its name only when it is completely on disk and matches its digest. Each block is verified
+ * before it is served.
  */
 import { randomUUID } from 'node:crypto';
 import {
@@ -34,20 +35,20 @@ import { blockBytes, decodeSums, type KnownSums } from './block-sums.ts';
 import { EpochFiles, epochsFolder } from './epoch-files.ts';
 import { DiskError, Upload } from './upload.ts';
 
-/** An upload to which nothing was added for this long is given up. */
+/** An upload that receives no data for this long is deleted. */
 const uploadLifeMs = 3_600_000;
-/** A blob that has just been asked to be kept is not removed: whoever asked writes that down now. */
+/** A pinned blob is not removed for this long, which gives the caller time to record its reference. */
 export const pinMs = 60_000;
-/** So much of the disk stays free for pods: below 15 % the node removes images, and evicts pods. */
+/** The fraction of the disk that is left free for pods. Below 15 % the node removes images and evicts pods. */
 const keptFreeShare = 0.2;
-/** Space is looked at again after so many bytes of one upload. */
+/** Free space is rechecked after each such amount of an upload. */
 const spaceCheckBytes = 64 * 1024 * 1024;
 
 const idPattern = /^[0-9a-f-]{36}$/;
 
 export interface BlobFolderOptions {
   readonly folder: string;
-  /** All blobs together. Absent: as many as fit beside the part of the disk that stays free. */
+  /** The limit for all blobs together. If absent, only the disk's free-space reserve applies. */
   readonly maxBytes?: number | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -56,13 +57,13 @@ export interface BlobFolderOptions {
 export interface StoredBlob {
   readonly digest: Digest;
   readonly sizeBytes: number;
-  /** In a listing: the cluster had a record of it in the asking master's epoch. */
+  /** In a listing, whether the cluster had a record of the blob in the requesting master's epoch. */
   readonly isKnown?: boolean;
 }
 
 export interface Space {
   readonly usedBytes: number;
-  /** For more blobs. */
+  /** The space available for more blobs. */
   readonly freeBytes: number;
 }
 
@@ -78,7 +79,7 @@ export class BlobFolder {
     this.epochs = new EpochFiles(join(options.folder, 'blobs'));
   }
 
-  /** @throws Error when the folder cannot be used */
+  /** @throws Error if the directory cannot be used */
   static async open(options: BlobFolderOptions): Promise<BlobFolder> {
     const folder = new BlobFolder(options);
     await mkdir(folder.#uploadsFolder, { recursive: true, mode: 0o700 });
@@ -108,15 +109,20 @@ export class BlobFolder {
     await (await open(this.#uploadFile(id), 'wx', 0o600)).close();
   }
 
-  /** Where the next byte goes. @throws RegistryError BLOB_UPLOAD_UNKNOWN */
+  /**
+   * Returns the offset of the upload's next byte.
+   *
+   * @throws RegistryError BLOB_UPLOAD_UNKNOWN
+   */
   async offset(id: string): Promise<number> {
     return this.#turns.run(id, async () => (await this.#upload(id)).sizeBytes);
   }
 
   /**
-   * Adds what comes, and returns where the next byte goes. What has come before a failure stays, so that the client can go on there.
+   * Appends `source` and returns the new offset. Data received before a failure is kept, so that the client can resume.
+   * If `offset` is given, it must equal the upload's current size.
    *
-   * `offset`: where the client believes that it goes on; absent: at the end. @throws RegistryError, or what reading throws
+   * @throws RegistryError, or the error of `source`
    */
   append(id: string, offset: number | undefined, source: AsyncIterable<Buffer>, signal?: AbortSignal): Promise<number> {
     return this.#turns.run(
@@ -132,7 +138,7 @@ export class BlobFolder {
             nextCheck = upload.sizeBytes + spaceCheckBytes;
           });
         } catch (error) {
-          // Read again from the disk when it goes on.
+          // Drop the cached state, so that a resumed upload is reloaded from disk.
           if (error instanceof DiskError) this.#uploads.delete(id);
           throw error;
         }
@@ -151,8 +157,10 @@ export class BlobFolder {
   }
 
   /**
-   * Makes the blob of the upload, which is over then, also when the digest is another one. A new file is marked as
-   * known in `epoch`. @throws RegistryError DIGEST_INVALID
+   * Turns the upload into a blob. The upload ends even if the digest does not match. A new file is marked as known in
+   * `epoch`.
+   *
+   * @throws RegistryError DIGEST_INVALID
    */
   async commit(id: string, digest: Digest, epoch?: string): Promise<StoredBlob> {
     return this.#turns.run(id, async () => {
@@ -176,7 +184,7 @@ export class BlobFolder {
     return found && { digest, sizeBytes: found.size };
   }
 
-  /** As {@link find}, and it will not be removed for the next minute. */
+  /** Like {@link find}, and also protects the blob from removal for a minute. */
   async pin(digest: Digest): Promise<StoredBlob | undefined> {
     return this.#turns.run(digest, async () => {
       const found = await this.find(digest);
@@ -186,8 +194,9 @@ export class BlobFolder {
   }
 
   /**
-   * From `start` up to `end`, which is not included. @throws RegistryError BLOB_UNKNOWN, also in the middle: the rest is damaged, and the blob is not here
-   * any more
+   * Reads the range from `start` to `end` (exclusive).
+   *
+   * @throws RegistryError BLOB_UNKNOWN, even midway if a block is damaged; the blob is then no longer served
    */
   async *read(digest: Digest, start: number, end: number): AsyncGenerator<Buffer> {
     const path = this.#blobFile(digest);
@@ -207,14 +216,18 @@ export class BlobFolder {
     }
   }
 
-  /** Reads all of it. @throws RegistryError BLOB_UNKNOWN when it is missing or damaged */
+  /**
+   * Reads the whole blob to check it.
+   *
+   * @throws RegistryError BLOB_UNKNOWN if it is missing or damaged
+   */
   async verify(digest: Digest): Promise<void> {
     const found = await this.find(digest);
     if (!found) throw unknown(digest);
     for await (const _ of this.read(digest, 0, found.sizeBytes));
   }
 
-  /** False: somebody wants it just now. */
+  /** Returns false if the blob is pinned. */
   async remove(digest: Digest): Promise<boolean> {
     return this.#turns.run(digest, async () => {
       const path = this.#blobFile(digest);
@@ -229,7 +242,7 @@ export class BlobFolder {
     });
   }
 
-  /** The leader asks for this now and then: what was given up goes then, too. */
+  /** Lists the blobs, and deletes abandoned uploads. The leader calls this periodically. */
   async list(epoch?: string): Promise<StoredBlob[]> {
     await this.#removeOldUploads();
     const blobs: StoredBlob[] = [];
@@ -248,7 +261,7 @@ export class BlobFolder {
     { sizeBytes, sums }: Upload,
     epoch: string | undefined,
   ): Promise<StoredBlob> {
-    // A file that is here already is replaced, because it may be damaged. It keeps its marks.
+    // An existing file is replaced, because it may be damaged. It keeps its epoch marks.
     const before = await this.find(digest);
     if (!before && epoch !== undefined) await this.epochs.markKnown(epoch, [digest]);
     const path = this.#blobFile(digest);
@@ -290,7 +303,7 @@ export class BlobFolder {
     });
   }
 
-  /** It is served no more; masters see that a copy is missing and make another one. */
+  /** Stops serving the blob. The masters then notice the missing copy and create another. */
   async #damaged(digest: Digest): Promise<RegistryError> {
     const path = this.#blobFile(digest);
     const found = await stat(path).catch(ifMissing);
@@ -359,7 +372,7 @@ export class BlobFolder {
   }
 }
 
-/** `offset`: where the next byte belongs. */
+/** The error for a chunk at the wrong position. `offset` is the expected one. */
 export function outOfOrder(offset: number): RegistryError {
   return new RegistryError('BLOB_UPLOAD_INVALID', `the next byte of this upload is number ${offset}`, {
     status: 416,

@@ -1,7 +1,9 @@
 /**
- * Checksums of a blob's blocks, so that damage is found while a part of it is read and before a byte of that block goes out. The file beside a blob:
+ * Per-block checksums of a blob, so that a partial read detects damage before it serves any byte of the block. They are
+ * stored in a file next to the blob:
  *
- *   "TSUM" · version (1 byte) · 3 bytes 0 · size of the blob (8 bytes) · CRC-32 of each block of 1 MiB (4 bytes each) · CRC-32 of all before
+ *   "TSUM" · version (1 byte) · 3 bytes 0 · size of the blob (8 bytes) · CRC-32 of each block of 1 MiB (4 bytes each) ·
+ *   CRC-32 of all before
  *
  * Numbers are little-endian.
  */
@@ -14,7 +16,7 @@ const version = 1;
 const headBytes = 16;
 const sumBytes = 4;
 
-/** Takes a blob piece by piece. */
+/** Computes the checksums incrementally. */
 export class BlockSums {
   readonly #sums: number[] = [];
   #current = 0;
@@ -35,7 +37,7 @@ export class BlockSums {
     }
   }
 
-  /** Nothing may be added afterwards. */
+  /** `update` must not be called afterwards. */
   encode(): Buffer {
     if (this.#sizeBytes % blockBytes !== 0) this.#endBlock();
     const bytes = Buffer.alloc(headBytes + sumBytes * (this.#sums.length + 1));
@@ -58,7 +60,7 @@ export interface KnownSums {
   isIntact(blockIndex: number, block: Uint8Array): boolean;
 }
 
-/** Undefined: the file itself is damaged. */
+/** Returns undefined if the checksum file itself is damaged. */
 export function decodeSums(bytes: Buffer): KnownSums | undefined {
   if (bytes.length < headBytes + sumBytes || bytes.toString('latin1', 0, magic.length) !== magic) return undefined;
   if (bytes.readUInt8(magic.length) !== version) return undefined;

@@ -1,11 +1,12 @@
 /**
- * What a node knows about its blobs in each epoch of the cluster. A restore or recovery begins a new epoch.
+ * Records what a node knows about its blobs in each epoch of the cluster. A restore or recovery begins a new epoch.
  *
  *   blobs/epochs/EPOCH/ALGORITHM.HEX.known   empty; the cluster had a record of this blob in that epoch
  *   blobs/epochs/EPOCH/NAME.manifest         a copy of a manifest with its tags (`../reconcile/manifest-copy.ts`)
  *
- * EPOCH is a hash. A known blob without a record was deleted by somebody. Any other blob without a record may be one
- * that the state has lost, and must be kept. The files are below `blobs/` so that they stay and move with the blobs.
+ * EPOCH is a hash. If a known blob has no record, the record was deleted on purpose. Any other blob without a record
+ * may have been lost from the cluster state, and must be kept. The files are below `blobs/` so that they stay and move
+ * with the blobs.
  */
 import { createHash, randomUUID } from 'node:crypto';
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
@@ -23,7 +24,7 @@ export interface StoredManifest {
   /** `EPOCH.NAME` */
   readonly id: string;
   readonly name: string;
-  /** It is of the asking master's epoch. */
+  /** Whether the copy belongs to the requesting master's epoch. */
   readonly isCurrent: boolean;
 }
 
@@ -34,7 +35,7 @@ export class EpochFiles {
     this.#root = join(blobsFolder, epochsFolder);
   }
 
-  /** Not synced: a lost mark only keeps a blob. */
+  /** The marks are not synced, because losing one only causes a blob to be kept. */
   async markKnown(epoch: string, digests: readonly Digest[]): Promise<void> {
     const folder = await this.#make(epoch);
     for (const digest of digests) await writeFile(join(folder, knownName(digest)), '', { mode: 0o600 });
@@ -45,7 +46,7 @@ export class EpochFiles {
     return new Set(names.map((name) => name.replace('.', ':')));
   }
 
-  /** The blob is gone. If its file is put back, it counts as unknown. */
+  /** Removes a deleted blob's marks, so that it counts as unknown if its file is restored. */
   async forget(digest: Digest): Promise<void> {
     for (const epoch of await namesIn(this.#root))
       await rm(join(this.#root, epoch, knownName(digest)), { force: true });

@@ -1,6 +1,7 @@
 /**
- * The blobs of all nodes as one store. An upload arrives at one node; before it is acknowledged as many others as there are to be copies have fetched it from
- * there. Which nodes have a blob is the caller's to remember. While a blob is read another copy goes on where one fails.
+ * Presents the blobs of all nodes as one replicated store. An upload goes to one node, and other nodes copy it from
+ * there before it is acknowledged. The caller records which nodes hold each blob. A read fails over to another copy,
+ * even midway.
  */
 import { randomUUID } from 'node:crypto';
 import { ExpiringCache } from '../../lib/cache/expiring-cache.ts';
@@ -11,15 +12,15 @@ import { RegistryError } from '../registry-error.ts';
 import type { NodeAddress, NodeStore } from './node-store.ts';
 import { type Candidate, chooseNodes } from './placement.ts';
 
-/** Of a large cluster only some are asked, others at each time. */
+/** In a large cluster, only this many nodes, chosen at random, are queried for free space. */
 const maxAsked = 12;
 const spaceLifeMs = 5_000;
 
 export interface KeptBlobsOptions {
   readonly store: NodeStore;
-  /** All that are ready now. */
+  /** Returns the nodes that are currently ready. */
   readonly nodes: () => Promise<readonly NodeAddress[]>;
-  /** How many there are to be of each blob. */
+  /** Returns the wanted number of copies of each blob. */
   readonly copies: () => Promise<number>;
   readonly random: () => number;
   readonly clock: Clock;
@@ -41,7 +42,7 @@ export class KeptBlobs {
     this.#space = new ExpiringCache(1_000, options.clock);
   }
 
-  /** The upload's name has the node's in it: any master can go on with it. */
+  /** Starts an upload. Its ID contains the node's name, so any master can continue it. */
   async begin(): Promise<string> {
     const { store, copies } = this.#options;
     const id = randomUUID();
@@ -82,16 +83,18 @@ export class KeptBlobs {
     const { node, id } = await this.#nodeOf(upload);
     const { sizeBytes } = await this.#options.store.commit(node, id, digest);
     const copies = await this.copy(digest, sizeBytes, [node]);
-    // That may have taken long. Until somebody has written down where they are, nobody may take them for superfluous.
+    // Copying may have taken long. Pin the copies, so that they are not garbage-collected before the caller records
+    // them.
     const nodes = await this.pin({ digest, sizeBytes, nodes: copies });
     if (nodes.length === 0) throw new RegistryError('UNAVAILABLE', `no node has ${digest} any more: push it again`);
     return { digest, sizeBytes, nodes };
   }
 
   /**
-   * Makes as many copies as are missing, and returns who has one then, `holders` among them. As many nodes as there are have to do.
+   * Creates the missing copies, and returns all nodes that then hold one, including `holders`. Fewer copies are
+   * accepted if too few nodes are available.
    *
-   * @throws RegistryError when a node that should take one fails, and no other does
+   * @throws RegistryError if a copy fails and no other node can take it
    */
   async copy(digest: Digest, sizeBytes: number, holders: readonly NodeAddress[]): Promise<string[]> {
     const { store, logger } = this.#options;
@@ -113,7 +116,7 @@ export class KeptBlobs {
     return names;
   }
 
-  /** Those of the holders that have it still and will keep it for the next minute. */
+  /** Pins the blob for a minute, and returns the holders that still have it. */
   async pin({ digest, nodes }: KeptBlob): Promise<string[]> {
     const asked = await this.#addresses(nodes);
     const found = await Promise.all(
@@ -128,9 +131,10 @@ export class KeptBlobs {
   }
 
   /**
-   * From `start` up to `end`, which is not included. Resolves with the first bytes. `onMissing`: a node does not have what it should.
+   * Reads the range from `start` to `end` (exclusive), and resolves when the first bytes arrive. `onMissing` is called
+   * for a node that has lost its copy.
    *
-   * @throws RegistryError when no copy can be read
+   * @throws RegistryError if no copy can be read
    */
   async read(
     { digest, nodes }: KeptBlob,
@@ -182,7 +186,7 @@ export class KeptBlobs {
     })();
   }
 
-  /** Ready nodes that have the most space, without those that are named. */
+  /** Returns the ready nodes with the most free space, excluding those in `without`. */
   async choose(sizeBytes: number, count: number, without: readonly string[] = []): Promise<NodeAddress[]> {
     const ready = (await this.#options.nodes()).filter(({ name }) => !without.includes(name));
     const asked = ready.length > maxAsked ? this.#some(ready) : ready;
@@ -202,7 +206,7 @@ export class KeptBlobs {
       this.#space.set(node.name, freeBytes, spaceLifeMs);
       return { node, freeBytes };
     } catch {
-      // It keeps no images, or does not answer now.
+      // The node stores no images, or does not respond.
       return undefined;
     }
   }

@@ -1,4 +1,7 @@
-/** Asks the agents of nodes for blobs over HTTPS, with the certificate of a master or node. An agent must prove that it is the node's. */
+/**
+ * The HTTPS client for the blob API of node agents. It authenticates with a master or node certificate, and checks that
+ * the agent's certificate names the expected node.
+ */
 import type { IncomingMessage } from 'node:http';
 import { Agent, request } from 'node:https';
 import { Readable } from 'node:stream';
@@ -14,7 +17,7 @@ import { epochHeader, nodeRegistryPath } from './node-server.ts';
 import { KeepsNoImagesError, type NodeAddress, type NodeRecords, type NodeStore } from './node-store.ts';
 
 const connectLimitMs = 3_000;
-/** A node that neither takes nor gives anything for this long is given up; it may have to read and sync many GiB before it answers. */
+/** The idle timeout, and a longer limit for calls in which the node may have to read and sync many GiB. */
 const silenceLimitMs = 30_000;
 const workLimitMs = 600_000;
 
@@ -130,7 +133,11 @@ export class NodeClient implements NodeStore, NodeRecords {
     return JSON.parse((await buffer(response)).toString()) as T;
   }
 
-  /** The answer of status 200. @throws RegistryError */
+  /**
+   * Returns the response if its status is 200.
+   *
+   * @throws RegistryError
+   */
   #ask(
     node: NodeAddress,
     method: string,
@@ -151,7 +158,7 @@ export class NodeClient implements NodeStore, NodeRecords {
       });
       const fail = (cause: Error) => {
         const message = `node "${node.name}" does not answer: ${cause.message}`;
-        // What is sent may be refused on the way.
+        // The request body's source may itself fail with a RegistryError, which is passed on.
         reject(cause instanceof RegistryError ? cause : new RegistryError('UNAVAILABLE', message, { cause }));
       };
       let timer: NodeJS.Timeout | undefined;
@@ -179,7 +186,7 @@ export class NodeClient implements NodeStore, NodeRecords {
       else
         pipeline(body, asked).then(
           () => within(answerLimitMs ?? silenceLimitMs, 'no answer'),
-          // An answer that came before the end is the better reason.
+          // Defer the failure, because an early response from the node gives a better reason.
           (error: Error) => setImmediate(fail, error),
         );
     });
@@ -191,7 +198,7 @@ function withBody(text: string): Call {
   return { body: Readable.from([Buffer.from(text)]), signal: AbortSignal.timeout(2 * silenceLimitMs) };
 }
 
-/** What the node refuses, in its own words. */
+/** Converts a node's error response into a RegistryError with the node's message. */
 async function errorIn(response: IncomingMessage, { name }: NodeAddress): Promise<RegistryError> {
   const { statusCode: status = 500, headers } = response;
   const text = (await buffer(response)).toString();
@@ -203,7 +210,7 @@ async function errorIn(response: IncomingMessage, { name }: NodeAddress): Promis
       ...(offset !== undefined && { headers: { 'upload-offset': String(offset) } }),
     });
   } catch {
-    // Another kubelet, or an agent that keeps no blobs.
+    // The node runs a stock kubelet, or an agent that stores no blobs.
     return new KeepsNoImagesError('UNAVAILABLE', `node "${name}" keeps no images: it answered ${status}`);
   }
 }

@@ -1,15 +1,16 @@
 /**
- * The agent's side: what masters (and, to copy a blob, other nodes) ask of its {@link BlobFolder}, below `/registry/`:
+ * The agent's blob API below `/registry/`, backed by its {@link BlobFolder}. Masters call it, and so do other nodes to
+ * copy a blob:
  *
  *   GET    space                          {usedBytes, freeBytes}
  *   GET    blobs                          [{digest, sizeBytes, isKnown}]
  *   GET    blobs/DIGEST?start=N&end=N     the bytes
- *   POST   blobs/DIGEST/pin               {digest, sizeBytes}: it stays for the next minute
- *   POST   blobs/DIGEST/copy?name=N&host=H&port=P   {digest, sizeBytes}: fetched from that node
- *   POST   blobs/DIGEST/verify            reads all of it
+ *   POST   blobs/DIGEST/pin               {digest, sizeBytes}: protects it for a minute
+ *   POST   blobs/DIGEST/copy?name=N&host=H&port=P   {digest, sizeBytes}: fetches it from that node
+ *   POST   blobs/DIGEST/verify            reads and checks the whole blob
  *   DELETE blobs/DIGEST                   {removed}
- *   POST   uploads/ID                     begins it
- *   GET    uploads/ID                     {offset}: where the next byte goes
+ *   POST   uploads/ID                     starts an upload
+ *   GET    uploads/ID                     {offset} of the next byte
  *   PATCH  uploads/ID?offset=N            {offset}
  *   POST   uploads/ID/commit?digest=D     {digest, sizeBytes}
  *   DELETE uploads/ID
@@ -19,7 +20,8 @@
  *   GET    manifests/ID                   its content, as a JSON string
  *   DELETE manifests/ID
  *
- * Masters send their epoch in the header {@link epochHeader}. Errors have the form of the OCI distribution specification.
+ * Masters send their epoch in the header {@link epochHeader}. Errors have the form of the OCI distribution
+ * specification.
  */
 import { randomUUID } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -47,7 +49,7 @@ export class NodeServer {
     this.#options = options;
   }
 
-  /** Answers, whatever happens. */
+  /** Handles a request. Never rejects: errors become responses. */
   async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     try {
       await this.#answer(request, response);
@@ -61,7 +63,7 @@ export class NodeServer {
 
   #unexpected(error: unknown, began: boolean): RegistryError {
     const { message, code } = error as NodeJS.ErrnoException;
-    // Who has what it wanted often leaves before the end.
+    // Clients often disconnect early once they have the data that they need.
     if (code !== 'ERR_STREAM_PREMATURE_CLOSE' && code !== 'ECONNRESET')
       this.#options.logger.warn({ reason: message, began }, 'blobs of images: a request failed');
     return new RegistryError('UNKNOWN', message);
@@ -131,7 +133,7 @@ export class NodeServer {
     const start = Number(query.get('start') ?? 0);
     const end = Math.min(Number(query.get('end') ?? found.sizeBytes), found.sizeBytes);
     const content = this.#options.folder.read(digest, start, end);
-    // What is damaged at its very beginning is not here at all.
+    // Read the first block before sending headers, so that damage there is reported as a missing blob.
     const first = await content.next();
     response.writeHead(200, { 'content-type': 'application/octet-stream', 'content-length': Math.max(0, end - start) });
     await pipeline(async function* () {

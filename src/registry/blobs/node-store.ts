@@ -1,4 +1,7 @@
-/** What masters ask of a node that keeps blobs. Over HTTPS it is `node-client.ts`, answered by `node-server.ts`. */
+/**
+ * The interface through which masters use a node's blobs. `node-client.ts` and `node-server.ts` implement it over
+ * HTTPS.
+ */
 import type { Digest } from '../digest.ts';
 import { RegistryError } from '../registry-error.ts';
 import type { Space, StoredBlob } from './blob-folder.ts';
@@ -11,13 +14,13 @@ export interface NodeAddress {
   readonly port: number;
 }
 
-/** Each throws a RegistryError: the node's own, or UNAVAILABLE when it does not answer. */
+/** Every method throws RegistryError: the node's own, or UNAVAILABLE if the node does not respond. */
 export interface NodeStore {
   space(node: NodeAddress): Promise<Space>;
   list(node: NodeAddress): Promise<readonly StoredBlob[]>;
   begin(node: NodeAddress, upload: string): Promise<void>;
   offset(node: NodeAddress, upload: string): Promise<number>;
-  /** Returns where the next byte goes. */
+  /** Returns the offset of the next byte. */
   append(
     node: NodeAddress,
     upload: string,
@@ -27,11 +30,11 @@ export interface NodeStore {
   ): Promise<number>;
   cancel(node: NodeAddress, upload: string): Promise<void>;
   commit(node: NodeAddress, upload: string, digest: Digest): Promise<StoredBlob>;
-  /** It has the blob, and does not remove it within the next minute. */
+  /** Confirms that the node has the blob, and protects it from removal for a minute. */
   pin(node: NodeAddress, digest: Digest): Promise<StoredBlob>;
-  /** Fetches it from another node. */
+  /** Makes `node` fetch the blob from another node. */
   copy(node: NodeAddress, digest: Digest, from: NodeAddress): Promise<StoredBlob>;
-  /** Resolves with the first byte. `end` is not included. */
+  /** Resolves when the first byte arrives. `end` is exclusive. */
   read(
     node: NodeAddress,
     digest: Digest,
@@ -39,11 +42,11 @@ export interface NodeStore {
     end: number,
     signal?: AbortSignal,
   ): Promise<AsyncIterable<Buffer>>;
-  /** False: it is wanted just now. */
+  /** Returns false if the blob is pinned. */
   remove(node: NodeAddress, digest: Digest): Promise<boolean>;
 }
 
-/** Each throws as those of {@link NodeStore}, and UNSUPPORTED if the agent is of an earlier version. */
+/** Methods throw like those of {@link NodeStore}, and UNSUPPORTED if the agent is of an earlier version. */
 export interface NodeRecords {
   /** Resolves if the node's copy is intact. */
   verify(node: NodeAddress, digest: Digest): Promise<void>;
@@ -54,7 +57,7 @@ export interface NodeRecords {
   removeManifest(node: NodeAddress, id: string): Promise<void>;
 }
 
-/** What is needed to reconcile disks with records. */
+/** The node operations needed to reconcile disks with records. */
 export type DiskStore = Pick<NodeStore, 'list' | 'remove'> & Partial<NodeRecords>;
 
 /** The node is a stock kubelet, or an agent that is configured to keep no blobs. */

@@ -1,4 +1,4 @@
-/** On which nodes a blob is put. Pure. */
+/** Chooses the nodes on which to store a blob. Pure. */
 import type { NodeAddress } from './node-store.ts';
 
 export interface Candidate {
@@ -6,7 +6,7 @@ export interface Candidate {
   readonly freeBytes: number;
 }
 
-/** The emptiest first; only those with space for it. */
+/** Returns up to `count` nodes with enough space, those with the most free space first. */
 export function chooseNodes(candidates: readonly Candidate[], sizeBytes: number, count: number): NodeAddress[] {
   return candidates
     .filter(({ freeBytes }) => freeBytes > sizeBytes)

@@ -1,6 +1,6 @@
 /**
- * A blob that arrives, in one file. Digest and checksums are made on the way; after a restart they are made from the file. The file is open only while it is
- * used: many uploads are begun and never go on.
+ * An upload in progress, stored in one file. Its digest and checksums are computed as data arrives, or from the file
+ * after a restart. The file is open only during use, because many uploads are abandoned.
  */
 import { createHash, type Hash } from 'node:crypto';
 import { type FileHandle, open } from 'node:fs/promises';
@@ -19,7 +19,7 @@ export class Upload {
     this.#path = path;
   }
 
-  /** Undefined: there is no such file. */
+  /** Returns undefined if the file does not exist. */
   static async open(path: string): Promise<Upload | undefined> {
     const upload = new Upload(path);
     try {
@@ -35,15 +35,15 @@ export class Upload {
     return this.#sums.sizeBytes;
   }
 
-  /** Nothing may be added once this was asked. */
+  /** The encoded checksums. No data may be appended after reading this. */
   get sums(): Buffer {
     return this.#sums.encode();
   }
 
   /**
-   * Adds all that comes; `before` is asked before each piece. What was written before a failure of the source stays.
+   * Appends all of `source`, calling `before` ahead of each write. Data received before the source fails is kept.
    *
-   * @throws DiskError after which this object is of no use any more
+   * @throws DiskError, after which this object must be discarded
    */
   async append(source: AsyncIterable<Buffer>, before: (bytes: number) => Promise<void>): Promise<void> {
     const file = await open(this.#path, 'r+');
@@ -58,7 +58,7 @@ export class Upload {
       await this.#write(file, piece);
     };
     try {
-      // Connections give some KiB at a time; a write for each would cost more than all the rest.
+      // Batch the writes: the network delivers a few KiB at a time, and a write for each would dominate the cost.
       for await (const chunk of source) {
         waiting.push(chunk);
         waitingBytes += chunk.length;
@@ -119,7 +119,7 @@ export class Upload {
   }
 }
 
-/** The file may have some of a piece that was not taken. */
+/** A write failed, so the file may contain part of a chunk that the digest does not include. */
 export class DiskError extends Error {
   override readonly name = 'DiskError';
 }

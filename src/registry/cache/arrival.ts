@@ -1,6 +1,6 @@
 /**
- * One blob on its way from its registry to this master, and from here to all nodes that ask meanwhile. An attempt that fails is followed by the next, which
- * goes on where the last one ended. What has arrived is compared with the digest before its end is given to anybody.
+ * Downloads one blob from its upstream registry, and streams it to all nodes that request it meanwhile. A failed
+ * attempt is resumed at its last offset. The digest is verified before any reader gets the last byte.
  */
 import { createHash, type Hash } from 'node:crypto';
 import type { Logger } from '../../lib/logger.ts';
@@ -9,14 +9,18 @@ import type { SourceAnswer } from '../sharing/download.ts';
 import { GrowingFile } from './growing-file.ts';
 
 const maxAttempts = 3;
-/** Pieces of a network connection that are written to the disk together. */
+/** Network chunks are written to disk in batches of this size. */
 const batchBytes = 1024 * 1024;
 
 export interface ArrivalOptions {
   readonly digest: string;
-  /** The rest of it from an offset on. @throws Error when it cannot be had now */
+  /**
+   * Fetches the blob starting at `offset`.
+   *
+   * @throws Error if it is currently unavailable
+   */
   readonly fetch: (offset: number, signal: AbortSignal) => Promise<SourceAnswer>;
-  /** For what has arrived. */
+  /** The directory for the temporary file. */
   readonly folder: string;
   readonly logger: Logger;
 }
@@ -26,7 +30,7 @@ export class Arrival {
   readonly #abort = new AbortController();
   readonly #begun = Promise.withResolvers<GrowingFile | undefined>();
   #file: GrowingFile | undefined;
-  /** Whether all of it has come, once no more will. */
+  /** Resolves when the download ends, to whether it is complete. */
   readonly ended: Promise<boolean>;
 
   constructor(options: ArrivalOptions) {
@@ -34,13 +38,13 @@ export class Arrival {
     this.ended = this.#run();
   }
 
-  /** Once the registry has answered; undefined: it does not give it. */
+  /** Resolves once the registry has responded, or to undefined if it does not provide the blob. */
   async blob(): Promise<Omit<Blob, 'close'> | undefined> {
     const file = await this.#begun.promise;
     return file && { sizeBytes: file.sizeBytes, read: (start, end, memory) => file.read(start, end, memory) };
   }
 
-  /** Nobody reads it any more. May be called again. */
+  /** Aborts the download and closes the file, once there are no readers. Idempotent. */
   async stop(): Promise<void> {
     this.#abort.abort();
     await this.ended;
@@ -64,7 +68,7 @@ export class Arrival {
     return isWhole;
   }
 
-  /** False: it, or its rest, cannot be had. */
+  /** Returns false if the blob could not be downloaded completely. */
   async #receive(): Promise<boolean> {
     const { digest, fetch, logger } = this.#options;
     const { signal } = this.#abort;
@@ -110,7 +114,7 @@ export class Arrival {
           const copied = piece.copy(batch, bytes, at);
           at += copied;
           bytes += copied;
-          // Others may wait for it.
+          // Write a full batch at once, because readers may be waiting for it.
           if (bytes === batchBytes) await flush();
         }
       }

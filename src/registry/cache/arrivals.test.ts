@@ -1,4 +1,4 @@
-/** Blobs that come once from their registry for all who ask, through real files. */
+/** Tests, with real files, that a blob is downloaded once for all readers. */
 import { createHash, randomBytes } from 'node:crypto';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -13,7 +13,7 @@ const digest = `sha256:${createHash('sha256').update(layer).digest('hex')}`;
 
 let folder: string;
 let arrivals: Arrivals;
-/** From which offset on the registry was asked. */
+/** The offset of each request to the registry. */
 let asked: number[];
 let give: (offset: number) => AsyncIterable<Buffer>;
 

@@ -1,10 +1,10 @@
-/** Blobs on their way from other registries: each comes once, whoever asks for it. */
+/** Tracks blob downloads from other registries, so that concurrent readers share one download. */
 import type { Logger } from '../../lib/logger.ts';
 import type { Blob } from '../sharing/blob.ts';
 import type { SourceAnswer } from '../sharing/download.ts';
 import { Arrival } from './arrival.ts';
 
-/** One that nobody reads is kept for so long: readers come back, and nodes take a moment to have it. */
+/** A download without readers is kept for this long, because readers may return before the blob is stored on nodes. */
 const idleMs = 15_000;
 
 interface Kept {
@@ -14,9 +14,13 @@ interface Kept {
 }
 
 export interface ArrivalsOptions {
-  /** The rest of a blob from an offset on. @throws Error when it cannot be had now */
+  /**
+   * Fetches a blob starting at `offset`.
+   *
+   * @throws Error if it is currently unavailable
+   */
   readonly fetch: (digest: string, offset: number, signal: AbortSignal) => Promise<SourceAnswer>;
-  /** For what is on its way. */
+  /** The directory for temporary files. */
   readonly folder: string;
   readonly logger: Logger;
 }
@@ -29,7 +33,7 @@ export class Arrivals {
     this.#options = options;
   }
 
-  /** Undefined: its registry does not give it. The caller closes it. */
+  /** Returns undefined if the registry does not provide the blob. The caller must close the result. */
   fetch(digest: string): Promise<Blob | undefined> {
     return this.#read(digest, this.#arrivals.get(digest) ?? this.#begin(digest));
   }
@@ -47,7 +51,7 @@ export class Arrivals {
     const kept: Kept = { arrival: new Arrival({ digest, fetch: own, folder, logger }), readers: 0, timer: undefined };
     this.#arrivals.set(digest, kept);
     void kept.arrival.ended.then((isWhole) => {
-      // Whoever asks again begins anew.
+      // Forget a failed download, so that the next request starts a new one.
       if (!isWhole) this.#forget(digest, kept);
     });
     return kept;

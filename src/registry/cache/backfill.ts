@@ -1,6 +1,6 @@
 /**
- * Completes cached images in the background. Nodes ask the cache only for what they lack, so without this an image
- * whose layers they had from elsewhere could not be pulled while its registry is away.
+ * Completes cached images in the background. Nodes request only the layers that they lack, so without this the cache
+ * could not serve the whole image while the upstream registry is down.
  */
 import { Semaphore } from '../../lib/async/semaphore.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -8,7 +8,7 @@ import type { Logger } from '../../lib/logger.ts';
 import type { Descriptor } from '../catalog/manifest.ts';
 
 const imagesAtOnce = 2;
-/** More are completed when they are next pulled. */
+/** Images beyond this limit are completed after their next pull. */
 const maxPending = 1_000;
 const maxAttempts = 5;
 
@@ -16,7 +16,7 @@ export class Backfill {
   readonly #options: { readonly delayMs: number; readonly clock: Clock; readonly logger: Logger };
   readonly #turns = new Semaphore(imagesAtOnce);
   readonly #stop = new AbortController();
-  /** Each with the function that cancels its timer. */
+  /** The pending images, each with the function that cancels its timer. */
   readonly #pending = new Map<string, () => void>();
 
   /** `delayMs` lets the nodes' own pulls go first. It doubles with each failure. */
@@ -55,7 +55,7 @@ interface Parts {
   readonly manifests?: readonly (Descriptor & { readonly platform?: { os?: string; architecture?: string } })[];
 }
 
-/** The config and layers of a valid manifest, without those that lie at URLs of their own. */
+/** Returns the config and layers of a valid manifest, except foreign layers that have their own URLs. */
 export function blobsIn(manifest: Buffer): Descriptor[] {
   const { config, layers = [] } = JSON.parse(manifest.toString()) as Parts;
   return [...(config ? [config] : []), ...layers].filter(({ urls }) => !urls?.length);

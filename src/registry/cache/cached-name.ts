@@ -1,4 +1,7 @@
-/** Images of other registries in this cluster's own: `docker.io/library/nginx` is the repository `cache/docker.io/library/nginx` of `kube-system`. Pure. */
+/**
+ * Maps images of other registries to names in the cluster's registry: `docker.io/library/nginx` is the repository
+ * `cache/docker.io/library/nginx` in `kube-system`. Pure.
+ */
 
 import { cacheNamespace, cachePrefix } from '../../api/image-registry/types.ts';
 import type { Repository } from '../repository.ts';
@@ -6,7 +9,7 @@ import type { Repository } from '../repository.ts';
 export { cacheNamespace };
 
 export interface OriginName {
-  /** As images name it: `docker.io`, `registry.example:5000`. */
+  /** The registry as written in image names: `docker.io`, `registry.example:5000`. */
   readonly registry: string;
   readonly path: string;
 }
@@ -23,7 +26,10 @@ export function isCached({ spec }: { readonly spec: { readonly repository: strin
   return spec.repository.startsWith(cachePrefix);
 }
 
-/** What the names of all its repositories begin with. Names of repositories have no colon. */
+/**
+ * Returns the prefix of a registry's cached repositories. The colon is replaced, since repository names cannot have
+ * one.
+ */
 export function folderOf(registry: string): string {
   return `${cachePrefix}${registry.replace(':', '_')}/`;
 }

@@ -1,4 +1,4 @@
-/** Which images of other registries have to go so that the rest fits. Pure. */
+/** Chooses the cached images to evict so that each cache fits its size limit. Pure. */
 import { type Image, type ImageBlob, type ImageTag, registryAnnotations } from '../../api/image-registry/types.ts';
 import type { CacheSettings } from '../settings.ts';
 import { folderOf } from './cached-name.ts';
@@ -15,8 +15,9 @@ export interface Eviction {
 }
 
 /**
- * The one not used for longest goes first; an index goes with its platforms. `inUse`: names with tag or digest, and digests alone, of what pods have. An image of
- * a registry that is cached no more goes as soon as no pod uses it.
+ * Evicts the least recently used image first, and an index together with its platforms. `inUse` holds the pods' images,
+ * as names with a tag or digest and as bare digests. Images of a registry that is no longer cached are evicted as soon
+ * as no pod uses them.
  */
 export function planEviction(
   { images, tags, blobs }: CachedObjects,
@@ -53,10 +54,10 @@ export function planEviction(
 }
 
 interface Group {
-  /** The one that is named, and its parts. */
+  /** A top-level image, followed by its platform manifests. */
   readonly images: readonly Image[];
   readonly tags: readonly ImageTag[];
-  /** Without the registry. */
+  /** The image's names, without the registry. */
   readonly names: readonly string[];
   readonly usedMs: number;
 }

@@ -1,6 +1,6 @@
 /**
- * A file that is written once, from front to end, and read by several meanwhile. It has no name on the disk, so nothing is left of it when this process
- * ends. Its last byte is kept from readers until the writer says that the whole is right.
+ * A file that is written once, sequentially, while several readers follow it. It is unlinked, so it disappears when
+ * this process exits. Readers do not get the last byte until the writer confirms that the content is valid.
  */
 import { randomUUID } from 'node:crypto';
 import { type FileHandle, open, unlink } from 'node:fs/promises';
@@ -31,7 +31,7 @@ export class GrowingFile {
     return this.#written;
   }
 
-  /** Counts once all of the piece is written. */
+  /** Readers see the chunk only once all of it is written. */
   async append(piece: Buffer): Promise<void> {
     for (let done = 0; done < piece.length; ) {
       const { bytesWritten } = await this.#file.write(piece, done, piece.length - done, this.#written + done);
@@ -41,19 +41,23 @@ export class GrowingFile {
     this.#tell();
   }
 
-  /** All of it is there, and right. */
+  /** Marks the content as complete and verified. */
   finish(): void {
     this.#isWhole = true;
     this.#tell();
   }
 
-  /** There will be no more. */
+  /** Marks the download as failed. */
   fail(error: Error): void {
     this.#failure = error;
     this.#tell();
   }
 
-  /** As of a blob; waits for what is still to come. @throws Error of {@link fail} */
+  /**
+   * Reads a range, waiting for data that has not been written yet.
+   *
+   * @throws the error passed to {@link fail}
+   */
   async *read(start: number, end: number, memory?: Buffer): AsyncGenerator<Buffer> {
     for (let at = start; at < end; ) {
       const readable = Math.min(end, this.#isWhole ? this.#written : Math.min(this.#written, this.sizeBytes - 1));

@@ -1,8 +1,10 @@
 /**
- * Images of other registries that this cluster keeps, so that a registry with limits is asked once for all nodes, and what it said counts while it is away.
+ * A pull-through cache for other registries. A rate-limited registry is queried once for all nodes, and its last
+ * responses are served while it is down.
  *
- * They are images of the cluster's own registry, below `cache/` in `kube-system`: replicated, copied and removed like all others. A layer passes on to the
- * nodes that wait for it while it still comes from its registry. All nodes ask the same master for one image, so it comes only once.
+ * Cached images are ordinary images of the cluster's registry, below `cache/` in `kube-system`, and are replicated and
+ * removed like any other. A layer streams to the waiting nodes while it is still downloading. All nodes use the same
+ * master for a given image, so it is downloaded only once.
  */
 import { mkdir } from 'node:fs/promises';
 import type { Node, Secret } from '../../api/generated/types/core-v1.ts';
@@ -26,15 +28,15 @@ import { Backfill, blobsIn, platformsIn } from './backfill.ts';
 import { cachedRepository, type OriginName } from './cached-name.ts';
 import { type OriginAccess, OriginError, Origins } from './origin.ts';
 
-/** What a tag stands for is asked again after so long. */
+/** How long a tag's resolved digest is cached. */
 const freshMs = 60_000;
 const maxKnown = 10_000;
-/** When an image was used last is written down as often. */
+/** The minimum interval between updates of an image's last-used time. */
 const markMs = 600_000;
-/** Of a whole layer to one node. */
+/** The time limit for sending one layer to a node. */
 const readLimitMs = 3_600_000;
 const defaultBackfillDelayMs = 30_000;
-/** Of one index; the rest is fetched when a node asks for it. */
+/** The maximum number of platforms backfilled per index. Others are fetched on demand. */
 const maxPlatforms = 16;
 const secretNamespace = 'kube-system';
 
@@ -42,18 +44,18 @@ export interface ImageCacheOptions {
   readonly client: ApiClient;
   readonly holdings: Holdings;
   readonly settings: () => Promise<RegistrySettings>;
-  /** For layers on their way; made when it is needed. */
+  /** The directory for layers being downloaded; created on demand. */
   readonly folder: string;
-  /** From a pull until the parts that no node asked for are fetched. Default 30,000. */
+  /** The delay after a pull before the parts that no node requested are fetched. Default: 30,000. */
   readonly backfillDelayMs?: number | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-/** What an image is called stands for this manifest. */
+/** The manifest to which an image reference resolves. */
 export interface CachedAnswer {
   readonly digest: Digest;
-  /** Its registry does not answer now; it said so then. */
+  /** Set if the registry is unavailable and the digest is its earlier response from `atMs`. */
   readonly earlier?: { readonly atMs: number; readonly reason: string };
 }
 
@@ -61,7 +63,7 @@ export class ImageCache {
   readonly #options: ImageCacheOptions;
   readonly #origins: Origins;
   readonly #arriving: Arrivals;
-  /** Where each blob that is on its way comes from. */
+  /** The origin of each blob that is being downloaded. */
   readonly #sources: ExpiringCache<OriginName>;
   readonly #keeping = new Map<Digest, Promise<void>>();
   readonly #backfill: Backfill;
@@ -84,7 +86,7 @@ export class ImageCache {
     this.#origins.close();
   }
 
-  /** @throws RegistryError NAME_UNKNOWN for a registry that is not cached, or what the registry answers */
+  /** @throws RegistryError NAME_UNKNOWN for a registry that is not cached, or the upstream registry's error */
   async resolve(name: OriginName, reference: string): Promise<CachedAnswer> {
     const cache = await this.#cacheOf(name);
     if (isDigest(reference)) {
@@ -106,7 +108,11 @@ export class ImageCache {
     return answer;
   }
 
-  /** A manifest or blob of that name, also while it comes. The caller closes it. @throws RegistryError */
+  /**
+   * Opens a manifest or blob, even while it is downloading. The caller must close it.
+   *
+   * @throws RegistryError
+   */
   async open(name: OriginName, what: 'manifests' | 'blobs', digest: Digest): Promise<Blob> {
     const cache = await this.#cacheOf(name);
     if (what === 'manifests') return inMemory(await this.#manifest(name, cache, digest).catch(refuse));
@@ -164,7 +170,7 @@ export class ImageCache {
     }
   }
 
-  /** Asks the registry what a tag stands for; while it does not answer, what it said before counts. */
+  /** Resolves a tag at the registry. If the registry is unavailable, returns the last known digest. */
   async #ask(name: OriginName, cache: CacheSettings, tag: string): Promise<CachedAnswer> {
     const { catalog } = this.#options.holdings;
     const repository = cachedRepository(name);
@@ -192,7 +198,12 @@ export class ImageCache {
     }
   }
 
-  /** Kept, or fetched now. `reference`: a digest, or a tag of a registry that tells no digests. @throws OriginError when that will pass, or RegistryError */
+  /**
+   * Returns a manifest from the cache, or fetches it. `reference` is a digest, or a tag if the registry reports no
+   * digests.
+   *
+   * @throws OriginError for a transient failure, or RegistryError
+   */
   async #manifest(name: OriginName, cache: CacheSettings, reference: string): Promise<Buffer> {
     const { catalog } = this.#options.holdings;
     const repository = cachedRepository(name);
@@ -226,7 +237,7 @@ export class ImageCache {
     }
   }
 
-  /** Of a blob that is sent without a length: from a manifest that names it, or else by a HEAD request. */
+  /** Finds the size of a blob sent without a length, from a manifest that names it or with a HEAD request. */
   async #sizeOf(name: OriginName, access: OriginAccess, digest: Digest): Promise<number> {
     const { catalog } = this.#options.holdings;
     const { namespace, name: repository } = cachedRepository(name);
@@ -241,7 +252,7 @@ export class ImageCache {
     return size;
   }
 
-  /** Reads it like everybody else, into the disks of nodes. */
+  /** Stores the blob on nodes, reading the shared download like any other reader. */
   #keep(name: OriginName, digest: Digest): Promise<void> {
     const keeping = this.#keeping.get(digest) ?? this.#store(name, digest).finally(() => this.#keeping.delete(digest));
     this.#keeping.set(digest, keeping);
@@ -280,7 +291,7 @@ export class ImageCache {
     return { server, ca, login: secret === undefined ? undefined : await this.#login(registry, secret) };
   }
 
-  /** @throws OriginError when there is none: asking without it would use up what is for everybody */
+  /** @throws OriginError if the Secret has no login, because an anonymous request would use up the shared rate limit */
   async #login(registry: string, name: string): Promise<DockerLogin> {
     const { client } = this.#options;
     const secret = await client
@@ -318,7 +329,7 @@ function inMemory(content: Buffer): Blob {
   return { sizeBytes: content.length, read, close: () => undefined };
 }
 
-/** Docker's own files name its registry by an address: `https://index.docker.io/v1/`. */
+/** Normalizes a Docker config key to a host. Docker names its own registry `https://index.docker.io/v1/`. */
 function hostOf(entry: string): string {
   const host = entry.replace(/^https?:\/\//, '').replace(/\/.*$/, '');
   return ['index.docker.io', 'registry-1.docker.io'].includes(host) ? 'docker.io' : host;

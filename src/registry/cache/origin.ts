@@ -1,6 +1,6 @@
 /**
- * Asks another registry, with an account of it. One that says that it had too many requests (429) is not asked again before the time that it names; one that
- * cannot be reached is left alone for a moment.
+ * The client for upstream registries, with optional credentials. After a 429 it sends the registry no requests until
+ * the time that the response names. It also backs off briefly from an unreachable registry.
  */
 import type { IncomingMessage } from 'node:http';
 import { evictOldest } from '../../lib/cache/evict-oldest.ts';
@@ -15,7 +15,7 @@ import { tokenIn, tokenUrl } from './token-challenge.ts';
 const silenceMs = 20_000;
 const connectTimeoutMs = 5_000;
 const maxRedirects = 5;
-/** Where a 429 names no time. */
+/** The back-off after a 429 without `Retry-After`. */
 const usualLimitMs = 60_000;
 const longestLimitMs = 6 * 3_600_000;
 const awayMs = 10_000;
@@ -23,7 +23,7 @@ const tokenLifeMs = 60_000;
 const maxTokens = 1_000;
 const maxTokenBytes = 1024 * 1024;
 const maxClients = 100;
-/** Of a token service. Any other failure says nothing about the account. */
+/** The statuses with which a token service rejects the credentials. Other failures say nothing about them. */
 const refusals = [400, 401, 403, 404];
 const userAgent = `trimast/${programVersion}`;
 
@@ -37,11 +37,11 @@ const manifestTypes = [
   '*/*',
 ].join(', ');
 
-/** `limited` and `away` pass: what the registry said before counts meanwhile. */
+/** `limited` and `away` are transient failures, during which the cache serves the registry's earlier responses. */
 export class OriginError extends Error {
   override readonly name = 'OriginError';
   readonly kind: 'refused' | 'limited' | 'away';
-  /** When it may be asked again. */
+  /** The time after which the registry may be queried again. */
   readonly untilMs: number | undefined;
 
   constructor(kind: OriginError['kind'], message: string, untilMs?: number, options?: ErrorOptions) {
@@ -52,10 +52,10 @@ export class OriginError extends Error {
 }
 
 export interface OriginAccess {
-  /** `https://HOST`, without a slash at the end. */
+  /** `https://HOST`, without a trailing slash. */
   readonly server: string;
   readonly login: DockerLogin | undefined;
-  /** PEM: trusted besides the machine's authorities. */
+  /** PEM certificates trusted in addition to the machine's CAs. */
   readonly ca?: string | undefined;
 }
 
@@ -64,17 +64,17 @@ export interface OriginRequest {
   readonly what: 'manifests' | 'blobs';
   /** A tag or a digest. */
   readonly reference: string;
-  /** The first byte that is wanted. */
+  /** The offset of the first byte to fetch. */
   readonly offset?: number;
   readonly signal?: AbortSignal;
 }
 
 export class Origins {
   readonly #clock: Clock;
-  /** By the certificates that they trust besides the machine's. */
+  /** One client per additional CA bundle. */
   readonly #clients = new Map<string | undefined, OutgoingClient>();
   readonly #tokens: ExpiringCache<string>;
-  /** Why a registry, or one repository of it, is not asked now. */
+  /** The errors of the registries and repositories that are in back-off. */
   readonly #resting: ExpiringCache<OriginError>;
 
   constructor(clock: Clock) {
@@ -87,7 +87,12 @@ export class Origins {
     for (const client of this.#clients.values()) client.close();
   }
 
-  /** A successful answer. With an offset it is the rest (206), or all from a server without ranges. @throws OriginError */
+  /**
+   * Returns a successful response. With an offset, that is the rest (206), or the whole blob if the server ignores
+   * ranges.
+   *
+   * @throws OriginError
+   */
   async ask(name: OriginName, access: OriginAccess, request: OriginRequest): Promise<IncomingMessage> {
     const repository = `${name.registry}/${name.path}`;
     const resting = this.#resting.get(name.registry) ?? this.#resting.get(repository);
@@ -118,7 +123,7 @@ export class Origins {
       if (known.kind === 'refused') throw known;
       const nowMs = this.#clock.nowMs();
       const untilMs = known.untilMs ?? nowMs + awayMs;
-      // A registry that answers at all may be failing for one repository only.
+      // A registry that responds at all may be failing for only one repository.
       const scope = known.kind === 'away' && hasAnswered ? repository : name.registry;
       this.#resting.set(scope, new OriginError(known.kind, known.message, untilMs), untilMs - nowMs);
       throw known;
@@ -132,7 +137,7 @@ export class Origins {
     return client;
   }
 
-  /** Follows redirects. Each host gets its own token, and only the registry itself gets the account. */
+  /** Follows redirects. Each host gets its own token, and only the registry itself gets the credentials. */
   async #ask(name: OriginName, access: OriginAccess, request: OriginRequest, send: Send): Promise<IncomingMessage> {
     const { method = 'GET', what, reference, offset = 0 } = request;
     const headers = {
@@ -165,7 +170,7 @@ export class Origins {
     }
   }
 
-  /** What the registry wants to see, by its challenge. Undefined: there is nothing to show. */
+  /** Returns the Authorization header that satisfies the challenge, or undefined if there is none to offer. */
   async #authorize(
     { headers }: IncomingMessage,
     login: DockerLogin | undefined,
@@ -196,7 +201,7 @@ export class Origins {
     return new OriginError('refused', `${registry} answers ${statusCode} for ${path}/${what}`);
   }
 
-  /** `Retry-After`: seconds, or a date. */
+  /** Builds the error for a 429. `Retry-After` holds seconds or a date. */
   #limit(registry: string, { headers }: IncomingMessage): OriginError {
     const nowMs = this.#clock.nowMs();
     const after = headers['retry-after'] ?? '';

@@ -1,6 +1,6 @@
 /** The token authentication of registries (distribution's `spec/auth/token.md`). Pure. */
 
-/** Where to ask for a token, by a `WWW-Authenticate` header. Undefined: it has no Bearer challenge. */
+/** Returns the token URL from a `WWW-Authenticate` header, or undefined if it has no Bearer challenge. */
 export function tokenUrl(challenge: string, repository: string): URL | undefined {
   const start = challenge.search(/(?:^|,)\s*bearer\s/i);
   if (start < 0) return undefined;
@@ -16,7 +16,7 @@ export function tokenUrl(challenge: string, repository: string): URL | undefined
   return url;
 }
 
-/** Undefined: the body is no token response. */
+/** Returns undefined if the body is not a token response. */
 export function tokenIn(body: string): string | undefined {
   try {
     const { token, access_token } = JSON.parse(body) as Record<string, unknown>;

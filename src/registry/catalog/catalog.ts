@@ -1,6 +1,6 @@
 /**
- * Manifests, tags and the places of blobs, as custom resources in the namespace that they belong to: replicated, backed up and gone with the namespace
- * like everything else there. Every read is linearizable, so a client that has pushed through one master can pull through any other.
+ * Stores manifests, tags and blob locations as custom resources in their namespace, so they are replicated, backed up
+ * and deleted with it. Every read is linearizable, so a client can push through one master and pull through any other.
  */
 import { createHash } from 'node:crypto';
 import { promisify } from 'node:util';
@@ -22,14 +22,14 @@ import { RegistryError } from '../registry-error.ts';
 import type { Repository } from '../repository.ts';
 import type { ManifestFacts } from './manifest.ts';
 
-/** As it is kept; the store takes values of 1.5 MiB. */
+/** The limit on the compressed, base64-encoded manifest. The store accepts values of up to 1.5 MiB. */
 const maxPackedLength = 1.3 * 1024 * 1024;
 const updateTries = 10;
 
 const pack = promisify(gzip);
 const unpack = promisify(gunzip);
 
-/** Makes the catalog's writes, so that they can be admitted as the user who asked for them. */
+/** Performs the catalog's writes, so that admission can see the requesting user. */
 export interface CatalogWriter extends Pick<ApiClient, 'create' | 'update' | 'patch' | 'delete'> {
   /** Rejects if admission would refuse the deletion. */
   checkDelete?(resource: GroupVersionResource, key: ObjectKey): Promise<void>;
@@ -48,7 +48,11 @@ export class Catalog {
     return this.#find<Image>(kinds.images, namespace, imageName(name, digest));
   }
 
-  /** The manifest's bytes. @throws RegistryError when they are not what was pushed */
+  /**
+   * Returns the manifest's bytes.
+   *
+   * @throws RegistryError if they do not match the digest
+   */
   async manifest({ spec: { manifest, digest } }: Image): Promise<Buffer> {
     const content = await unpack(Buffer.from(manifest, 'base64'), { maxOutputLength: maxManifestBytes }).catch(
       () => undefined,
@@ -60,7 +64,7 @@ export class Catalog {
     );
   }
 
-  /** Of all repositories of the namespace, or of one. */
+  /** Returns the images of a namespace, or of one of its repositories. */
   async images(namespace: string, repository?: string): Promise<Image[]> {
     return this.#list<Image>(kinds.images, namespace, repository);
   }
@@ -109,7 +113,7 @@ export class Catalog {
     ]);
   }
 
-  /** False: there was none. */
+  /** Returns false if the image did not exist. */
   async removeImage({ namespace, name }: Repository, digest: Digest): Promise<boolean> {
     return this.#remove(kinds.images, namespace, imageName(name, digest));
   }
@@ -149,7 +153,7 @@ export class Catalog {
     return this.#find<ImageBlob>(kinds.blobs, namespace, blobName(digest));
   }
 
-  /** That blob in any namespace. */
+  /** Returns the blob's records in all namespaces. */
   async blobEverywhere(digest: Digest): Promise<ImageBlob[]> {
     const { items } = await this.#client.list(kinds.blobs, { fieldSelector: `metadata.name=${blobName(digest)}` });
     return items as unknown as ImageBlob[];
@@ -159,7 +163,7 @@ export class Catalog {
     return this.#list<ImageBlob>(kinds.blobs, namespace);
   }
 
-  /** Those that the namespace had right after this one was written. */
+  /** Returns the namespace's blobs at the resource version at which this one was written. */
   async blobsAsOf({ metadata }: ImageBlob): Promise<ImageBlob[]> {
     const { namespace, resourceVersion } = metadata ?? {};
     const exactly = { namespace, resourceVersion, resourceVersionMatch: 'Exact' } as const;
@@ -167,7 +171,8 @@ export class Catalog {
   }
 
   /**
-   * Makes or changes what is known of a blob, and returns that; `change` may be called again. Undefined: nothing is to change, and nothing is made.
+   * Creates or updates a blob's record, and returns it. `change` is called again after a conflict. If it returns
+   * undefined, nothing is written and the result is undefined.
    */
   async changeBlob(
     namespace: string,
@@ -201,7 +206,7 @@ export class Catalog {
     );
   }
 
-  /** Only as it is known to the caller. False: it has changed since. */
+  /** Deletes the record only if it is unchanged since it was read. Returns false if it has changed. */
   async removeBlob({ metadata }: ImageBlob): Promise<boolean> {
     const { namespace, name = '', uid, resourceVersion } = metadata ?? {};
     try {
@@ -235,7 +240,7 @@ export class Catalog {
     return repository === undefined ? all : all.filter(({ spec }) => spec.repository === repository);
   }
 
-  /** What is there already gets this `spec`. */
+  /** Creates the object, or patches the `spec` of an existing one. */
   async #put(resource: GroupVersionResource, object: TypedObject & { spec: object }): Promise<void> {
     const { namespace, name = '' } = object.metadata ?? {};
     for (let tries = 1; ; tries++) {
@@ -249,7 +254,7 @@ export class Catalog {
         await this.#writer.patch(resource, { namespace, name }, 'merge', { spec: object.spec });
         return;
       } catch (error) {
-        // Deleted in between.
+        // Retry if the object was deleted between the two requests.
         if (!isReason(error, 'NotFound') || tries === updateTries) throw error;
       }
     }
@@ -283,7 +288,7 @@ export function tagMetadata(repository: string, tag: string): Identity {
   return { name: tagName(repository, tag), labels: { [registryLabels.repository]: shortHash(repository) } };
 }
 
-/** For labels and names, which are too short for what it stands for. */
+/** Hashes text that may be too long for a label or an object name. */
 function shortHash(text: string): string {
   return createHash('sha256').update(text).digest('hex').slice(0, 40);
 }

@@ -1,4 +1,7 @@
-/** The right to push is the right to create Images through the API, so those objects pass the checks of a push. */
+/**
+ * Validates Image and ImageTag objects like a push does, because the right to push also allows creating them through
+ * the API.
+ */
 import { gunzipSync } from 'node:zlib';
 import type { FieldError } from '../../api/definition.ts';
 import {
@@ -15,7 +18,7 @@ import { isRepositoryName, isTag } from '../repository.ts';
 import { imageMetadata, tagMetadata } from './catalog.ts';
 import { type ManifestFacts, readManifest } from './manifest.ts';
 
-/** By the name of the CustomResourceDefinition. */
+/** Keyed by the name of the CustomResourceDefinition. */
 export const registryChecks = {
   [`${registryResources.images.resource}.${registryGroup}`]: (object: KubernetesObject) =>
     checkImage(object as unknown as Image),
@@ -63,7 +66,9 @@ function checkReference({ repository, digest }: ImageTag['spec'] | Image['spec']
   ];
 }
 
-/** The registry finds objects by name and labels, so one under another name would stand in for another image. */
+/**
+ * The registry looks objects up by name and labels, so an object with other metadata could impersonate another image.
+ */
 function checkMetadata(metadata: Image['metadata'], { name, labels }: ReturnType<typeof tagMetadata>): FieldError[] {
   const wrongLabels = Object.entries(labels).filter(([key, value]) => metadata?.labels?.[key] !== value);
   return [

@@ -1,7 +1,11 @@
 import { maxManifestBytes } from '../../api/image-registry/types.ts';
 import { RegistryError } from '../registry-error.ts';
 
-/** A manifest as it comes over the network. @throws RegistryError for one that is too long, without reading the rest */
+/**
+ * Reads a manifest from a stream.
+ *
+ * @throws RegistryError as soon as it exceeds the size limit
+ */
 export async function readManifestContent(source: AsyncIterable<Buffer>): Promise<Buffer> {
   const chunks: Buffer[] = [];
   let bytes = 0;

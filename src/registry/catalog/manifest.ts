@@ -1,4 +1,4 @@
-/** What a manifest says, of OCI's and Docker's media types. Pure. */
+/** Parses and validates OCI and Docker manifests. Pure. */
 import { isDigest } from '../digest.ts';
 import { RegistryError } from '../registry-error.ts';
 
@@ -25,7 +25,7 @@ export interface ManifestFacts {
   readonly mediaType: string;
   /** Config and layers. */
   readonly blobs: readonly string[];
-  /** Those that have to be in the registry: layers with addresses of their own may be elsewhere. */
+  /** The blobs that must be in the registry. Layers with their own URLs may be stored elsewhere. */
   readonly neededBlobs: readonly string[];
   readonly manifests: readonly string[];
   readonly subject: string | undefined;
@@ -39,14 +39,18 @@ interface ManifestJson {
   readonly artifactType?: string;
   readonly config?: Descriptor;
   readonly layers?: readonly Descriptor[];
-  /** Of OCI's artifact manifest, which never became a standard. */
+  /** Used by the OCI artifact manifest, which was never standardized. */
   readonly blobs?: readonly Descriptor[];
   readonly manifests?: readonly Descriptor[];
   readonly subject?: Descriptor;
   readonly annotations?: Record<string, string>;
 }
 
-/** `contentType`: as the client sent it. @throws RegistryError MANIFEST_INVALID */
+/**
+ * `contentType` is the client's Content-Type header.
+ *
+ * @throws RegistryError MANIFEST_INVALID
+ */
 export function readManifest(content: Buffer, contentType: string | undefined): ManifestFacts {
   const manifest = parse(content);
   const given = contentType?.split(';')[0]?.trim().toLowerCase();

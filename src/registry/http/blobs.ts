@@ -1,4 +1,4 @@
-/** Blobs as clients ask for them: `/v2/NAME/blobs/DIGEST`. */
+/** Serves `/v2/NAME/blobs/DIGEST`. */
 import { pipeline } from 'node:stream/promises';
 import type { ImageBlob } from '../../api/image-registry/types.ts';
 import type { Digest } from '../digest.ts';
@@ -20,7 +20,7 @@ export async function answerBlob(holdings: Holdings, call: RepositoryCall, diges
   const blob = await holdings.blob(repository, digest);
   if (!blob) throw unknown(call, digest);
   if (method === 'GET') return sendBlob(holdings, call, blob);
-  // A client that could push asks whether it has to: what it is told must be there when its manifest comes.
+  // A pushing client uses HEAD to skip uploads, so hold the blob until its manifest arrives.
   const mayPush = await call.access.may(call.user, 'create', repository.namespace, repository.name);
   if (!(await holdings.confirm(repository, blob, mayPush))) throw unknown(call, digest);
   answer(call, 200, headersOf(blob, blob.spec.sizeBytes));

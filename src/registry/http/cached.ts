@@ -1,6 +1,7 @@
 /**
- * What nodes ask of images of other registries: `/v2/PATH/(manifests|blobs)/REFERENCE?ns=REGISTRY`, as containerd asks a mirror. What a tag stands for is told
- * in `Docker-Content-Digest`; when its registry does not answer now, {@link earlierHeaders} say since when and why.
+ * Serves cached images to nodes at `/v2/PATH/(manifests|blobs)/REFERENCE?ns=REGISTRY`, containerd's mirror request. A
+ * tag's digest is returned in `Docker-Content-Digest`. If the upstream registry is unavailable, {@link earlierHeaders}
+ * give the time of its last response and the reason.
  */
 import type { ImageCache } from '../cache/image-cache.ts';
 import { isDigest } from '../digest.ts';
@@ -13,7 +14,7 @@ import { answer, type Call, whileMoving } from './call.ts';
 const mayAsk = ['system:nodes', 'system:masters', 'trimast:masters'];
 
 export interface CachedPath {
-  /** Without the registry. */
+  /** The repository path, without the registry host. */
   readonly path: string;
   readonly what: string;
   readonly reference: string;

@@ -1,4 +1,4 @@
-/** One request to the registry, after it is known who asks, and short ways to answer it. */
+/** An authenticated registry request, and helpers for responding to it. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { RegistryAccess, RegistryUser, RegistryVerb } from '../access.ts';
 import { RegistryError } from '../registry-error.ts';
@@ -15,13 +15,13 @@ export interface Call {
   readonly query: URLSearchParams;
   readonly user: RegistryUser;
   readonly access: RegistryAccess;
-  /** Aborts when the client is gone. */
+  /** Aborts when the client disconnects. */
   readonly signal: AbortSignal;
   /** See {@link whileMoving}. */
   readonly stalledMs?: number | undefined;
 }
 
-/** A call about a repository. `path`: as the client named it, for addresses that it is to use next. */
+/** A request about a repository. `path` is the name as the client wrote it, for use in response URLs. */
 export interface RepositoryCall extends Call {
   readonly repository: Repository;
   readonly path: string;
@@ -54,7 +54,7 @@ export function answerJson(call: Pick<Call, 'response'>, value: unknown, headers
   answer(call, 200, { 'content-type': 'application/json', ...headers }, Buffer.from(JSON.stringify(value)));
 }
 
-/** Work that moves bytes to or from the client, which is cut off when it neither gives nor takes any for a while. */
+/** Runs a transfer, and disconnects the client if no bytes move in either direction for `stalledMs`. */
 export async function whileMoving<T>(
   { request, stalledMs = defaultStalledMs }: Pick<Call, 'request' | 'stalledMs'>,
   work: () => Promise<T>,
@@ -69,7 +69,7 @@ export async function whileMoving<T>(
   }
 }
 
-/** A page of a sorted list: `?n=` entries after `?last=`. Adds the address of the next page. */
+/** Returns one page of the sorted list: `?n=` entries after `?last=`. Sets the `Link` header for the next page. */
 export function pageOf({ query, response }: Call, path: string, all: readonly string[], maxEntries: number): string[] {
   const last = query.get('last');
   const asked = query.get('n');

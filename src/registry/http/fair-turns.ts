@@ -1,6 +1,6 @@
 /**
- * Limits the requests that run at a time, and shares them among users. A user gets a turn only while it holds fewer
- * than are free: one user holds at most half, the next half of the rest, and so on. Waiting is bounded too.
+ * Limits concurrent requests and shares the slots fairly among users. A user gets a slot only while holding fewer than
+ * are free: one user holds at most half, the next half of the rest, and so on. The queue is bounded too.
  */
 import type { RegistryUser } from '../access.ts';
 import { RegistryError } from '../registry-error.ts';
@@ -29,7 +29,7 @@ export class FairTurns {
     this.#limits = limits;
   }
 
-  /** @throws RegistryError TOOMANYREQUESTS, the signal's reason, or what `work` throws */
+  /** @throws RegistryError TOOMANYREQUESTS, the signal's reason, or the error of `work` */
   async run<T>(user: RegistryUser, work: () => Promise<T>, signal: AbortSignal): Promise<T> {
     signal.throwIfAborted();
     const key = shareOf(user);
@@ -86,7 +86,7 @@ export class FairTurns {
     });
   }
 
-  /** The user with the fewest turns goes first; among equals, the one that was served longest ago. */
+  /** Admits the user with the fewest running requests first; among equals, the one served longest ago. */
   #admit(): void {
     while (this.#waiting > 0) {
       let next: [string, Share] | undefined;

@@ -1,4 +1,4 @@
-/** What is there: tags of a repository, what refers to a manifest, repositories. */
+/** The listing endpoints: tags, referrers and repositories. */
 import { type ManifestFacts, mediaTypes, readManifest } from '../catalog/manifest.ts';
 import type { Digest } from '../digest.ts';
 import type { Holdings } from '../holdings.ts';
@@ -18,7 +18,7 @@ export async function answerTags({ catalog }: Holdings, call: RepositoryCall): P
   answerJson(call, { name: path, tags: pageOf(call, `/v2/${path}/tags/list`, tags, maxEntries) });
 }
 
-/** `/v2/NAME/referrers/DIGEST`: signatures, lists of parts and the like, also of what is not here. */
+/** Serves `/v2/NAME/referrers/DIGEST`: signatures, SBOMs and the like. The subject itself need not exist. */
 export async function answerReferrers({ catalog }: Holdings, call: RepositoryCall, subject: Digest): Promise<void> {
   await mustBeAllowed(call, 'get', call.repository);
   const found = await catalog.referrers(call.repository, subject);

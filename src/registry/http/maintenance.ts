@@ -118,7 +118,7 @@ function parseTagged(text: string): { repository: Repository; tag: string } {
   return { repository: parseRepository(name), tag };
 }
 
-/** An empty `namespace` stands for all. */
+/** An empty `namespace` means all namespaces. */
 async function mustBeAllowedIn(
   { access, user }: Call,
   verb: RegistryVerb,
@@ -133,7 +133,7 @@ async function mustBeAllowedIn(
   );
 }
 
-/** The work stops when the client is gone. An error after the first line cuts the connection. */
+/** Streams the outcomes. Stops when the client disconnects. An error after the first line closes the connection. */
 async function sendLines({ response, signal }: Call, outcomes: AsyncIterable<Outcome>): Promise<void> {
   response.setHeader('content-type', 'application/x-ndjson');
   for await (const outcome of outcomes) {

@@ -1,12 +1,12 @@
-/** `Range: bytes=…` of a request for a blob (RFC 9110), one range. Pure. */
+/** Parses the `Range` header of a blob request (RFC 9110). Only a single range is supported. Pure. */
 
 export interface ByteRange {
   readonly start: number;
-  /** Not included. */
+  /** Exclusive. */
   readonly end: number;
 }
 
-/** Undefined: all of it is asked for, or in a way that servers may ignore. `none`: there are no such bytes. */
+/** Returns undefined if the header is absent or may be ignored, and `none` if the range is unsatisfiable. */
 export function parseRange(header: string | undefined, sizeBytes: number): ByteRange | 'none' | undefined {
   const match = /^bytes=(\d*)-(\d*)$/.exec(header?.trim() ?? '');
   if (!match || (match[1] === '' && match[2] === '')) return undefined;
@@ -20,7 +20,7 @@ export function parseRange(header: string | undefined, sizeBytes: number): ByteR
   return start < end ? { start, end } : 'none';
 }
 
-/** `Content-Range` of a chunk that is pushed, as `0-1023`: where it begins. */
+/** Returns the start offset from a pushed chunk's `Content-Range`, such as `0-1023`. */
 export function chunkStart(header: string | undefined): number | undefined {
   const match = /^(?:bytes[ =])?(\d+)-\d+/.exec(header?.trim() ?? '');
   return match ? Number(match[1]) : undefined;

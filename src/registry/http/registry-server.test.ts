@@ -1,4 +1,4 @@
-/** The registry's limits, with small numbers. Users are told apart by a header, and nothing is stored. */
+/** Tests the registry's limits with small values. A header identifies the user, and nothing is stored. */
 import { once } from 'node:events';
 import { type ClientRequest, createServer, request, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -43,7 +43,7 @@ async function start(limits: Partial<RegistryServerOptions>): Promise<void> {
 
 afterEach(() => server.close().closeAllConnections());
 
-/** A push of a manifest whose body does not end. */
+/** Starts a manifest push whose body never ends. */
 function stalledPush(user: string): ClientRequest {
   const push = request({
     host: '127.0.0.1',

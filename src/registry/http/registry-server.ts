@@ -1,10 +1,12 @@
 /**
- * The registry as `docker`, `skopeo`, `oras` and containerd see it: the OCI distribution specification 1.1 below `/v2/`.
+ * The registry API for `docker`, `skopeo`, `oras` and containerd: the OCI distribution specification 1.1 below `/v2/`.
  *
- * It answers at the API server's own port, on every master: the one name, certificate and load balancer that a cluster has inside and outside already. The
- * bytes of blobs pass through the master that was asked to the nodes that keep them, piece by piece, so clients need to reach nothing but that name.
+ * Every master serves it on the API server's port, which reuses the cluster's existing name, certificate and load
+ * balancer. Blob data streams through the master to and from the nodes that store it, so clients need to reach only
+ * that name.
  *
- * Who asks shows a password or token (`Basic`, any user name with a token), or gets a `Bearer` token for that at `/v2/token`.
+ * A client authenticates with `Basic` (a password, or a token with any user name), or exchanges those credentials for a
+ * `Bearer` token at `/v2/token`.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { maintenancePath } from '../../api/image-registry/reports.ts';
@@ -39,13 +41,13 @@ const commonHeaders = {
 
 export interface RegistryServerOptions {
   readonly holdings: Holdings;
-  /** Images of other registries. Absent: none are kept. */
+  /** The cache for images of other registries. If absent, none are cached. */
   readonly cache?: ImageCache | undefined;
   readonly access: RegistryAccess;
-  /** Absent: there are no routes for maintenance. */
+  /** If absent, the maintenance routes are disabled. */
   readonly maintenance?: MaintenanceOptions | undefined;
   readonly turnLimits?: TurnLimits | undefined;
-  /** A client that moves no byte for this long is cut off. Default 120,000. */
+  /** A client that transfers no data for this long is disconnected. Default: 120,000. */
   readonly stalledMs?: number | undefined;
   readonly logger: Logger;
 }
@@ -63,7 +65,7 @@ export class RegistryServer {
     return path === root || path.startsWith(`${root}/`);
   }
 
-  /** Answers, whatever happens. */
+  /** Handles a request. Never rejects: errors become responses. */
   async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const gone = new AbortController();
     response.once('close', () => gone.abort(new Error('the client is gone')));
@@ -114,7 +116,7 @@ export class RegistryServer {
     }
   }
 
-  /** What the token may do is looked up with each request, so scopes are not written into it. */
+  /** The token has no scopes, because permissions are checked on every request. */
   #giveToken(call: Call): void {
     if (call.method !== 'GET') throw new RegistryError('UNSUPPORTED', 'ask for tokens with GET');
     const asked = Number(call.query.get('seconds') ?? tokenSeconds);
@@ -130,12 +132,12 @@ export class RegistryServer {
   }
 
   #fail(request: IncomingMessage, response: ServerResponse, error: unknown, signal: AbortSignal): void {
-    // What was not read of the body must not block the connection.
+    // Drain the unread body, so that it does not block the connection.
     request.resume();
     if (signal.aborted) return;
     const told = this.#told(error, request);
     if (response.headersSent) {
-      // The client sees that it has not got everything, and asks again.
+      // Close the connection, so that the client sees an incomplete response and retries.
       response.destroy();
       return;
     }
@@ -161,7 +163,11 @@ interface Path {
   readonly reference: string;
 }
 
-/** Names may have any of these words in them: the last one counts. @throws RegistryError */
+/**
+ * Repository names may contain words like `blobs`, so the last occurrence determines the route.
+ *
+ * @throws RegistryError
+ */
 function parsePath(pathname: string): Path {
   const match =
     /^\/v2\/(?<repository>.+)\/blobs\/(?<what>uploads)(?:\/(?<reference>[^/]*))?$/.exec(pathname) ??
@@ -176,7 +182,7 @@ function parsePath(pathname: string): Path {
   }
 }
 
-/** Clients take the first that they know. */
+/** Clients use the first challenge that they support. */
 function challenges({ headers }: IncomingMessage): string[] {
   const host = headers[':authority'] ?? headers.host ?? '';
   return ['Basic realm="trimast"', `Bearer realm="https://${host}${tokenPath}",service="trimast"`];

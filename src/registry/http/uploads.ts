@@ -1,6 +1,6 @@
 /**
- * Blobs that are pushed: `/v2/NAME/blobs/uploads/`. In one request, in two, in chunks of any size one after the other, or mounted from where they are already.
- * A connection that broke can be taken up again where it ended (GET says where), through any master.
+ * Serves blob uploads at `/v2/NAME/blobs/uploads/`: in one request, in two, in sequential chunks of any size, or as a
+ * mount of an existing blob. An interrupted upload can be resumed through any master; GET returns its offset.
  */
 import type { Digest } from '../digest.ts';
 import { isDigest } from '../digest.ts';
@@ -46,7 +46,7 @@ async function begin(holdings: Holdings, call: RepositoryCall): Promise<void> {
   await finish(holdings, call, upload, digest);
 }
 
-/** From a repository that the client names, or from wherever it may pull. */
+/** Mounts the blob from the repository that the client names, or from any that it may pull from. */
 async function mount(holdings: Holdings, { repository, query, access, user }: RepositoryCall, digest: Digest) {
   const from = query.get('from');
   const source = from === null || from === '' ? undefined : parseRepository(from);

@@ -1,10 +1,10 @@
-/** Which untagged manifests of one repository may be deleted. Pure. */
+/** Decides which untagged manifests of a repository may be deleted. Pure. */
 import type { Image } from '../../api/image-registry/types.ts';
 import type { Digest } from '../digest.ts';
 
 export interface Verdict {
   readonly image: Image;
-  /** Why it stays. Undefined: it may go. */
+  /** The reason to keep the manifest; undefined if it may be deleted. */
   readonly keptBecause: string | undefined;
 }
 

@@ -9,9 +9,9 @@ import type { Repository } from '../repository.ts';
 import { planPrune } from './plan.ts';
 
 export interface PruneRequest {
-  /** Pods and templates. */
+  /** The pods and pod templates that may use images. */
   readonly users: readonly Pod[];
-  /** Manifests that were pushed after this stay: their tag or index may be on its way. */
+  /** Manifests pushed after this time are kept, because their tag or index may still follow. */
   readonly pushedBeforeMs: number;
   readonly dryRun: boolean;
 }
@@ -43,7 +43,9 @@ export async function* pruneRepository(
   }
 }
 
-/** Pushing a manifest again leaves its object as it is, but renews the holds on all its blobs. */
+/**
+ * Returns the time of the last push. A repeated push leaves the Image unchanged, but renews the holds on all its blobs.
+ */
 function lastPushMs({ metadata, spec }: Image, blobs: ReadonlyMap<Digest, ImageBlob['spec']>): number {
   const holds = (spec.blobs ?? []).map((digest) =>
     blobs.get(digest)?.holds?.find((hold) => hold.repository === spec.repository),

@@ -1,4 +1,4 @@
-/** All pods, and the pod templates of workloads: an image that is pinned by digest may have no pod at the moment. */
+/** Lists all pods and the pod templates of workloads. A workload may pin an image by digest while it has no pod. */
 import type { Pod, PodTemplateSpec } from '../../api/generated/types/core-v1.ts';
 import { resources, type TypedObject } from '../../api/types.ts';
 import type { ApiClient } from '../../client/types.ts';
@@ -11,7 +11,7 @@ const workloads = {
   DaemonSet: { ...apps, resource: 'daemonsets' },
   CronJob: { ...batch, resource: 'cronjobs' },
   Job: { ...batch, resource: 'jobs' },
-  // Old ones are what a rollback goes back to.
+  // Old ReplicaSets are the targets of a rollback.
   ReplicaSet: { ...apps, resource: 'replicasets' },
   ReplicationController: { group: '', version: 'v1', resource: 'replicationcontrollers' },
 };

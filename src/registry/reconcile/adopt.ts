@@ -12,7 +12,7 @@ import { imageKey, type ManifestCopy } from './manifest-copy.ts';
 import { adoptableImages } from './report.ts';
 import { ifUnsupported, type Survey } from './survey.ts';
 
-/** So many fit into one manifest. */
+/** The maximum number of layers in the one manifest that adoption creates. */
 const maxLooseLayers = 5_000;
 const emptyConfig = Buffer.from('{}');
 
@@ -27,7 +27,7 @@ export interface Adoption {
 
 export interface ImageChoice {
   readonly includes: (repository: Repository) => boolean;
-  /** What happens to a tag that names another image now. Undefined: the image is not adopted. */
+  /** What to do with a tag that now points to another image. If undefined, the image is not adopted. */
   readonly tags: 'move' | 'keep' | undefined;
 }
 
@@ -80,7 +80,7 @@ export async function* adoptLayers(adoption: Adoption, repository: Repository, t
   await holdings.push(repository, digestOf('sha256', content), content, readManifest(content, undefined), [tag]);
 }
 
-/** Returns what became of its tags. */
+/** Returns a description of the tags that the image received. */
 async function adoptImage(adoption: Adoption, copy: ManifestCopy, choice: ImageChoice): Promise<string> {
   const { holdings, survey, prepare, dryRun } = adoption;
   const { namespace, spec, blobs } = copy;
@@ -116,7 +116,7 @@ async function adoptBlob({ holdings, store, survey }: Adoption, repository: Repo
   if (!blob || !(await holdings.adopt(repository, blob))) throw new Error(`no node has an intact copy of ${digest}`);
 }
 
-/** `copies` are newest first, and the newest image gets a tag that several had. */
+/** Gives a tag that several copies claim to the newest one. `copies` must be sorted newest first. */
 function withUniqueTags(copies: readonly ManifestCopy[]): ManifestCopy[] {
   const claimed = new Set<string>();
   return copies.map((copy) => {
@@ -127,7 +127,7 @@ function withUniqueTags(copies: readonly ManifestCopy[]): ManifestCopy[] {
   });
 }
 
-/** An index is accepted only after its platforms. */
+/** Sorts platform manifests before their index, which is accepted only after them. */
 function partsFirst(copies: readonly ManifestCopy[]): ManifestCopy[] {
   const left = new Map(copies.map((copy) => [imageKey(copy.namespace, copy.spec), copy]));
   const ordered: ManifestCopy[] = [];

@@ -1,4 +1,7 @@
-/** Deletes what could be adopted, on an administrator's request. Layers that an existing image names stay. */
+/**
+ * Deletes the unrecorded images and layers on an administrator's request. Layers that an existing image references are
+ * kept.
+ */
 import type { Outcome } from '../../api/image-registry/reports.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { FileRemover } from './file-remover.ts';

@@ -1,6 +1,6 @@
 /**
- * Removes blobs from disks as long as their records are what the caller saw. A push pins a file for {@link pinMs}
- * before it writes the record, so the records must be much fresher than that when a file goes.
+ * Removes blob files only while their records are unchanged from what the caller saw. A push pins a file for
+ * {@link pinMs} before it writes the record, so the records checked here must be much fresher than that.
  */
 import type { ImageBlob } from '../../api/image-registry/types.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -24,7 +24,11 @@ export class FileRemover {
     this.#seen = versionsOf(seen);
   }
 
-  /** False: a push counts on it. @throws RegistryError when the node does not answer */
+  /**
+   * Returns false if the blob is pinned or its records have changed.
+   *
+   * @throws RegistryError if the node does not respond
+   */
   async remove(node: NodeAddress, digest: Digest): Promise<boolean> {
     const { catalog, store, clock } = this.#options;
     const atMs = clock.monotonicMs();

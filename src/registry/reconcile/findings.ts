@@ -1,10 +1,10 @@
-/** Where disks and records disagree. Pure. */
+/** Finds the differences between the nodes' disks and the cluster's records. Pure. */
 import type { UnrecordedLayer } from '../../api/image-registry/reports.ts';
 import type { Digest } from '../digest.ts';
 import { imageKey, isPushed, type ManifestCopy } from './manifest-copy.ts';
 import type { Disk, Survey } from './survey.ts';
 
-/** Images that only the nodes know of, newest first. */
+/** Returns the images that exist only on the nodes' disks, newest first. */
 export function lostImages({ disks, images }: Survey): ManifestCopy[] {
   const present = new Set(images.map(({ metadata, spec }) => imageKey(metadata?.namespace, spec)));
   const lost = new Map<string, ManifestCopy>();
@@ -18,7 +18,7 @@ export function lostImages({ disks, images }: Survey): ManifestCopy[] {
   return [...lost.values()].sort((a, b) => b.pushedAt.localeCompare(a.pushedAt));
 }
 
-/** The blobs that the manifests of pushed images name, whether or not they have a record. */
+/** Returns the blobs that the manifests of pushed images reference, whether or not they have a record. */
 export function namedBlobs({ images }: Pick<Survey, 'images'>): Set<Digest> {
   return new Set(images.filter(isPushed).flatMap(({ spec }) => spec.blobs ?? []));
 }

@@ -1,6 +1,6 @@
 /**
- * A copy of a manifest with its name and tags, kept as JSON on the nodes that have the image's config. It lets an
- * image be adopted after the cluster's state went back to a backup, or was lost. Pure.
+ * A copy of a manifest with its name and tags, stored as JSON on the nodes that have the image's config. It allows an
+ * image to be adopted after the cluster state was restored from a backup, or was lost. Pure.
  */
 import { createHash } from 'node:crypto';
 import type { Image, ImageBlob, ImageTag } from '../../api/image-registry/types.ts';
@@ -13,7 +13,7 @@ export interface ManifestCopy {
   readonly namespace: string;
   readonly spec: Image['spec'];
   readonly tags: readonly string[];
-  /** The blobs that its namespace had. A manifest may name others, to which it has no right. */
+  /** The referenced blobs that its namespace owned. A manifest may also reference blobs to which it has no right. */
   readonly blobs: readonly Digest[];
   readonly pushedAt: string;
 }
@@ -24,7 +24,7 @@ export interface RegistryState {
   readonly tags: readonly ImageTag[];
 }
 
-/** `NAMESPACE/NAME@DIGEST` */
+/** Returns `NAMESPACE/NAME@DIGEST`. */
 export function imageKey(
   namespace: string | undefined,
   { repository, digest }: Pick<Image['spec'], 'repository' | 'digest'>,
@@ -32,12 +32,12 @@ export function imageKey(
   return `${namespace}/${repository}@${digest}`;
 }
 
-/** Images of the pull-through cache can be fetched again. */
+/** Whether the image was pushed, as opposed to cached. Cached images can be fetched again. */
 export function isPushed(image: Image): boolean {
   return image.metadata?.namespace !== cacheNamespace || !isCached(image);
 }
 
-/** One for each pushed image, by {@link imageKey}. */
+/** Returns a copy for each pushed image, keyed by {@link imageKey}. */
 export function copiesOf({ blobs, images, tags }: RegistryState): Map<string, ManifestCopy> {
   const recorded = new Set(blobs.map(({ metadata, spec }) => neededKey(metadata?.namespace, spec.digest)));
   const tagsByImage = Map.groupBy(tags, ({ metadata, spec }) => imageKey(metadata?.namespace, spec));
@@ -58,14 +58,14 @@ export function copiesOf({ blobs, images, tags }: RegistryState): Map<string, Ma
   );
 }
 
-/** Changes with the content, so a stored copy is never rewritten. */
+/** Returns a name derived from the content, so that a stored copy never needs rewriting. */
 export function nameOf({ namespace, spec, tags, blobs }: ManifestCopy): string {
   return createHash('sha256')
     .update(JSON.stringify([imageKey(namespace, spec), tags, blobs]))
     .digest('hex');
 }
 
-/** The copies that each node should have, by node and name. An index goes wherever its platforms go. */
+/** Returns the copies that each node should have, by node and name. An index is placed wherever its platforms are. */
 export function placeCopies(state: RegistryState): Map<string, Map<string, ManifestCopy>> {
   const copies = copiesOf(state);
   const holders = new Map(
@@ -88,7 +88,7 @@ export function placeCopies(state: RegistryState): Map<string, Map<string, Manif
   return placed;
 }
 
-/** Undefined: damaged, or of a later format. */
+/** Returns undefined if the copy is damaged or has a newer format. */
 export function parseCopy(text: string): ManifestCopy | undefined {
   try {
     const copy = JSON.parse(text) as ManifestCopy;

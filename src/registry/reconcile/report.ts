@@ -1,4 +1,4 @@
-/** What `trimast image check` shows, and what can be adopted. */
+/** Builds the report of `trimast image check`, and finds the images that can be adopted. */
 import type { RegistryReport, ReportedImage } from '../../api/image-registry/reports.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import { readManifest } from '../catalog/manifest.ts';
@@ -11,7 +11,7 @@ import { type Survey, type SurveyOptions, takeSurvey } from './survey.ts';
 /** `allNodes`: the names of all Node objects. */
 export async function checkRegistry(options: SurveyOptions, allNodes: readonly string[]): Promise<RegistryReport> {
   const { catalog } = options;
-  // An image that is pushed while the disks are read would seem to lack its layers.
+  // Check only images that existed beforehand: one pushed while the disks are read would seem to lack its layers.
   const settled = new Set((await catalog.allImages()).map(({ metadata, spec }) => imageKey(metadata?.namespace, spec)));
   const readyNodes = await options.nodes();
   const ready = new Set(readyNodes.map(({ name }) => name));
@@ -65,7 +65,7 @@ export async function adoptableImages(catalog: Catalog, survey: Survey): Promise
   return found;
 }
 
-/** Layers with URLs of their own need no record. */
+/** Returns the image's blobs that lack a record. Layers with their own URLs need none. */
 async function blobsWithoutRecord(catalog: Catalog, { spec, blobs }: ManifestCopy): Promise<Digest[]> {
   const all = spec.blobs ?? [];
   if (all.length === blobs.length) return [];

@@ -12,13 +12,13 @@ const nodesAtOnce = 8;
 export interface Disk {
   readonly node: NodeAddress;
   readonly blobs: ReadonlyMap<Digest, StoredBlob>;
-  /** Copies of manifests from other epochs, by id. */
+  /** The manifest copies from other epochs, by ID. */
   readonly earlier: ReadonlyMap<string, ManifestCopy>;
 }
 
 export interface Survey extends RegistryState {
   readonly disks: readonly Disk[];
-  /** Ready nodes that did not answer, with the reason. */
+  /** The ready nodes that did not respond, each with the reason. */
   readonly silent: ReadonlyMap<string, string>;
 }
 
@@ -28,7 +28,9 @@ export interface SurveyOptions {
   readonly nodes: () => Promise<readonly NodeAddress[]>;
 }
 
-/** Disks come first: a file that is listed has its record by then, or was pinned within the last minute. */
+/**
+ * Reads the disks before the records, so every listed file has a record by then or was pinned within the last minute.
+ */
 export async function takeSurvey({ catalog, store, nodes }: SurveyOptions): Promise<Survey> {
   const turns = new Semaphore(nodesAtOnce);
   const silent = new Map<string, string>();
@@ -41,12 +43,15 @@ export async function takeSurvey({ catalog, store, nodes }: SurveyOptions): Prom
   return { disks, silent, ...(await readState(catalog)) };
 }
 
-/** Blobs come first: an image that arrives later has renewed its holds on them, so that removing them fails. */
+/**
+ * Reads the blobs before the images. An image pushed later renews its holds on its blobs, which makes their removal
+ * fail.
+ */
 export async function readState(catalog: Catalog): Promise<RegistryState> {
   return { blobs: await catalog.blobs(), images: await catalog.allImages(), tags: await catalog.allTags() };
 }
 
-/** For `catch`: the agent is of a version that lacks the route. */
+/** A `catch` handler that ignores the error of an older agent that lacks the route. */
 export function ifUnsupported(error: unknown): undefined {
   if (!(error instanceof RegistryError && error.code === 'UNSUPPORTED')) throw error;
 }

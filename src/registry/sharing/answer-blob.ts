@@ -1,8 +1,15 @@
-/** A blob as the answer to a GET, whole or from an offset on. When the rest cannot be had, the connection ends early: the caller sees how much it got. */
+/**
+ * Sends a blob, or a range of it, in response to a GET. If reading fails midway, the connection is closed, so the
+ * client sees how much it received.
+ */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { type Blob, pieceBytes } from './blob.ts';
 
-/** Closes the blob. @throws Error when the caller has gone or the rest of the blob cannot be had */
+/**
+ * Closes the blob when done.
+ *
+ * @throws Error if the client disconnects or the blob cannot be read to the end
+ */
 export async function answerBlob(
   request: Pick<IncomingMessage, 'method' | 'headers'>,
   response: ServerResponse,
@@ -31,7 +38,11 @@ export async function answerBlob(
   }
 }
 
-/** Each piece is with the kernel before the next is read. @throws Error when the caller has gone, or of `pieces` */
+/**
+ * Waits for each chunk to be written before it reads the next.
+ *
+ * @throws Error if the client disconnects or `pieces` fails
+ */
 async function writeAll(response: ServerResponse, pieces: AsyncIterable<Buffer>): Promise<void> {
   const gone = Promise.withResolvers<never>();
   gone.promise.catch(() => undefined);
@@ -50,7 +61,10 @@ async function writeAll(response: ServerResponse, pieces: AsyncIterable<Buffer>)
   }
 }
 
-/** `bytes=A-` and `bytes=A-B`; what is none of these is as if nothing had been asked. Undefined: nothing of the blob is there. Pure. */
+/**
+ * Parses `bytes=A-` and `bytes=A-B`; any other header selects the whole blob. Returns undefined if the range is
+ * unsatisfiable. Pure.
+ */
 export function rangeOf(header: string | undefined, sizeBytes: number): { start: number; end: number } | undefined {
   const [, first, last] = /^bytes=(\d{1,15})-(\d{0,15})$/.exec(header ?? 'bytes=0-') ?? ['', '0', ''];
   const start = Number(first);

@@ -1,25 +1,29 @@
 /**
- * A blob that containerd is receiving, read while it grows, so that nodes that start an image together pass it on to each other. All versions from 1.6 to
- * 2.1 have it in `ingest/ANY/data`, beside `ref` (which ends with the digest) and `total` (its size), and rename it into the store when it is whole.
+ * Reads a blob while containerd is still downloading it, so that nodes that pull an image together can relay it to each
+ * other. containerd 1.6 to 2.1 store it in `ingest/ANY/data`, next to `ref` (which ends with the digest) and `total`
+ * (its size), and rename it into the store when it is complete.
  */
 import { type FSWatcher, watch } from 'node:fs';
 import { type FileHandle, open, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Blob, pieceBytes } from './blob.ts';
 
-/** Until it is looked again whether more has come, if the system tells nothing. */
+/** The polling interval, in case the file watcher reports no change. */
 const pollMs = 250;
-/** Whoever reads has asked somebody else by then. */
+/** A download without progress for this long counts as abandoned. The reader has switched to another source by then. */
 const stillLimitMs = 30_000;
 
-/** `store`: containerd's store of blobs. Undefined: it does not arrive here. The caller closes it. */
+/**
+ * `store` is containerd's content store. Returns undefined if the blob is not being downloaded. The caller must close
+ * it.
+ */
 export async function openArriving(store: string, digest: string): Promise<Blob | undefined> {
   const ingests = join(store, 'ingest');
   let latest: Ingest | undefined;
   for (const name of await readdir(ingests).catch(() => [])) {
     const found = await openIngest(join(ingests, name), digest).catch(() => undefined);
     if (!found) continue;
-    // What an ended pull has left may lie beside it.
+    // An aborted pull may have left an older ingest of the same blob, so use the newest.
     const [newer, older] = found.atMs > (latest?.atMs ?? 0) ? [found, latest] : [latest, found];
     await older?.file.close();
     latest = newer;
@@ -44,7 +48,11 @@ interface Ingest {
   readonly atMs: number;
 }
 
-/** Undefined also where containerd has not been told the size: then it says 0. @throws Error when it has just ended */
+/**
+ * Returns undefined for another blob, or if containerd does not know the size and records 0.
+ *
+ * @throws Error if the ingest has just ended
+ */
 async function openIngest(folder: string, digest: string): Promise<Ingest | undefined> {
   if (!(await readFile(join(folder, 'ref'), 'utf8')).endsWith(digest)) return undefined;
   const sizeBytes = Number(await readFile(join(folder, 'total'), 'utf8'));
@@ -79,7 +87,7 @@ async function* follow(
   }
 }
 
-/** Tells when a file has changed, and every {@link pollMs}. */
+/** Signals when a file changes, and at least every {@link pollMs}. */
 class Changes {
   readonly #watcher: FSWatcher | undefined;
   readonly #timer: NodeJS.Timeout;
@@ -95,11 +103,11 @@ class Changes {
     try {
       this.#watcher = watch(path, tell).on('error', () => undefined);
     } catch {
-      // The system watches no more files, or this one has just gone.
+      // The watch limit is reached or the file has just been removed; polling still works.
     }
   }
 
-  /** Resolves with the next change from now on. */
+  /** Resolves at the next change. */
   get next(): Promise<void> {
     return this.#news.promise;
   }

@@ -1,19 +1,20 @@
-/** A blob of an image as it is read: from containerd's store, or while it still arrives. */
+/** A readable image blob, from containerd's store or from a download in progress. */
 
 /** `sha256:` and 64 hexadecimal digits; other digests are not shared. */
 export const digestPattern = /^sha256:[0-9a-f]{64}$/;
 
-/** So much is read and passed on at a time. */
+/** The size of each chunk that is read and sent. */
 export const pieceBytes = 512 * 1024;
 
 export interface Blob {
   readonly sizeBytes: number;
   /**
-   * From `start` up to `end`, which is not included. `memory`: may be used for every piece, so that each holds only until the next is asked for.
+   * Reads the range from `start` to `end` (exclusive). If `memory` is given it may be reused, so each chunk is valid
+   * only until the next is requested.
    *
-   * @throws Error when the rest cannot be had
+   * @throws Error if the rest cannot be read
    */
   read(start: number, end: number, memory?: Buffer): AsyncIterable<Buffer>;
-  /** Nobody reads any more. */
+  /** Releases the blob after the last read. */
   close(): void;
 }

@@ -1,6 +1,6 @@
 /**
- * Asks masters for images of other registries that the cluster caches (`../cache/`). All nodes ask the same master for the same image, as long as it answers,
- * so that the registry is asked once.
+ * Requests cached images of other registries (`../cache/`) from the masters. All nodes use the same master for a given
+ * image while that master responds, so the upstream registry is queried only once.
  */
 import { createHash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
@@ -16,19 +16,19 @@ const connectLimitMs = 5_000;
 const silenceLimitMs = 60_000;
 
 export interface CachedImage {
-  /** `docker.io` */
+  /** For example `docker.io`. */
   readonly registry: string;
-  /** `library/nginx` */
+  /** For example `library/nginx`. */
   readonly path: string;
 }
 
 export interface CacheAnswer {
   readonly digest: string;
-  /** The image's registry does not answer now. */
+  /** Set if the image's registry is unavailable and the digest is its earlier response. */
   readonly earlier?: { readonly atMs: number; readonly reason: string };
 }
 
-/** The registry has had enough of this cluster, and nothing is known of the image. */
+/** The upstream registry is rate-limiting this cluster, and the image is not cached. */
 export class RegistryLimitError extends Error {
   override readonly name = 'RegistryLimitError';
 }
@@ -42,7 +42,7 @@ export interface CacheClientOptions {
 export class CacheClient {
   readonly #options: CacheClientOptions;
   readonly #agent = new Agent({ keepAlive: true });
-  /** Registries of which masters have given something. */
+  /** The registries for which a master has resolved an image. */
   readonly #known = new Set<string>();
 
   constructor(options: CacheClientOptions) {
@@ -57,7 +57,11 @@ export class CacheClient {
     return this.#known.has(registry);
   }
 
-  /** What the tag or digest stands for. Undefined: ask the registry itself. @throws RegistryLimitError */
+  /**
+   * Resolves a tag or digest. Returns undefined if the caller should query the registry directly.
+   *
+   * @throws RegistryLimitError
+   */
   async resolve(image: CachedImage, reference: string): Promise<CacheAnswer | undefined> {
     const answer = await this.#ask(image, 'HEAD', `manifests/${reference}`, 0).catch(() => undefined);
     if (!answer) return undefined;
@@ -77,7 +81,7 @@ export class CacheClient {
     return { digest, earlier: { atMs: Date.parse(at), reason: decodeURIComponent(String(reason)) } };
   }
 
-  /** @throws Error when the cache does not have it either */
+  /** @throws Error if the cache cannot provide the content */
   async fetch(
     image: CachedImage,
     what: 'manifests' | 'blobs',
@@ -92,7 +96,11 @@ export class CacheClient {
     throw new Error(`the cache answers ${statusCode}: ${(await buffer(answer)).toString().slice(0, 300)}`);
   }
 
-  /** The first master that can be reached, in this image's own order. @throws Error */
+  /**
+   * Sends the request to the first reachable master in the image's rendezvous order.
+   *
+   * @throws Error if none is reachable
+   */
   async #ask(
     image: CachedImage,
     method: string,
@@ -142,7 +150,7 @@ export class CacheClient {
   }
 }
 
-/** Rendezvous hashing: each image has an order of its own, which all nodes know. */
+/** Orders the masters by rendezvous hashing, so that all nodes compute the same order for an image. */
 export function inOrder(masters: readonly string[], image: string): string[] {
   const weight = (master: string) => createHash('sha256').update(`${master} ${image}`).digest('hex');
   return masters.toSorted((a, b) => (weight(a) < weight(b) ? -1 : 1));

@@ -1,4 +1,4 @@
-/** Where blobs come from: other nodes first, then what the cluster caches of other registries. */
+/** Chooses the source of a blob: other nodes first, then the cluster's cache of other registries. */
 
 import { ExpiringCache } from '../../lib/cache/expiring-cache.ts';
 import { systemClock } from '../../lib/clock.ts';
@@ -24,7 +24,7 @@ export class CachedSources implements Peers {
     this.#cache = cache;
   }
 
-  /** A digest alone does not say which registry has it. */
+  /** Records the image to which a digest belongs, because the digest alone does not identify the registry. */
   remember(digest: string, image: CachedImage, what: 'manifests' | 'blobs'): void {
     if (this.#cache.isCached(image.registry)) this.#asked.set(digest, { image, what }, rememberMs);
   }

@@ -1,7 +1,8 @@
 /**
- * containerd's store of blobs, one file each, named by its digest; all versions have it alike. Read only. A blob is compared with its digest before it is
- * served for the first time, and again when its file has changed: what a disk has damaged is nobody's source. containerd has just compared what it stores
- * while this runs. A blob that is being read stays readable when containerd removes it meanwhile.
+ * Read-only access to containerd's content store, which has one file per blob, named by its digest, in all versions. A
+ * blob is verified before it is first served and whenever its file changes, so a damaged blob never reaches other
+ * nodes. Blobs that containerd stores while this runs are trusted, since containerd has just verified them. An open
+ * blob stays readable if containerd removes it.
  */
 import { createHash } from 'node:crypto';
 import { type FSWatcher, type Stats, watch } from 'node:fs';
@@ -18,22 +19,22 @@ export class ContentFolder {
   readonly #store: string;
   readonly #folder: string;
   readonly #logger: Logger;
-  /** By digest: the state of the file that was compared, and whether it is whole. */
+  /** By digest, the signature of the verified file and whether it is intact. */
   readonly #checked = new Map<string, { readonly signature: string; readonly isWhole: Promise<boolean> }>();
   readonly #damaged = new Set<string>();
-  /** What was there when the folder was last read. */
+  /** The names found by the last listing. */
   #listed: ReadonlySet<string> | undefined;
   #watcher: FSWatcher | undefined;
   #onChange: () => void = () => undefined;
 
-  /** `root`: of containerd (`/var/lib/containerd`). */
+  /** `root` is containerd's data directory (`/var/lib/containerd`). */
   constructor(root: string, logger: Logger) {
     this.#store = join(root, 'io.containerd.content.v1.content');
     this.#folder = join(this.#store, 'blobs/sha256');
     this.#logger = logger;
   }
 
-  /** `onChange` is called when a blob has come or gone, often several times for one. */
+  /** `onChange` is called when a blob is added or removed, often several times per blob. */
   async watch(onChange: () => void): Promise<void> {
     this.#onChange = onChange;
     await mkdir(this.#folder, { recursive: true });
@@ -45,7 +46,7 @@ export class ContentFolder {
     this.#watcher?.close();
   }
 
-  /** Hexadecimal digests of all that can be served. */
+  /** Returns the hexadecimal digests of all blobs that can be served. */
   async list(): Promise<string[]> {
     const names = (await readdir(this.#folder)).filter((name) => digestPattern.test(`sha256:${name}`));
     const before = this.#listed;
@@ -54,12 +55,12 @@ export class ContentFolder {
     return names.filter((name) => !this.#damaged.has(name));
   }
 
-  /** What containerd is still receiving. Undefined: not this blob. The caller closes it. */
+  /** Opens a blob that containerd is still downloading, or returns undefined. The caller must close it. */
   openArriving(digest: string): Promise<Blob | undefined> {
     return openArriving(this.#store, digest);
   }
 
-  /** Undefined: it is not here, or damaged. The caller closes it. */
+  /** Returns undefined if the blob is missing or damaged. The caller must close it. */
   async open(digest: string): Promise<Blob | undefined> {
     const name = digest.slice('sha256:'.length);
     const file = await open(join(this.#folder, name)).catch((error: NodeJS.ErrnoException) => {
@@ -94,7 +95,10 @@ export class ContentFolder {
     return isWhole;
   }
 
-  /** containerd has stored it since the last look. If it still changes the file's times, that only costs a comparison. */
+  /**
+   * Trusts a blob that containerd has stored since the last listing. If its file times change later, it is verified
+   * again.
+   */
   async #believe(name: string): Promise<void> {
     const state = await stat(join(this.#folder, name)).catch(() => undefined);
     if (state && !this.#checked.has(name)) this.#remember(name, signatureOf(state), Promise.resolve(true));

@@ -1,11 +1,14 @@
 /**
- * One blob from other nodes, passed on as it comes. A source that fails is replaced by the next, which goes on where the last one ended. Whoever reads it
- * compares it with its digest: containerd does so before it keeps anything.
+ * Streams one blob from other nodes. If a source fails, the next one resumes at the same offset. The reader must verify
+ * the digest, as containerd does before it stores anything.
  */
 import type { Logger } from '../../lib/logger.ts';
 import type { Blob } from './blob.ts';
 
-/** Sources that are tried for one blob, and before any of it has come: a registry is there, too. */
+/**
+ * The maximum number of sources tried per blob, and a lower limit before the first response, when containerd can still
+ * fall back to the registry.
+ */
 const maxSources = 10;
 const maxFirstSources = 3;
 
@@ -15,16 +18,16 @@ export interface Source {
   readonly port: number;
 }
 
-/** The rest of a blob from an offset on. */
+/** A source's response: the blob's content from the requested offset. */
 export interface SourceAnswer {
-  /** Of the whole blob. */
+  /** The size of the whole blob. */
   readonly sizeBytes: number;
-  /** Each piece has to hold only until the next is asked for. */
+  /** Each chunk needs to stay valid only until the next is requested. */
   readonly body: AsyncIterable<Buffer>;
 }
 
 export interface Peers {
-  /** The node to ask, other than those that have failed; undefined: nobody else has it. */
+  /** Returns a node that has the blob and is not in `failed`, or undefined if there is none. */
   find(digest: string, failed: readonly string[]): Promise<Source | undefined>;
   /** @throws Error when the node does not have it or cannot be reached */
   fetch(source: Source, digest: string, offset: number, signal: AbortSignal): Promise<SourceAnswer>;
@@ -41,7 +44,7 @@ export class Download implements Blob {
   readonly #logger: Logger;
   readonly #failed: string[] = [];
   #answer: Answer | undefined;
-  /** Of the request that is going on. */
+  /** Aborts the current request. */
   #abort = new AbortController();
   #isClosed = false;
   #sizeBytes: number | undefined;
@@ -52,7 +55,10 @@ export class Download implements Blob {
     this.#logger = logger;
   }
 
-  /** Resolves once a source has answered. `offset`: from where it will be read. Undefined: no node has it. The caller closes it. */
+  /**
+   * Resolves once a source has responded, or to undefined if no node has the blob. `offset` is where reading will
+   * start. The caller must close the result.
+   */
   static async begin(digest: string, peers: Peers, logger: Logger, offset = 0): Promise<Download | undefined> {
     const download = new Download(digest, peers, logger);
     return (await download.#ask(offset, maxFirstSources)) && download;
@@ -88,7 +94,7 @@ export class Download implements Blob {
     this.#leave();
   }
 
-  /** Undefined: nobody has it from there on. */
+  /** Requests the blob from `offset`, trying sources in turn. Returns undefined if none provides it. */
   async #ask(offset: number, limit: number): Promise<Answer | undefined> {
     while (this.#failed.length < limit && !this.#isClosed) {
       const source = await this.#peers.find(this.#digest, this.#failed);
@@ -108,7 +114,11 @@ export class Download implements Blob {
     return undefined;
   }
 
-  /** @throws Error when nobody reads any more */
+  /**
+   * Marks the source as failed.
+   *
+   * @throws the error if the download is already closed
+   */
   #giveUp({ node }: Source, error: Error): void {
     if (this.#isClosed) throw error;
     this.#logger.info({ node, digest: this.#digest, reason: error.message }, 'another node is asked');

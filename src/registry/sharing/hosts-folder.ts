@@ -1,6 +1,7 @@
 /**
- * The folder in which containerd looks up how registries are reached (`config_path`): what the operator has configured in another folder, with this
- * node's mirror before it. Files that stand beside a `hosts.toml` are linked, so that relative paths in it hold.
+ * Writes containerd's registry configuration directory (`config_path`): the operator's configuration from another
+ * directory, with this node's mirror listed first. Files next to a `hosts.toml` are symlinked, so that its relative
+ * paths keep working.
  */
 import { mkdir, readdir, readFile, rm, symlink } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
@@ -8,21 +9,25 @@ import { replaceFile } from '../../lib/fs/durable-file.ts';
 import { fromCertificates, hostsFile, type MirrorHost, withMirror } from './with-mirror.ts';
 
 const fileName = 'hosts.toml';
-/** Of all registries that have no folder of their own. */
+/** The entry for all registries that have no directory of their own. */
 const defaultHost = '_default';
 
 export interface HostsFolderOptions {
-  /** The operator's: `HOST/hosts.toml`. */
+  /** The operator's directory, with files `HOST/hosts.toml`. */
   readonly configured: string;
-  /** containerd's. */
+  /** The generated directory that containerd reads. */
   readonly written: string;
-  /** HOST:PORT of the cluster's own registry; the operator's files for them count more. */
+  /** The HOST:PORT addresses of the cluster's own registry. The operator's files for them take precedence. */
   readonly own?: () => readonly string[];
-  /** By which authority that is believed. */
+  /** The CA file with which the cluster's own registry is verified. */
   readonly caFile?: string;
 }
 
-/** Brings containerd's folder up to date; cheap when nothing has changed. @throws Error when it cannot be read or written */
+/**
+ * Updates containerd's directory. It is cheap if nothing has changed.
+ *
+ * @throws Error if a directory cannot be read or written
+ */
 export async function writeHosts(options: HostsFolderOptions, mirror: MirrorHost): Promise<void> {
   const { configured, written, own = () => [], caFile = '' } = options;
   const hosts = new Map([defaultHost, ...(await foldersIn(configured))].map((host) => [host, '']));
@@ -33,7 +38,7 @@ export async function writeHosts(options: HostsFolderOptions, mirror: MirrorHost
   for (const [host, text] of hosts) await writeHost(resolve(configured, host), join(written, host), text, mirror);
 }
 
-/** `usual`: for a host of which nothing is configured. */
+/** `usual` is the default `hosts.toml` for a host that the operator has not configured. */
 async function writeHost(from: string, to: string, usual: string, mirror: MirrorHost): Promise<void> {
   const files = await readdir(from).catch(ifMissing([]));
   const text = await readFile(join(from, fileName), 'utf8').catch(ifMissing(usual || fromCertificates(files)));
@@ -46,7 +51,10 @@ async function writeHost(from: string, to: string, usual: string, mirror: Mirror
   await writeIfOther(join(to, fileName), withMirror(text, mirror));
 }
 
-/** Replaced as a whole: containerd may be reading. Only root may read it, as it has the mirror's secret. */
+/**
+ * Replaces the file atomically, because containerd may be reading it. Only root may read it, as it has the mirror's
+ * secret.
+ */
 async function writeIfOther(file: string, text: string): Promise<void> {
   if ((await readFile(file, 'utf8').catch(ifMissing(undefined))) === text) return;
   await replaceFile(file, text);

@@ -1,18 +1,18 @@
 /**
- * GET over TLS for bodies of many GiB: what arrives goes into a few buffers that are used again and again. Node's own client makes an object of every 16 KiB,
- * which costs a node more than decrypting and checking them.
+ * A GET over TLS for bodies of many GiB, which reads into a few reused buffers. The Node.js client allocates an object
+ * for every 16 KiB, which costs more than decrypting and verifying the data.
  *
- * HTTP/1.1, one request for each connection, and a body with `Content-Length`: all that agents send each other.
+ * It supports only what agents send each other: HTTP/1.1, one request per connection, and a body with `Content-Length`.
  */
 import type { OnReadOpts } from 'node:net';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 
 const bufferBytes = 1024 * 1024;
-/** One is filled while another one is written. */
+/** Several buffers let one fill while another is being written. */
 const bufferCount = 3;
 const readBytes = 64 * 1024;
 const maxHeadBytes = 16 * 1024;
-/** So many times as long as the other side may be silent this side may take nothing. */
+/** The reader may leave the transfer paused for this many silence limits before it fails. */
 const maxWaits = 20;
 
 export interface LeanRequest {
@@ -22,9 +22,9 @@ export interface LeanRequest {
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly connectLimitMs: number;
-  /** Until the head of the answer. */
+  /** The time limit for the response headers. */
   readonly answerLimitMs: number;
-  /** Between two pieces of the body. */
+  /** The time limit between two chunks of the body. */
   readonly silenceLimitMs: number;
   readonly onConnected?: () => void;
   readonly signal: AbortSignal;
@@ -33,11 +33,11 @@ export interface LeanRequest {
 export interface LeanAnswer {
   readonly status: number;
   readonly contentLength: number;
-  /** Pieces of 1 MiB. Each holds until the next is asked for. It has to be read, or ended. */
+  /** Chunks of 1 MiB, each valid until the next is requested. The caller must consume or close the generator. */
   readonly body: AsyncGenerator<Buffer>;
 }
 
-/** @throws Error when the other side cannot be reached or says something else than HTTP */
+/** @throws Error if the server is unreachable or its response is not HTTP */
 export async function leanGet(request: LeanRequest): Promise<LeanAnswer> {
   request.signal.throwIfAborted();
   const transfer = new Transfer(request);
@@ -52,7 +52,7 @@ class Transfer {
   #current = this.#free.pop()!;
   #filled = 0;
   #headText = '';
-  /** Of the body, still to come; undefined: its head is not here yet. */
+  /** The body bytes still to be received; undefined until the headers have arrived. */
   #left: number | undefined;
   #isPaused = false;
   #failure: Error | undefined;
@@ -81,7 +81,7 @@ class Transfer {
         endTimer();
         let waits = 0;
         socket.setTimeout(limits.silenceLimitMs, () => {
-          // Nothing comes while nobody takes what is here: a disk may be slow, or nobody wants it any more.
+          // The silence is caused by our own reader, whose disk may be slow, so wait up to `maxWaits` times.
           if (this.#isPaused && ++waits < maxWaits) socket.setTimeout(limits.silenceLimitMs);
           else fail(new Error(`silent for ${limits.silenceLimitMs} ms`));
         });
@@ -99,7 +99,7 @@ class Transfer {
     return this.#head.promise;
   }
 
-  /** False: no more for now. */
+  /** Consumes received bytes. Returns false to pause the socket. */
   #take(buffer: Buffer, bytes: number): boolean {
     let at = 0;
     if (this.#left === undefined) {
@@ -109,7 +109,7 @@ class Transfer {
     }
     const end = Math.min(bytes, at + this.#left!);
     this.#left! -= end - at;
-    // Called for every 16 KiB: no objects are made here.
+    // This runs for every 16 KiB, so it must not allocate.
     while (at < end) {
       const copied = buffer.copy(this.#current, this.#filled, at, end);
       at += copied;
@@ -125,7 +125,7 @@ class Transfer {
     return !this.#isPaused;
   }
 
-  /** What of this is body already. */
+  /** Consumes header bytes. Once the headers are complete, returns the part of `data` that belongs to the body. */
   #takeHead(data: Buffer): Buffer | undefined {
     const before = this.#headText.length;
     this.#headText += data.toString('latin1');
@@ -136,7 +136,7 @@ class Transfer {
     }
     const head = this.#headText.slice(0, end);
     const status = Number(/^HTTP\/1\.1 (\d{3})/.exec(head)?.[1]);
-    // What is no success has nothing that is wanted, however it is sent.
+    // Ignore the body of an unsuccessful response, however it is framed.
     const contentLength = status >= 300 ? 0 : Number(/\r\ncontent-length: *(\d+)/i.exec(head)?.[1]);
     if (!Number.isInteger(status) || !Number.isInteger(contentLength)) {
       this.#fail(new Error('the answer has no status or length'));

@@ -1,9 +1,11 @@
 /**
- * The registry that this node's containerd asks before any other: `GET /v2/NAME/(manifests|blobs)/DIGEST?ns=REGISTRY`, read only, on the loopback
- * interface, and for whoever has the secret of the file by which containerd finds it. Other programs of the node, and pods in its network, get nothing.
+ * A read-only mirror that this node's containerd queries before any registry: `GET
+ * /v2/NAME/(manifests|blobs)/DIGEST?ns=REGISTRY`. It listens on loopback and requires the secret in containerd's
+ * `hosts.toml`, so other programs and host-network pods get nothing.
  *
- * What a name stands for, and whether these credentials may have it, is the registry's to say: containerd asks it for that, and gets no answer here, also for
- * a name with a digest. Only when the registry does not answer the agent says for one pull what it was (`StandIns`).
+ * The mirror does not resolve names, not even those with a digest. containerd must resolve them at the registry, which
+ * also checks the credentials. Only if the registry is unavailable does the agent supply the last known digest, for one
+ * pull (`StandIns`).
  */
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -22,12 +24,14 @@ const maxManifestBytes = 8 * 1024 * 1024;
 
 export interface Mirror {
   readonly url: string;
-  /** Of the header `Authorization`. */
+  /** The required value of the `Authorization` header. */
   readonly authorization: string;
   close(): void;
 }
 
-/** Resolves once it listens. `onAsked` is told of which image a blob is, before it is looked for. */
+/**
+ * Resolves once the mirror listens. `onAsked` is called with each digest and its image before the blob is looked up.
+ */
 export async function startMirror(
   blobs: Pick<SharedBlobs, 'fetch' | 'get'>,
   names: Pick<StandIns, 'digestOf'>,
@@ -79,7 +83,7 @@ export async function startMirror(
   };
 }
 
-/** @throws Error when it is no manifest */
+/** @throws Error if the blob is not a valid manifest */
 async function answerManifest(
   request: IncomingMessage,
   response: ServerResponse,

@@ -1,30 +1,30 @@
-/** Asks other nodes' agents for blobs, with this node's certificate. */
+/** Fetches blobs from other nodes' agents, authenticating with this node's certificate. */
 import type { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
 import type { Source, SourceAnswer } from './download.ts';
 import { leanGet } from './lean-get.ts';
 
-/** Where a node's agent gives blobs to other nodes, by digest. */
+/** The path at which an agent serves blobs to other nodes, by digest. */
 export const contentPath = '/content/';
 
 const connectLimitMs = 2_000;
-/** A node that could not be reached is not tried again for so long: somebody may have closed its port. */
+/** How long an unreachable node is skipped. A firewall may block its port. */
 const unreachableMs = 30_000;
-/** Before a node gives a blob for the first time it reads all of it. */
+/** The limit is long because a node verifies a whole blob before it first serves it. */
 const answerLimitMs = 60_000;
-/** A node that passes on what it receives itself may have to find another source first. */
+/** A node that relays its own download may first have to switch to another source. */
 const silenceLimitMs = 15_000;
 
 export class PeerClient {
   readonly #certificates: ReloadingCertificates;
   readonly #closing = new AbortController();
-  /** By host: until when. */
+  /** By host, the time until which it is skipped. */
   readonly #unreachable = new Map<string, number>();
 
   constructor(certificates: ReloadingCertificates) {
     this.#certificates = certificates;
   }
 
-  /** @throws Error when the node does not have the blob or does not answer */
+  /** @throws Error if the node does not have the blob or does not respond */
   async fetch({ host, port }: Source, digest: string, offset: number, signal: AbortSignal): Promise<SourceAnswer> {
     if (performance.now() < (this.#unreachable.get(host) ?? 0)) throw new Error('could not be reached a moment ago');
     let isConnected = false;

@@ -1,7 +1,7 @@
 import type { FileHandle } from 'node:fs/promises';
 import { pieceBytes } from './blob.ts';
 
-/** Up to `end` or the end of the file. `memory`: see `Blob.read`. */
+/** Reads up to `end` or the end of the file. For `memory`, see `Blob.read`. */
 export async function* readFile(file: FileHandle, start: number, end: number, memory?: Buffer): AsyncGenerator<Buffer> {
   for (let at = start; at < end; ) {
     const piece = memory ?? Buffer.allocUnsafe(Math.min(pieceBytes, end - at));

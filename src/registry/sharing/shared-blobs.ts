@@ -1,4 +1,4 @@
-/** What this node can give of images, and what it gets from others. Its containerd keeps all of it: nothing is stored here. */
+/** Serves this node's blobs to other nodes, and fetches blobs from them. It stores nothing itself; containerd does. */
 import type { Logger } from '../../lib/logger.ts';
 import type { Blob } from './blob.ts';
 import type { ContentFolder } from './content-folder.ts';
@@ -17,20 +17,26 @@ export class SharedBlobs {
     this.#options = options;
   }
 
-  /** For another node. Undefined: it is not here and not on its way. The caller closes it. */
+  /**
+   * Opens a blob for another node. Returns undefined if it is neither stored nor being downloaded. The caller must
+   * close it.
+   */
   async offer(digest: string): Promise<Blob | undefined> {
     const { content } = this.#options;
-    // It may have arrived between the two questions.
+    // Check the store again, because the download may have completed between the two lookups.
     return (await content.open(digest)) ?? (await content.openArriving(digest)) ?? content.open(digest);
   }
 
-  /** For this node's containerd, which will read it from `offset` on: from any other node. Undefined: nobody has it. The caller closes it. */
+  /**
+   * Fetches a blob from another node for the local containerd, which will read from `offset`. Returns undefined if no
+   * node has it. The caller must close it.
+   */
   fetch(digest: string, offset?: number): Promise<Blob | undefined> {
     const { peers, logger } = this.#options;
     return Download.begin(digest, peers, logger, offset);
   }
 
-  /** From this node or another. The caller closes it. */
+  /** Opens a blob from this node, or else from another. The caller must close it. */
   async get(digest: string): Promise<Blob | undefined> {
     return (await this.#options.content.open(digest)) ?? this.fetch(digest);
   }

@@ -1,4 +1,4 @@
-/** Blobs between nodes: real files and real connections, the masters played by a list. */
+/** Tests blob sharing between nodes with real files and connections. A list replaces the masters. */
 import { createHash, randomBytes } from 'node:crypto';
 import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { appendFile, mkdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises';
@@ -32,11 +32,11 @@ interface Node {
   readonly name: string;
   readonly blobs: SharedBlobs;
   readonly file: string;
-  /** Where its containerd has what it is receiving. */
+  /** The ingest directory of the node's containerd. */
   readonly ingest: string;
 }
 
-/** Nodes that are each other's peers, in this order; `cut` may change what arrives. */
+/** A set of peer nodes, tried in the order in which they were added. `cut` can tamper with transfers. */
 class Nodes {
   readonly all = new Map<string, Node>();
   readonly asked: string[] = [];
@@ -82,7 +82,7 @@ async function all(blob: Blob | undefined): Promise<Buffer | undefined> {
   }
 }
 
-/** As containerd does with a layer: it lies beside the store until it is whole. */
+/** Downloads a layer like containerd: into the ingest directory first, and into the store once it is complete. */
 async function receive({ blobs, ingest, file }: Node): Promise<void> {
   const blob = (await blobs.fetch(digest))!;
   await mkdir(ingest, { recursive: true });
@@ -234,7 +234,7 @@ it('says what a name stands for only while it is told to, with what containerd n
   });
   expect((await ask('1'))[0]).toBe(404);
   await names.during(`registry.example/team/app@${own}`, own, async () => expect(await ask(own)).toEqual(known));
-  // Of another node that has something else.
+  // The name resolves to a digest for which no node has a valid manifest.
   await nodes.add('b', manifest);
   await names.during('registry.example/team/app:1', digest, async () => expect((await ask('1'))[0]).toBe(404));
 });

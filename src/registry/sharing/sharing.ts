@@ -1,6 +1,6 @@
 /**
- * Images of this node's containerd for other nodes, and theirs for it (docs/use/images.md): what one node has, all have. Everything goes by digest, over the
- * members' own TLS; masters say who has what.
+ * Shares containerd's images between nodes (docs/use/images.md). Blobs are requested by digest over the members' mutual
+ * TLS, and the masters track which node has which blob.
  */
 import type { Logger } from '../../lib/logger.ts';
 import type { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
@@ -15,20 +15,20 @@ import { PeerClient } from './peer-client.ts';
 import { SharedBlobs } from './shared-blobs.ts';
 import { StandIns } from './stand-ins.ts';
 
-/** Images come as several blobs at once; they are told of together. */
+/** An image arrives as several blobs, so changes within this time are reported together. */
 const settleMs = 100;
 
 export interface ImageSharingOptions {
-  /** containerd's data (`/var/lib/containerd`). */
+  /** containerd's data directory (`/var/lib/containerd`). */
   readonly containerdRoot: string;
-  /** Absent: containerd does not ask other nodes; they may ask this one. */
+  /** If absent, containerd does not pull from other nodes, but they can still pull from this one. */
   readonly hosts?: HostsFolderOptions | undefined;
   readonly certificates: ReloadingCertificates;
-  /** Images of other registries that the cluster keeps. Absent: none. */
+  /** The client for the cluster's cache of other registries. If absent, the cache is not used. */
   readonly cache?: CacheClient | undefined;
-  /** Asks the masters. Undefined: no other node has the blob. */
+  /** Queries the masters for a source. Returns undefined if no other node has the blob. */
   readonly find: (digest: string, failed: readonly string[]) => Promise<Source | undefined>;
-  /** All that this node can give, as hexadecimal digests: at the beginning and after every change. */
+  /** Called with the hexadecimal digests of all blobs that this node can serve, at startup and after every change. */
   readonly onContent: (digests: readonly string[]) => void;
   readonly logger: Logger;
 }
@@ -57,7 +57,7 @@ export class ImageSharing {
     this.#blobs = new SharedBlobs({ content: this.#content, peers: this.#cached ?? nodes, logger });
   }
 
-  /** @throws Error when containerd's folder cannot be followed */
+  /** @throws Error if containerd's directory cannot be watched */
   static async start(options: ImageSharingOptions): Promise<ImageSharing> {
     const sharing = new ImageSharing(options);
     await sharing.#content.watch(() => sharing.#tellSoon());
@@ -68,7 +68,7 @@ export class ImageSharing {
     return sharing;
   }
 
-  /** Before containerd pulls an image: what the operator has configured since is to count. */
+  /** Call this before containerd pulls an image, to apply the operator's latest registry configuration. */
   async prepare(): Promise<void> {
     const { hosts, logger } = this.#options;
     if (!hosts || !this.#mirror) return;
@@ -77,7 +77,7 @@ export class ImageSharing {
     );
   }
 
-  /** During `pull` the mirror says what `name` stands for, in place of its registry. */
+  /** While `pull` runs, the mirror resolves `name` to `digest` instead of the registry. */
   during<T>(name: string, digest: string, pull: () => Promise<T>): Promise<T> {
     return this.#names.during(name, digest, async () => {
       await this.prepare();
@@ -85,7 +85,7 @@ export class ImageSharing {
     });
   }
 
-  /** For another node. The caller closes it. */
+  /** Opens a blob for another node. The caller must close it. */
   offer(digest: string): Promise<Blob | undefined> {
     return this.#blobs.offer(digest);
   }

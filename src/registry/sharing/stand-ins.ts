@@ -1,9 +1,12 @@
-/** What names of images stand for while their registry does not answer: only during the pull for which the agent has decided so. */
+/**
+ * The digests to which image names resolve while their registry is unavailable. Each entry lasts only for the pulls for
+ * which the agent set it.
+ */
 
 export class StandIns {
   readonly #digests = new Map<string, { readonly digest: string; pulls: number }>();
 
-  /** `name`: in full, with registry and tag or digest. */
+  /** `name` is the full reference, with registry and tag or digest. */
   async during<T>(name: string, digest: string, pull: () => Promise<T>): Promise<T> {
     const before = this.#digests.get(name);
     const own = before?.digest === digest ? before : { digest, pulls: 0 };
@@ -17,7 +20,7 @@ export class StandIns {
     }
   }
 
-  /** Some pull goes by what is said here. */
+  /** Whether any pull currently relies on these digests. */
   get isNeeded(): boolean {
     return this.#digests.size > 0;
   }

@@ -1,13 +1,16 @@
-/** containerd's `hosts.toml` with one more host, which is asked first. Pure. */
+/** Adds the mirror as the first host of a containerd `hosts.toml`. Pure. */
 
 export interface MirrorHost {
   readonly url: string;
   readonly authorization: string;
-  /** It is also asked what tags stand for. */
+  /** Whether containerd also uses the mirror to resolve tags. */
   readonly resolves: boolean;
 }
 
-/** `text`: as somebody configured the registry; empty: nobody did. A file that is written in a way that leaves no room for tables stays as it is. */
+/**
+ * `text` is the operator's file, or empty. A file that defines `host` in a way that cannot be extended with tables is
+ * returned unchanged.
+ */
 export function withMirror(text: string, { url, authorization, resolves }: MirrorHost): string {
   if (/^\s*(?:host\s*[.=]|["']host["'])/m.test(text)) return text;
   const block = `[host.${JSON.stringify(url)}]
@@ -16,13 +19,17 @@ export function withMirror(text: string, { url, authorization, resolves }: Mirro
 [host.${JSON.stringify(url)}.header]
   Authorization = [${JSON.stringify(authorization)}]
 `;
-  // Tables come after all that is said of the registry itself, and hosts are asked in their order in the file.
+  // Insert before the first host table: tables must follow the top-level keys, and containerd tries hosts in file
+  // order.
   const first = /^[ \t]*\[[ \t]*host[ \t]*[.\]]/m.exec(text)?.index ?? text.length;
   const before = text.slice(0, first);
   return `${before}${before === '' || before.endsWith('\n') ? '' : '\n'}${block}${text.slice(first)}`;
 }
 
-/** For a registry that has only certificates, as Docker names them: `*.crt` of authorities, `NAME.cert` and `NAME.key` of this client. */
+/**
+ * Builds a `hosts.toml` for a registry that has only certificates in Docker's layout: `*.crt` for CAs, and `NAME.cert`
+ * and `NAME.key` for the client.
+ */
 export function fromCertificates(files: readonly string[]): string {
   const authorities = files.filter((name) => name.endsWith('.crt'));
   const clients = files
@@ -36,7 +43,10 @@ export function fromCertificates(files: readonly string[]): string {
   return line('ca', authorities) + line('client', clients);
 }
 
-/** For a registry with an authority of its own. containerd 1.6 reads no file without a host, and asks the server once more after all hosts. */
+/**
+ * Builds a `hosts.toml` for a registry with its own CA. containerd 1.6 requires a host entry, and tries `server` again
+ * after all hosts.
+ */
 export function hostsFile(url: string, caFile: string): string {
   const [server, ca] = [url, caFile].map((text) => JSON.stringify(text));
   return `server = ${server}\nca = ${ca}\n\n[host.${server}]\n  ca = ${ca}\n`;

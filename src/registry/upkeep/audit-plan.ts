@@ -1,4 +1,7 @@
-/** What makes the records agree with the disks, and which files may go. The disks are believed. Pure. */
+/**
+ * Plans the corrections that make the records match the disks, and the files to remove. The disks are authoritative.
+ * Pure.
+ */
 import type { ImageBlob } from '../../api/image-registry/types.ts';
 import type { NodeAddress } from '../blobs/node-store.ts';
 import type { Digest } from '../digest.ts';
@@ -12,9 +15,9 @@ export interface AuditPlan {
   readonly found: { readonly blob: ImageBlob; readonly node: NodeAddress }[];
   /** Copies that are in the record and not on the disk. */
   readonly missing: { readonly blob: ImageBlob; readonly node: NodeAddress }[];
-  /** `others`: of a surplus copy, the nodes that keep the blob. Absent: the blob itself was deleted. */
+  /** For a surplus copy, `others` lists the nodes that keep the blob. It is absent if the blob itself was deleted. */
   readonly remove: { readonly digest: Digest; readonly node: NodeAddress; readonly others?: readonly NodeAddress[] }[];
-  /** Copies of manifests from other epochs whose image the cluster has. */
+  /** Manifest copies from other epochs whose image exists in the cluster. */
   readonly outdated: { readonly id: string; readonly node: NodeAddress }[];
   readonly unrecorded: ReadonlySet<Digest>;
 }

@@ -12,11 +12,11 @@ export interface AuditOptions extends SurveyOptions {
   readonly sync: EpochSync;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** For each node whose disk was read. */
+  /** Called for each node whose disk was read, with its number of unrecorded layers. */
   readonly onUnrecorded?: (node: string, layers: number) => Promise<void>;
 }
 
-/** False: some of it has to be tried again. */
+/** Returns false if some steps must be retried. */
 export async function auditDisks(options: AuditOptions, wantedCopies: number): Promise<boolean> {
   const { catalog, store, sync, logger } = options;
   const survey = await takeSurvey(options);
@@ -46,7 +46,7 @@ export async function auditDisks(options: AuditOptions, wantedCopies: number): P
 async function strikeMissing({ catalog, store, logger }: AuditOptions, { missing }: AuditPlan): Promise<boolean> {
   let isComplete = true;
   for (const [node, own] of Map.groupBy(missing, (one) => one.node)) {
-    // Some may have arrived since the disk was read.
+    // List the node again, because copies may have arrived since the survey.
     const listed = await store.list(node).catch(() => undefined);
     if (!listed) {
       isComplete = false;
@@ -62,7 +62,7 @@ async function strikeMissing({ catalog, store, logger }: AuditOptions, { missing
   return isComplete;
 }
 
-/** A listed file may be damaged, and then the surplus copy is a needed one. */
+/** Verifies the remaining copies, because the surplus copy is still needed if one of them is damaged. */
 async function areIntact({ store }: AuditOptions, nodes: readonly NodeAddress[], digest: Digest): Promise<boolean> {
   const results = await Promise.allSettled(
     nodes.map(async (node) => store.verify?.(node, digest).catch(ifUnsupported)),

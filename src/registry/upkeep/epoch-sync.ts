@@ -10,10 +10,10 @@ import { neededBlobs, neededKey } from './plan.ts';
 const nodesAtOnce = 8;
 const digestsPerRequest = 5_000;
 
-/** What a node has been told. */
+/** The state that has been sent to a node. */
 interface Sent {
   known: Set<Digest>;
-  /** Ids by name. Undefined: not listed yet. */
+  /** Manifest copy IDs by name. Undefined until the node has been listed. */
   manifests?: Map<string, string>;
 }
 
@@ -28,13 +28,13 @@ export class EpochSync {
     this.#options = options;
   }
 
-  /** Starts over from what the disks have. */
+  /** Resets the tracked state to what the disks contain. */
   reset(disks: readonly Disk[]): void {
     const knownOf = ({ blobs }: Disk) => new Set([...blobs.keys()].filter((digest) => blobs.get(digest)?.isKnown));
     this.#sent = new Map(disks.map((disk) => [disk.node.name, { known: knownOf(disk) }]));
   }
 
-  /** False: a node did not answer. */
+  /** Returns false if a node could not be updated. */
   async run(state: RegistryState): Promise<boolean> {
     const { nodes, logger } = this.#options;
     const placed = placeCopies(state);

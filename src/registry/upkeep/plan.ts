@@ -1,16 +1,16 @@
-/** What has to be done so that every blob that is needed has its copies, and no other takes space. Pure. */
+/** Plans how to give every needed blob its number of copies, and which blobs to remove. Pure. */
 import type { Image, ImageBlob } from '../../api/image-registry/types.ts';
 import { liveHolds } from '../holds.ts';
 
 export interface NodeFacts {
   readonly isReady: boolean;
-  /** When that last changed. */
+  /** When `isReady` last changed. */
   readonly sinceMs: number;
 }
 
 export interface Observed {
   readonly blobs: readonly ImageBlob[];
-  /** `NAMESPACE DIGEST` of all blobs that manifests name. */
+  /** The keys `NAMESPACE DIGEST` of all blobs that manifests reference. */
   readonly needed: ReadonlySet<string>;
   readonly nodes: ReadonlyMap<string, NodeFacts>;
   readonly nowMs: number;
@@ -18,15 +18,15 @@ export interface Observed {
 
 export interface Plan {
   readonly remove: readonly ImageBlob[];
-  /** Too few nodes have it. `holders` are those that can give it. */
+  /** Blobs with too few copies. `holders` are the ready nodes that have one. */
   readonly copy: readonly { readonly blob: ImageBlob; readonly holders: readonly string[] }[];
-  /** More nodes have it than need to. */
+  /** Blobs with too many copies. */
   readonly trim: readonly { readonly blob: ImageBlob; readonly keep: readonly string[] }[];
-  /** When to look again although nothing changes. */
+  /** When to plan again even if nothing changes. */
   readonly nextMs: number | undefined;
 }
 
-/** A node that is away for less than this is restarting; its blobs are not copied. */
+/** A node that has been unready for less than this is assumed to be restarting, and its blobs are not re-replicated. */
 export const lostAfterMs = 30_000;
 
 export function neededKey(namespace: string | undefined, digest: string): string {
@@ -66,8 +66,8 @@ export function planUpkeep({ blobs, needed, nodes, nowMs }: Observed, wantedCopi
 }
 
 /**
- * Decides about a file of a needed blob on a node that the blob's record does not name. The file is surplus only when
- * enough other copies were seen on disks. `disks`: digests by ready node; undefined for one that did not answer.
+ * Classifies a copy of a needed blob on a node that the blob's record does not list. It is surplus only if enough other
+ * copies were seen on disks. `disks` maps each ready node to its digests, or to undefined if it did not respond.
  */
 export function judgeUnrecordedCopy(
   { spec }: ImageBlob,

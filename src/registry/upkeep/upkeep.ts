@@ -1,7 +1,7 @@
 /**
- * The leader's part of the registry: blobs get as many copies as they are to have, and blobs that nobody needs are removed, from the cluster's state first and
- * then from disks. So are images of other registries that outgrow their cache. It looks when images, blobs, settings or the readiness of nodes change, and now
- * and then compares what nodes have with what is written of them.
+ * The leader's registry maintenance. It re-replicates blobs, and removes unneeded ones, first from the cluster state
+ * and then from disks. It also evicts cached images that exceed their cache's size. A pass runs when images, blobs,
+ * settings or node readiness change, and a periodic audit compares the disks with the records.
  */
 
 import type { Node } from '../../api/generated/types/core-v1.ts';
@@ -28,15 +28,20 @@ import { auditDisks } from './audit.ts';
 import { EpochSync } from './epoch-sync.ts';
 import { type NodeFacts, neededBlobs, neededKey, type Observed, type Plan, planUpkeep } from './plan.ts';
 
-/** Changes come in groups. */
+/** Changes within this time share one pass. */
 const settleMs = 1_000;
-/** After each look it rests for so many times as long as that took: a large registry under constant pushes keeps no leader busy. */
+/**
+ * After each pass, wait this many times its duration, so that constant pushes to a large registry do not saturate the
+ * leader.
+ */
 const restFactor = 20;
 const maxRestMs = 20_000;
 const retryMs = 10_000;
-/** Between two comparisons with what is on the disks. */
+/** The interval between audits of the disks. */
 const auditMs = 600_000;
-/** An audit connects to every node. Beyond the first few, each node adds this much to the pause between two. */
+/**
+ * An audit connects to every node. Beyond the first few, each node adds this much to the minimum pause between audits.
+ */
 const auditPauseMsPerNode = 100;
 const nodesWithoutPause = 20;
 /** Limits a new leader's first pause. Otherwise leaders that change often would never audit a large cluster. */
@@ -62,13 +67,13 @@ export class Upkeep {
   readonly #events: EventRecorder;
   /** Images whose missing layers have been reported. */
   #incomplete = new Set<string>();
-  /** What each Node's {@link unrecordedLayersAnnotation} says. */
+  /** The current value of each Node's {@link unrecordedLayersAnnotation}. */
   readonly #unrecorded = new Map<string, string | undefined>();
   #isAuditDue = false;
   #cancelTimer: (() => void) | undefined;
   #dueMs = Number.POSITIVE_INFINITY;
   #nextAuditMs = 0;
-  /** When the last audit ended, or this leader began. */
+  /** When the last audit ended, or when this leader started. */
   #auditedMs: number;
   #maxPauseMs = maxFirstPauseMs;
   #restMs = 0;
@@ -90,7 +95,7 @@ export class Upkeep {
     void this.#follow(registryResources.images, look);
     void this.#follow(registryResources.tags, look);
     void this.#follow(registryResources.blobs, (_, isGone) => {
-      // Records also go with their namespace.
+      // Records are also deleted with their namespace, and only an audit then removes the files.
       this.#isAuditDue ||= isGone;
       look();
     });
@@ -102,7 +107,7 @@ export class Upkeep {
       const isReady = !isGone && factsOf(node).isReady;
       if (readiness.get(name) === isReady) return;
       readiness.set(name, isReady);
-      // Its disk may be another one than before.
+      // A node that becomes ready may have a different disk.
       this.#isAuditDue ||= isReady;
       look();
     });
@@ -110,14 +115,14 @@ export class Upkeep {
     look();
   }
 
-  /** One look, and all that follows from it. Resolves with when to look again. */
+  /** Runs one reconciliation pass, and returns the time at which the next is due. */
   async pass(): Promise<number> {
     const { clock, logger } = this.#options;
     const { copies, caches } = await readSettings(this.#options.client);
     await this.#evict(caches);
     const state = await readState(this.#catalog);
     const observed = await this.#observe(state);
-    // First, because copying may take long.
+    // Sync first, because copying may take long.
     const isSynced = await this.#sync.run(state);
     this.#reportMissing(state, observed);
     const plan = planUpkeep(observed, copies, holdMs);
@@ -136,7 +141,7 @@ export class Upkeep {
       ...plan.remove.map((blob) => this.#catalog.removeBlob(blob)),
     ]);
     const hasRemoved = plan.remove.length + plan.trim.length > 0;
-    // In case the clock was set back.
+    // Cap the time, in case the clock was set back.
     this.#nextAuditMs = Math.min(this.#nextAuditMs, clock.nowMs() + Math.max(auditMs, pinMs));
     if (hasRemoved || hasFailed || this.#isAuditDue || clock.nowMs() >= this.#nextAuditMs)
       await this.#auditUnlessPausing(observed.nodes.size);
@@ -162,7 +167,7 @@ export class Upkeep {
     this.#nextAuditMs = clock.nowMs() + (isComplete ? auditMs : pinMs);
   }
 
-  /** Reconciles records with disks (`audit-plan.ts`). False: some of it has to be tried again. */
+  /** Reconciles records with disks (`audit-plan.ts`). Returns false if some steps must be retried. */
   async audit(): Promise<boolean> {
     const { copies } = await readSettings(this.#options.client);
     const onUnrecorded = (node: string, layers: number) => this.#reportUnrecorded(node, layers);
@@ -197,7 +202,7 @@ export class Upkeep {
     }
   }
 
-  /** Images of other registries for which there is no more space. */
+  /** Evicts the cached images that exceed their cache's size limit. */
   async #evict(caches: readonly CacheSettings[]): Promise<void> {
     const { pods, logger } = this.#options;
     const [images, tags, blobs] = await Promise.all([
@@ -246,7 +251,7 @@ export class Upkeep {
         for await (const { type, object } of client.watch(resource, { resourceVersion, lean: true, signal }))
           if (type === 'ERROR') break;
           else if (type !== 'BOOKMARK') onChange(object as T, type === 'DELETED');
-        // What happened between two watches.
+        // Run a pass to cover the changes missed between two watches.
         this.#lookSoon();
       } catch (error) {
         if (!signal.aborted) logger.debug({ reason: (error as Error).message }, 'registry: a watch ended');
@@ -284,7 +289,7 @@ export class Upkeep {
       this.#lookIn(Math.max(settleMs, Math.min(auditMs, nextMs - clock.nowMs())));
     } catch (error) {
       if (signal.aborted) return;
-      // In the first moments of a cluster its kinds are not there yet.
+      // The registry's resource types do not exist yet right after a cluster is created.
       if (isReason(error, 'NotFound')) return this.#lookIn(settleMs);
       logger.warn({ reason: (error as Error).message }, 'registry: upkeep failed and is tried again');
       this.#lookIn(retryMs);
