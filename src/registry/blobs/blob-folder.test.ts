@@ -49,7 +49,7 @@ async function read(digest: string, start: number, end: number): Promise<Buffer>
 const fileOf = (digest: string) => join(path, 'blobs/sha256', digest.slice(7, 9), digest.slice(7));
 
 describe('BlobFolder', () => {
-  it('gives back any part of what came in any pieces, also after a restart in the middle', async () => {
+  it('reads any range of a blob uploaded in random chunks, even with restarts during the upload', async () => {
     const prng = new Prng(7);
     const content = randomBytes(prng, 2 * blockBytes + 777);
     await folder.begin(id);
@@ -68,7 +68,7 @@ describe('BlobFolder', () => {
     }
   });
 
-  it('keeps what came before a connection broke, and says where to go on', async () => {
+  it('keeps the data received before a connection broke, and reports the offset to resume at', async () => {
     await folder.begin(id);
     const broken = (async function* () {
       yield Buffer.from('hello ');
@@ -83,7 +83,7 @@ describe('BlobFolder', () => {
     await folder.commit(id, digestOf('sha256', Buffer.from('hello world')));
   });
 
-  it('makes no blob of what has another digest', async () => {
+  it('rejects an upload whose digest does not match', async () => {
     await folder.begin(id);
     await folder.append(id, 0, pieces(Buffer.from('a')));
     await expect(folder.commit(id, digestOf('sha256', Buffer.from('b')))).rejects.toMatchObject({
@@ -93,7 +93,7 @@ describe('BlobFolder', () => {
     await expect(folder.offset(id)).rejects.toMatchObject({ code: 'BLOB_UPLOAD_UNKNOWN' });
   });
 
-  it('sends no byte of a damaged block, and has the blob no more', async () => {
+  it('sends no byte of a damaged block, and stops serving the blob', async () => {
     const content = randomBytes(new Prng(1), 3 * blockBytes);
     const digest = await store(content);
     const damaged = readFileSync(fileOf(digest));
@@ -110,13 +110,13 @@ describe('BlobFolder', () => {
     expect((await folder.space()).usedBytes).toBe(0);
   });
 
-  it('finds a blob damaged that has another length than it had', async () => {
+  it('detects a blob whose length has changed', async () => {
     const digest = await store(Buffer.from('hello'));
     appendFileSync(fileOf(digest), 'x');
     await expect(read(digest, 0, 5)).rejects.toMatchObject({ code: 'BLOB_UNKNOWN' });
   });
 
-  it('removes a blob once nobody has just asked for it', async () => {
+  it('removes a blob only after its pin has expired', async () => {
     const digest = await store(Buffer.from('hello'));
     expect(await folder.remove(digest)).toBe(false);
     clock.advance(pinMs);
@@ -127,7 +127,7 @@ describe('BlobFolder', () => {
     expect(readdirSync(join(path, 'blobs/sha256', digest.slice(7, 9)))).toEqual([]);
   });
 
-  it('takes the space of an upload back that nobody goes on with', async () => {
+  it('deletes an abandoned upload', async () => {
     await folder.begin(id);
     await folder.append(id, 0, pieces(Buffer.from('hello')));
     const past = new Date(clock.nowMs() - 3_600_000);
@@ -137,7 +137,7 @@ describe('BlobFolder', () => {
     await expect(folder.offset(id)).rejects.toMatchObject({ code: 'BLOB_UPLOAD_UNKNOWN' });
   });
 
-  it('refuses more than it may take', async () => {
+  it('refuses uploads beyond maxBytes', async () => {
     await store(Buffer.alloc(100));
     folder = await open(100);
     await expect(folder.begin(id)).rejects.toMatchObject({ status: 507 });
@@ -145,7 +145,7 @@ describe('BlobFolder', () => {
 });
 
 describe('decodeSums', () => {
-  it('reads what version 1 has written', () => {
+  it('reads a version 1 checksum file', () => {
     // The checksum file of "hello".
     const stored = Buffer.from('5453554d01000000050000000000000086a61036690842f0', 'hex');
     const sums = decodeSums(stored);

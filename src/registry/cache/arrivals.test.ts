@@ -46,7 +46,7 @@ async function all(blob: Blob | undefined): Promise<Buffer> {
   return Buffer.concat(pieces);
 }
 
-it('the registry is asked once for all, and for the rest when it breaks off; nothing stays on the disk', async () => {
+it('downloads once for all readers, resumes after a break, and leaves no file', async () => {
   give = async function* (offset) {
     for await (const piece of whole(offset)) {
       yield piece;
@@ -59,7 +59,7 @@ it('the registry is asked once for all, and for the rest when it breaks off; not
   expect(readdirSync(folder)).toEqual([]);
 });
 
-it('what has another digest in the end is never given whole, and can be had again', async () => {
+it('never delivers a complete blob with a wrong digest, and can retry it', async () => {
   give = async function* (offset) {
     for await (const piece of whole(offset)) yield Buffer.from(piece.map((byte) => byte ^ 1));
   };

@@ -31,19 +31,19 @@ const cache = { registry: 'docker.io', server: '', secret: undefined };
 const gone = (maxBytes: number, ...inUse: string[]) =>
   planEviction(objects, [{ ...cache, maxBytes }], new Set(inUse)).images.map(({ spec }) => spec.digest);
 
-test('what was not used for longest goes, with its platforms, and only as much as has to', () => {
+test('evicts the least recently used images with their platforms, and no more than necessary', () => {
   expect(gone(310)).toEqual([]);
   expect(gone(309)).toEqual(['index', 'part']);
   expect(gone(209)).toEqual(['index', 'part', 'newer']);
 });
 
-test('what a pod uses stays, by whatever name', () => {
+test('keeps an image that a pod uses by tag or by digest', () => {
   expect(gone(210, 'docker.io/library/app:1')).toEqual(['newer']);
   expect(gone(210, 'docker.io/library/app@index')).toEqual(['newer']);
   expect(gone(210, 'part')).toEqual(['newer']);
 });
 
-test('a registry that is cached no more leaves nothing that is not used', () => {
+test('evicts all unused images of a registry that is no longer cached', () => {
   const { images, tags } = planEviction(objects, [], new Set(['newest']));
   expect(images).toHaveLength(3);
   expect(tags).toHaveLength(2);

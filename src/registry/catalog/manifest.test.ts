@@ -4,7 +4,7 @@ import { mediaTypes, readManifest } from './manifest.ts';
 const digest = (letter: string) => `sha256:${letter.repeat(64)}`;
 const read = (manifest: object, type?: string) => readManifest(Buffer.from(JSON.stringify(manifest)), type);
 
-test('what an image has, without layers that are elsewhere', () => {
+test("lists an image's blobs, and does not require layers with their own URLs", () => {
   const layers = [{ digest: digest('b') }, { digest: digest('c'), urls: ['https://example.com/c'] }];
   const facts = read(
     { schemaVersion: 2, config: { mediaType: 'x/config', digest: digest('a') }, layers },
@@ -15,7 +15,7 @@ test('what an image has, without layers that are elsewhere', () => {
   expect(facts.neededBlobs).toEqual([digest('a'), digest('b')]);
 });
 
-test('its own media type counts where the client says nothing of use', () => {
+test('derives the media type from the manifest if the Content-Type is generic or missing', () => {
   expect(read({ mediaType: mediaTypes.index, manifests: [] }, 'application/json').mediaType).toBe(mediaTypes.index);
   expect(read({ manifests: [] }).mediaType).toBe(mediaTypes.index);
 });

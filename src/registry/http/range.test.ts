@@ -13,7 +13,7 @@ test.each([
   ['bytes=0-1,5-6', undefined],
   ['bytes=-', undefined],
   [undefined, undefined],
-])('of 2048 bytes, %s is %j', (header, range) => expect(parseRange(header, 2048)).toEqual(range));
+])('for 2048 bytes, the header %s gives %j', (header, range) => expect(parseRange(header, 2048)).toEqual(range));
 
 test.each([
   ['0-1023', 0],

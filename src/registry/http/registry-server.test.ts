@@ -70,7 +70,7 @@ test('a team at its limit gets 429 while another user is served, and is served a
   await expect.poll(async () => (await ping('system:serviceaccount:team:e')).status).toBe(200);
 });
 
-test('the queue of all users is bounded, and a waiting request runs when a turn is free', async () => {
+test('the queue of all users is bounded, and a waiting request runs when a slot is free', async () => {
   await start({ turnLimits: { running: 1, waitingPerUser: 5, waiting: 1 } });
   const push = stalledPush('a');
   await expect.poll(() => arrived).toBe(1);

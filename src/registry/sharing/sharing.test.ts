@@ -95,7 +95,7 @@ async function receive({ blobs, ingest, file }: Node): Promise<void> {
   await rm(ingest, { recursive: true });
 }
 
-it('what containerd receives without knowing its size is not offered as nothing', async () => {
+it('does not offer an ingest of unknown size as an empty blob', async () => {
   const { blobs, ingest } = await new Nodes().add('a');
   await mkdir(ingest, { recursive: true });
   await writeFile(join(ingest, 'ref'), `k8s.io/1/layer-${digest}`);
@@ -108,7 +108,7 @@ it('what containerd receives without knowing its size is not offered as nothing'
   offered?.close();
 });
 
-it('a source that breaks off is replaced by the next, from where it ended', async () => {
+it('when a source fails, the next one resumes at the same offset', async () => {
   const nodes = new Nodes();
   await nodes.add('a', layer);
   await nodes.add('b', layer);
@@ -125,7 +125,7 @@ it('a source that breaks off is replaced by the next, from where it ended', asyn
   expect(nodes.asked).toEqual(['c a false', 'c b true']);
 });
 
-it('what containerd is receiving goes on to other nodes while more arrives', async () => {
+it('relays a blob to other nodes while containerd is still downloading it', async () => {
   const nodes = new Nodes();
   const second = await nodes.add('b');
   await nodes.add('a', layer);
@@ -154,7 +154,7 @@ it('what containerd is receiving goes on to other nodes while more arrives', asy
   expect((await all(await second.blobs.offer(digest)))?.equals(layer)).toBe(true);
 });
 
-it('when containerd gives up on what it is receiving, those who got it from there go on elsewhere', async () => {
+it('when containerd abandons a download, its readers continue from another node', async () => {
   const nodes = new Nodes();
   const { ingest } = await nodes.add('a');
   await nodes.add('b', layer);
@@ -173,7 +173,7 @@ it('when containerd gives up on what it is receiving, those who got it from ther
   expect(nodes.asked).toEqual(['c a false', 'c b true']);
 });
 
-it('a damaged blob is found before it is given away, also when it was good before, and fetched elsewhere', async () => {
+it('detects a blob that was damaged after verification, so that it is fetched elsewhere', async () => {
   const nodes = new Nodes();
   const a = await nodes.add('a', layer);
   await nodes.add('b', layer);
@@ -185,14 +185,14 @@ it('a damaged blob is found before it is given away, also when it was good befor
   expect(nodes.asked).toEqual(['c a false', 'c b false']);
 });
 
-it('what nobody has is not there, at once', async () => {
+it('returns undefined if no node has the blob', async () => {
   const nodes = new Nodes();
   await nodes.add('a');
   const { blobs } = await nodes.add('b');
   expect(await blobs.fetch(digest)).toBeUndefined();
 });
 
-it('the mirror answers containerd by digest, from an offset, and nobody without its secret', async () => {
+it('the mirror serves blobs by digest and from an offset, and refuses requests without its secret', async () => {
   const nodes = new Nodes();
   await nodes.add('a', layer);
   const { blobs } = await nodes.add('b');
@@ -212,7 +212,7 @@ it('the mirror answers containerd by digest, from an offset, and nobody without 
   expect((await ask('manifests/latest')).status).toBe(404);
 });
 
-it('says what a name stands for only while it is told to, with what containerd needs to know of the manifest', async () => {
+it("the mirror resolves a name only during the designated pull, and returns the manifest's headers", async () => {
   const nodes = new Nodes();
   const manifest = Buffer.from(JSON.stringify({ schemaVersion: 2, manifests: [] }));
   const own = `sha256:${createHash('sha256').update(manifest).digest('hex')}`;
@@ -239,7 +239,7 @@ it('says what a name stands for only while it is told to, with what containerd n
   await names.during('registry.example/team/app:1', digest, async () => expect((await ask('1'))[0]).toBe(404));
 });
 
-it('containerd finds the mirror before what the operator has configured, which holds as it is', async () => {
+it("lists the mirror before the operator's hosts, and preserves their configuration", async () => {
   const [configured, written] = [join(folder, 'configured'), join(folder, 'written')];
   const mirror = { url: 'http://127.0.0.1:5', authorization: 'Bearer x', resolves: false };
   await mkdir(join(configured, 'one.example'), { recursive: true });
