@@ -76,7 +76,7 @@ export class Holdings {
         kind: 'Namespace',
         metadata: { name: namespace },
       });
-      logger.info({ namespace }, 'namespace made for its first image');
+      logger.info({ namespace }, 'created a namespace for its first image');
     } catch (error) {
       if (!isReason(error, 'AlreadyExists')) throw error;
     }
@@ -100,7 +100,9 @@ export class Holdings {
         before && { ...before, nodes: before.nodes.filter((one) => one !== node) };
       this.#options.catalog
         .changeBlob(namespace, spec.digest, without)
-        .catch((error: Error) => this.#options.logger.warn({ reason: error.message }, 'a lost copy was not noted'));
+        .catch((error: Error) =>
+          this.#options.logger.warn({ reason: error.message }, 'cannot record the loss of a blob copy'),
+        );
     };
     return this.blobs.read(spec, start, end, onMissing, signal);
   }

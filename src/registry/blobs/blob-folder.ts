@@ -169,7 +169,7 @@ export class BlobFolder {
       try {
         const found = await upload.digest(algorithmOf(digest));
         if (found !== digest)
-          throw new RegistryError('DIGEST_INVALID', `what came has the digest ${found}, not ${digest}`);
+          throw new RegistryError('DIGEST_INVALID', `the uploaded data has the digest ${found}, not ${digest}`);
         await upload.sync();
         return await this.#turns.run(digest, () => this.#store(file, digest, upload, epoch));
       } finally {
@@ -322,7 +322,8 @@ export class BlobFolder {
     const known = this.#uploads.get(id);
     if (known) return known;
     const upload = await Upload.open(this.#uploadFile(id));
-    if (!upload) throw new RegistryError('BLOB_UPLOAD_UNKNOWN', 'this upload does not exist or is over: begin anew');
+    if (!upload)
+      throw new RegistryError('BLOB_UPLOAD_UNKNOWN', 'this upload does not exist or has ended: start a new one');
     this.#uploads.set(id, upload);
     return upload;
   }
@@ -362,7 +363,7 @@ export class BlobFolder {
   }
 
   #uploadFile(id: string): string {
-    if (!idPattern.test(id)) throw new RegistryError('BLOB_UPLOAD_UNKNOWN', 'this names no upload');
+    if (!idPattern.test(id)) throw new RegistryError('BLOB_UPLOAD_UNKNOWN', 'this is not a valid upload ID');
     return join(this.#uploadsFolder, id);
   }
 

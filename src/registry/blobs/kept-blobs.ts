@@ -109,7 +109,7 @@ export class KeptBlobs {
         names.push(node.name);
       } catch (error) {
         reason = error;
-        logger.warn({ node: node.name, digest, reason: (error as Error).message }, 'a copy of a blob was not made');
+        logger.warn({ node: node.name, digest, reason: (error as Error).message }, 'cannot copy a blob to a node');
       }
     }
     if (names.length < wantedCopies && reason) throw reason;
@@ -155,7 +155,10 @@ export class KeptBlobs {
     const failed = (node: NodeAddress, error: unknown) => {
       reason = error;
       if (error instanceof RegistryError && error.code === 'BLOB_UNKNOWN') onMissing(node.name);
-      logger.warn({ node: node.name, digest, reason: (error as Error).message }, 'a blob is read from another node');
+      logger.warn(
+        { node: node.name, digest, reason: (error as Error).message },
+        'cannot read a blob from a node; trying the next copy',
+      );
     };
     const open = async (at: number): Promise<{ node: NodeAddress; content: AsyncIterable<Buffer> }> => {
       for (let node = holders.shift(); node; node = holders.shift()) {
@@ -224,7 +227,7 @@ export class KeptBlobs {
     const dot = upload.indexOf('.');
     const [node] = dot < 0 ? [] : await this.#addresses([upload.slice(dot + 1)]);
     if (node) return { node, id: upload.slice(0, dot) };
-    throw new RegistryError('BLOB_UPLOAD_UNKNOWN', 'the node of this upload is not ready any more: begin anew');
+    throw new RegistryError('BLOB_UPLOAD_UNKNOWN', 'the node of this upload is no longer ready: start a new upload');
   }
 }
 

@@ -65,7 +65,7 @@ export class NodeServer {
     const { message, code } = error as NodeJS.ErrnoException;
     // Clients often disconnect early once they have the data that they need.
     if (code !== 'ERR_STREAM_PREMATURE_CLOSE' && code !== 'ECONNRESET')
-      this.#options.logger.warn({ reason: message, began }, 'blobs of images: a request failed');
+      this.#options.logger.warn({ reason: message, began }, 'a request for image blobs failed');
     return new RegistryError('UNKNOWN', message);
   }
 

@@ -59,9 +59,9 @@ export class Arrival {
     try {
       isWhole = await this.#receive();
       if (isWhole) this.#file?.finish();
-      else this.#file?.fail(new Error(`the rest of ${digest} cannot be had`));
+      else this.#file?.fail(new Error(`cannot download the rest of ${digest}`));
     } catch (error) {
-      if (!this.#abort.signal.aborted) logger.warn({ err: error, digest }, 'blob of an image not received');
+      if (!this.#abort.signal.aborted) logger.warn({ err: error, digest }, 'cannot download an image blob');
       this.#file?.fail(error as Error);
     }
     this.#begun.resolve(undefined);
@@ -84,7 +84,10 @@ export class Arrival {
         throw new Error(`ended after ${this.#file.writtenBytes} of ${sizeBytes} bytes`);
       } catch (error) {
         if (signal.aborted) throw error;
-        logger.info({ digest, attempt, reason: (error as Error).message }, 'a blob of another registry did not come');
+        logger.info(
+          { digest, attempt, reason: (error as Error).message },
+          'an attempt to download a blob from another registry failed',
+        );
       }
     }
     signal.throwIfAborted();

@@ -128,7 +128,7 @@ export class ImageCache {
     const blob = await this.#receive(name, digest);
     if (blob.sizeBytes <= cache.maxBytes)
       this.#keep(name, digest).catch(({ message: reason }: Error) =>
-        this.#options.logger.warn({ digest, reason }, 'a blob of another registry was not kept'),
+        this.#options.logger.warn({ digest, reason }, 'cannot store a blob from another registry in the cache'),
       );
     return blob;
   }
@@ -192,7 +192,7 @@ export class ImageCache {
       const atMs = Date.parse(known.metadata?.annotations?.[annotations.answered] ?? '');
       this.#options.logger.warn(
         { image: fullName(repository), tag, reason: error.message },
-        'an image is given as its registry last said',
+        'the registry is unavailable: serving the last known digest of the tag',
       );
       return { digest: known.spec.digest, earlier: { atMs: atMs || 0, reason: error.message } };
     }

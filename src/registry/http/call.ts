@@ -59,7 +59,7 @@ export async function whileMoving<T>(
   { request, stalledMs = defaultStalledMs }: Pick<Call, 'request' | 'stalledMs'>,
   work: () => Promise<T>,
 ): Promise<T> {
-  const cutOff = () => void request.destroy(new Error(`nothing has come or gone for ${stalledMs} ms`));
+  const cutOff = () => void request.destroy(new Error(`no data was transferred for ${stalledMs} ms`));
   request.setTimeout(stalledMs, cutOff);
   try {
     return await work();

@@ -39,7 +39,7 @@ export class ContentFolder {
     this.#onChange = onChange;
     await mkdir(this.#folder, { recursive: true });
     this.#watcher = watch(this.#folder, onChange);
-    this.#watcher.on('error', (error) => this.#logger.warn({ err: error }, 'cannot follow the images of this node'));
+    this.#watcher.on('error', (error) => this.#logger.warn({ err: error }, 'cannot watch the images of this node'));
   }
 
   stop(): void {

@@ -121,7 +121,10 @@ export class Download implements Blob {
    */
   #giveUp({ node }: Source, error: Error): void {
     if (this.#isClosed) throw error;
-    this.#logger.info({ node, digest: this.#digest, reason: error.message }, 'another node is asked');
+    this.#logger.info(
+      { node, digest: this.#digest, reason: error.message },
+      'cannot get a blob from a node; trying another source',
+    );
     this.#failed.push(node);
   }
 

@@ -64,7 +64,10 @@ export async function startMirror(
   };
   const server = createServer((request, response) => {
     answer(request, response).catch((error: unknown) => {
-      logger.info({ reason: (error as Error).message, path: request.url }, 'image not given to containerd');
+      logger.info(
+        { reason: (error as Error).message, path: request.url },
+        'cannot serve an image request from containerd',
+      );
       if (response.headersSent) response.destroy();
       else response.writeHead(404).end();
     });

@@ -131,7 +131,7 @@ export class Upkeep {
       this.#copy(one).catch((error: Error) => {
         // The record may name a node that has lost the file, which only an audit corrects.
         hasFailed = true;
-        logger.warn({ digest: one.blob.spec.digest, reason: error.message }, 'a blob was not copied');
+        logger.warn({ digest: one.blob.spec.digest, reason: error.message }, 'cannot copy a blob');
       });
     await Promise.all([
       ...plan.copy.map((one) => this.#copying.run(() => copy(one))),
