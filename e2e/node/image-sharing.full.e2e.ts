@@ -140,7 +140,7 @@ test('the node that gives an image is killed in the middle: the others get the r
   await new Promise((resolve) => setTimeout(resolve, 2_000));
   await cluster.must('kill', 'worker-1');
   await others;
-  expect(incoming.map((file) => readFileSync(file, 'utf8')).join('')).toContain('another node is asked');
+  expect(incoming.map((file) => readFileSync(file, 'utf8')).join('')).toContain('trying another source');
   execFileSync('ip', ['netns', 'exec', namespace, 'tc', 'qdisc', 'del', 'dev', 'eth0', 'root']);
   await cluster.must('up');
 });

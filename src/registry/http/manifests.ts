@@ -51,7 +51,7 @@ async function put(holdings: Holdings, call: RepositoryCall, reference: string):
   const content = await whileMoving(call, () => readManifestContent(request));
   const digest = digestOf(isDigest(reference) ? algorithmOf(reference) : 'sha256', content);
   if (isDigest(reference) && digest !== reference)
-    throw new RegistryError('DIGEST_INVALID', `what came has the digest ${digest}, not ${reference}`);
+    throw new RegistryError('DIGEST_INVALID', `the uploaded manifest has the digest ${digest}, not ${reference}`);
   const facts = readManifest(content, request.headers['content-type']);
   await holdings.push(repository, digest, content, facts, tags);
   answer(call, 201, {
