@@ -53,7 +53,7 @@ export class CloudCalls {
         return answer;
       } catch (error) {
         const failure = error instanceof CloudError ? error : new CloudError(messageOf(error), { cause: error });
-        if (failure.isPassing) this.#rest(failure.retryAfterMs);
+        if (failure.isPassing) this.#backOff(failure.retryAfterMs);
         if (!failure.isPassing || attempt === maxAttempts || this.#signal.aborted) throw failure;
       }
     }
@@ -71,7 +71,7 @@ export class CloudCalls {
     }
   }
 
-  #rest(retryAfterMs: number | undefined): void {
+  #backOff(retryAfterMs: number | undefined): void {
     const pauseMs = retryAfterMs ?? backoffMs(this.#refusals, firstPauseMs, maxPauseMs);
     this.#refusals++;
     this.#nextMs = Math.max(this.#nextMs, this.#clock.monotonicMs() + pauseMs);

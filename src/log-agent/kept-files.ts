@@ -100,7 +100,7 @@ export class KeptFiles {
     for (const path of this.#due) {
       const stats = await stat(path).catch(() => undefined);
       const remove = async (): Promise<void> => {
-        await this.#giveUp(path);
+        await this.#recordGaps(path);
         this.#due.delete(path);
         await rm(path, { force: true });
       };
@@ -126,7 +126,7 @@ export class KeptFiles {
   async #deleteRemoved(log: RemovedLog): Promise<void> {
     const { removed, positions, onDeleted } = this.#options;
     for (const path of await removed.files(log)) {
-      await this.#giveUp(path);
+      await this.#recordGaps(path);
       const key = await keyOf(path);
       if (key !== undefined) positions.forget(key);
     }
@@ -147,7 +147,7 @@ export class KeptFiles {
   }
 
   /** Records a gap for each pipeline that has not sent all of the file. */
-  async #giveUp(path: string): Promise<void> {
+  async #recordGaps(path: string): Promise<void> {
     const { positions, node, onMissing } = this.#options;
     const container = this.#containerOf(path);
     for (const { name, pipeline, shipper } of await this.#missing(path)) {

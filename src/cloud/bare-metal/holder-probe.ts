@@ -66,7 +66,7 @@ export class HolderProbe {
     const asked = holders();
     for (const name of this.#silent) if (!asked.some((node) => node.name === name)) this.#silent.delete(name);
     const answers = await Promise.all(
-      asked.map(async (node) => ({ name: node.name, there: this.#judge(node.name, await isThere(node)) })),
+      asked.map(async (node) => ({ name: node.name, there: this.#countsAsUp(node.name, await isThere(node)) })),
     );
     const nowCutOff = [...(cutOff?.() ?? [])].sort().join();
     let changed = nowCutOff !== this.#cutOff;
@@ -84,7 +84,7 @@ export class HolderProbe {
     if (changed && !this.#options.signal.aborted) onChange();
   }
 
-  #judge(name: string, answer: Answer): boolean {
+  #countsAsUp(name: string, answer: Answer): boolean {
     const nowMs = this.#options.clock.monotonicMs();
     if (answer !== 'refused') {
       this.#refusedSinceMs.delete(name);

@@ -11,7 +11,7 @@ const maxRemembered = 10_000;
 export class News {
   readonly #recorder: EventRecorder;
   readonly #clock: Clock;
-  readonly #told = new Map<string, { readonly text: string; readonly atMs: number }>();
+  readonly #recorded = new Map<string, { readonly text: string; readonly atMs: number }>();
 
   constructor(recorder: EventRecorder, clock: Clock) {
     this.#recorder = recorder;
@@ -22,11 +22,11 @@ export class News {
     const uid = object.metadata?.uid ?? '';
     const text = `${reason} ${message}`;
     const nowMs = this.#clock.monotonicMs();
-    const last = this.#told.get(uid);
+    const last = this.#recorded.get(uid);
     if (last?.text === text && nowMs - last.atMs < repeatMs) return;
-    this.#told.delete(uid);
-    this.#told.set(uid, { text, atMs: nowMs });
-    if (this.#told.size > maxRemembered) this.#told.delete(this.#told.keys().next().value!);
+    this.#recorded.delete(uid);
+    this.#recorded.set(uid, { text, atMs: nowMs });
+    if (this.#recorded.size > maxRemembered) this.#recorded.delete(this.#recorded.keys().next().value!);
     this.#recorder.record(object, 'Normal', reason, message);
   }
 }

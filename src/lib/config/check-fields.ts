@@ -21,7 +21,7 @@ export interface CheckOptions {
 
 type Json = Record<string, unknown>;
 
-const toldAtOnce = 5;
+const maxReportedProblems = 5;
 
 export interface FieldProblem {
   /** The field's path; empty for the whole configuration. */
@@ -38,7 +38,7 @@ export interface FieldProblem {
 export function checkFields(config: unknown, fields: Fields, options: CheckOptions): Json {
   const problems: FieldProblem[] = [];
   const checked = checkValue(config, { type: 'object', fields }, '', problems, options);
-  const told = problems.slice(0, toldAtOnce).map(({ message }) => message);
+  const told = problems.slice(0, maxReportedProblems).map(({ message }) => message);
   if (told.length > 0) throw new ConfigError(`${options.file}: ${told.join('; ')}`);
   return checked as Json;
 }

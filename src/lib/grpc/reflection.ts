@@ -44,9 +44,9 @@ export class ReflectionIndex {
       case 'listServices':
         return { case: 'listServicesResponse', value: { service: this.#services.map((name) => ({ name })) } };
       case 'fileByFilename':
-        return this.#told(this.#files.get(question.value), `file "${question.value}"`);
+        return this.#fileResponse(this.#files.get(question.value), `file "${question.value}"`);
       case 'fileContainingSymbol':
-        return this.#told(this.#fileOf(question.value), `symbol "${question.value}"`);
+        return this.#fileResponse(this.#fileOf(question.value), `symbol "${question.value}"`);
       case 'allExtensionNumbersOfType': {
         const baseTypeName = question.value;
         if (!this.#fileOf(baseTypeName)) return failure(grpcStatus.notFound, `unknown type "${baseTypeName}"`);
@@ -66,7 +66,7 @@ export class ReflectionIndex {
   }
 
   /** Builds a response with the file and its transitive imports. */
-  #told(file: FileDescriptorProto | undefined, what: string): ReflectionAnswer {
+  #fileResponse(file: FileDescriptorProto | undefined, what: string): ReflectionAnswer {
     if (!file) return failure(grpcStatus.notFound, `unknown ${what}`);
     const found = new Set<FileDescriptorProto>();
     const collect = (one: FileDescriptorProto | undefined) => {

@@ -76,7 +76,7 @@ export class Call extends ServerStream {
   #neededBytes = 0;
   #request: Uint8Array | undefined;
   #paused = false;
-  #toldHalfClosed = false;
+  #notifiedHalfClosed = false;
   #inbox: Uint8Array[] = [];
   #uncredited = 0;
   #received = 0;
@@ -167,7 +167,7 @@ export class Call extends ServerStream {
   #deliverAll(): void {
     while (!this.#isHeldBack && !this.ended && this.#inbox.length > 0) this.#deliver(this.#inbox.shift()!);
     this.#credit();
-    if (this.remoteEnded) this.#tellHalfClosed();
+    if (this.remoteEnded) this.#notifyHalfClosed();
   }
 
   /** Whether delivery is paused. A client that does not read its responses gets no further requests processed. */
@@ -203,7 +203,7 @@ export class Call extends ServerStream {
     this.remoteEnded = true;
     if (this.ending) return;
     if (this.#partial) this.fail(grpcStatus.internal, 'the request ended in the middle of a message');
-    else if (this.#method.kind === 'stream') this.#tellHalfClosed();
+    else if (this.#method.kind === 'stream') this.#notifyHalfClosed();
     else if (this.#transport.mayStart(this)) this.start();
   }
 
@@ -228,9 +228,9 @@ export class Call extends ServerStream {
   }
 
   /** Calls `onHalfClose` once, after the last message was delivered. */
-  #tellHalfClosed(): void {
-    if (this.#isHeldBack || this.ended || this.#toldHalfClosed || this.#inbox.length > 0) return;
-    this.#toldHalfClosed = true;
+  #notifyHalfClosed(): void {
+    if (this.#isHeldBack || this.ended || this.#notifiedHalfClosed || this.#inbox.length > 0) return;
+    this.#notifiedHalfClosed = true;
     this.onHalfClose?.();
   }
 

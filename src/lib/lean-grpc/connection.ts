@@ -331,7 +331,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
         if (!(flags & flag.ack)) this.#settings(buffer, start, end);
         break;
       case frameType.ping:
-        if (!(flags & flag.ack) && this.#mayAsk()) {
+        if (!(flags & flag.ack) && this.#admitControlFrame()) {
           // Clients ping with nearly every call to measure bandwidth, so the ack is sent together with the call's
           // response.
           this.#out.ping(buffer.subarray(start, end), true);
@@ -501,7 +501,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
   }
 
   #settings(buffer: Buffer, start: number, end: number): void {
-    if (!this.#mayAsk()) return;
+    if (!this.#admitControlFrame()) return;
     for (let position = start; position < end; position += settingBytes) {
       const id = buffer.readUInt16BE(position);
       const value = buffer.readUInt32BE(position + 2);
@@ -658,7 +658,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
    * Limits frames that require an ack, since they cost the client nothing. Sending a response resets the count, because
    * clients measure bandwidth with a ping whenever data arrives.
    */
-  #mayAsk(): boolean {
+  #admitControlFrame(): boolean {
     if (++this.#controlFrames <= maxControlFrames) return true;
     this.#goAway(errorCode.calm, 'too many pings');
     return false;

@@ -1,4 +1,4 @@
-const shelfBytes = 64 * 1024;
+const slabBytes = 64 * 1024;
 /** Buffers larger than this fraction of a slab get their own allocation. */
 const maxPart = 1 / 4;
 
@@ -7,7 +7,7 @@ const maxPart = 1 / 4;
  * keeps its whole pool alive. Here only consecutive copies share memory.
  */
 export class BufferArena {
-  #shelf = Buffer.alloc(0);
+  #slab = Buffer.alloc(0);
   #used = 0;
 
   put(bytes: Uint8Array): Buffer {
@@ -19,16 +19,16 @@ export class BufferArena {
 
   /** `fill` writes at most `length` bytes at the start of `target`, and returns the number written. */
   write(length: number, fill: (target: Buffer) => number): Buffer {
-    if (length > shelfBytes * maxPart) {
+    if (length > slabBytes * maxPart) {
       const own = Buffer.allocUnsafeSlow(length);
       return own.subarray(0, fill(own));
     }
-    if (this.#used + length > this.#shelf.length) {
-      this.#shelf = Buffer.allocUnsafeSlow(shelfBytes);
+    if (this.#used + length > this.#slab.length) {
+      this.#slab = Buffer.allocUnsafeSlow(slabBytes);
       this.#used = 0;
     }
     const begin = this.#used;
-    this.#used += fill(this.#shelf.subarray(begin, begin + length));
-    return this.#shelf.subarray(begin, this.#used);
+    this.#used += fill(this.#slab.subarray(begin, begin + length));
+    return this.#slab.subarray(begin, this.#used);
   }
 }

@@ -37,7 +37,7 @@ export class RefusalLog {
   /** An additional check that {@link admitClient} applies after certificate validation. */
   readonly screen: ScreenClient | undefined;
   readonly #logger: Log;
-  readonly #toldMs = new Map<string, number>();
+  readonly #loggedMs = new Map<string, number>();
 
   constructor(logger: Log, screen?: ScreenClient) {
     this.#logger = logger;
@@ -46,12 +46,12 @@ export class RefusalLog {
 
   /** Logs that this server refused a client. `problem` is the text from {@link clientProblem}. */
   refused(address: string | undefined, problem: string): void {
-    this.#tell(address, problem, 'refused a client');
+    this.#logOnce(address, problem, 'refused a client');
   }
 
   /** Logs that a client rejected this server's certificate. */
   wasRefused(address: string | undefined, problem: string): void {
-    this.#tell(address, problem, 'a client does not accept the certificate of this server');
+    this.#logOnce(address, problem, 'a client does not accept the certificate of this server');
   }
 
   /** Handles `tlsClientError`. Logs only certificate alerts, not port scans or broken connections. */
@@ -62,12 +62,12 @@ export class RefusalLog {
     if (alert) this.wasRefused(address, `it says "${alert.toLowerCase()}"`);
   }
 
-  #tell(address: string | undefined, problem: string, message: string): void {
+  #logOnce(address: string | undefined, problem: string, message: string): void {
     const key = `${address} ${message} ${withoutTime(problem)}`;
     const nowMs = performance.now();
-    if (nowMs - (this.#toldMs.get(key) ?? Number.NEGATIVE_INFINITY) < repeatMs) return;
-    if (this.#toldMs.size >= maxRemembered) this.#toldMs.clear();
-    this.#toldMs.set(key, nowMs);
+    if (nowMs - (this.#loggedMs.get(key) ?? Number.NEGATIVE_INFINITY) < repeatMs) return;
+    if (this.#loggedMs.size >= maxRemembered) this.#loggedMs.clear();
+    this.#loggedMs.set(key, nowMs);
     this.#logger.warn({ client: address, reason: problem }, message);
   }
 }

@@ -59,7 +59,7 @@ export class LogQueue {
   remove(name: string): void {
     const entry = this.#entries.get(name);
     if (!entry) return;
-    this.#rest(entry);
+    this.#stopWatching(entry);
     this.#entries.delete(name);
     this.#byLog.delete(entry.log);
     this.#ready = this.#ready.filter((one) => one !== entry);
@@ -107,7 +107,7 @@ export class LogQueue {
   }
 
   close(): void {
-    for (const entry of this.#entries.values()) this.#rest(entry);
+    for (const entry of this.#entries.values()) this.#stopWatching(entry);
   }
 
   #await(entry: Entry, hadSomething: boolean): void {
@@ -164,7 +164,7 @@ export class LogQueue {
     });
   }
 
-  #rest(entry: Entry): void {
+  #stopWatching(entry: Entry): void {
     entry.cancelTimer?.();
     entry.cancelTimer = undefined;
     entry.watcher?.close();

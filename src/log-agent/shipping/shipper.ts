@@ -51,9 +51,9 @@ export class Shipper {
   readonly #patience = new Patience(sendTimeoutMs);
   readonly #done: Promise<void>;
   /** The files whose gap records are in a pending batch. */
-  readonly #toldGaps = new Set<string>();
+  readonly #batchedGaps = new Set<string>();
   /** Tasks that wait until no batch is in flight. */
-  #still: { readonly work: () => Promise<void>; readonly resolve: () => void }[] = [];
+  #idleTasks: { readonly work: () => Promise<void>; readonly resolve: () => void }[] = [];
   #endPause: (() => void) | undefined;
   #loggedProblem: string | undefined;
 
@@ -78,7 +78,7 @@ export class Shipper {
   /** Runs `work` while no batch is in flight or buffered. Reading then resumes from the saved positions. */
   whileStill(work: () => Promise<void>): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#still.push({ work: () => work().catch(reject), resolve });
+      this.#idleTasks.push({ work: () => work().catch(reject), resolve });
       this.#queue.interrupt();
       this.#endPause?.();
     });
@@ -114,8 +114,8 @@ export class Shipper {
     let next = this.#fill();
     while (!signal.aborted) {
       const batch = await next;
-      if (this.#still.length > 0) {
-        await this.#beStill();
+      if (this.#idleTasks.length > 0) {
+        await this.#runIdleTasks();
         next = this.#fill();
         continue;
       }
@@ -123,18 +123,18 @@ export class Shipper {
       const isOver = await this.#deliver(batch);
       if (!isOver) {
         await next;
-        await this.#beStill();
+        await this.#runIdleTasks();
         next = this.#fill();
       }
     }
     await next;
-    for (const { resolve } of this.#still.splice(0)) resolve();
+    for (const { resolve } of this.#idleTasks.splice(0)) resolve();
   }
 
-  async #beStill(): Promise<void> {
+  async #runIdleTasks(): Promise<void> {
     this.#queue.rewind();
-    this.#toldGaps.clear();
-    for (const { work, resolve } of this.#still.splice(0)) {
+    this.#batchedGaps.clear();
+    for (const { work, resolve } of this.#idleTasks.splice(0)) {
       await work();
       resolve();
     }
@@ -145,7 +145,7 @@ export class Shipper {
     const batch: Batch = { records: [], marks: new Map() };
     let bytes = 0;
     this.#addGaps(batch);
-    while (!this.#abort.signal.aborted && this.#still.length === 0) {
+    while (!this.#abort.signal.aborted && this.#idleTasks.length === 0) {
       const isFull = bytes >= maxBatchBytes || batch.records.length >= maxBatchRecords;
       const log = isFull ? undefined : this.#queue.take();
       if (!log) {
@@ -170,8 +170,8 @@ export class Shipper {
   #addGaps(batch: Batch): void {
     const { positions, pipeline } = this.#options;
     for (const [file, gap] of positions.gaps(pipeline)) {
-      if (this.#toldGaps.has(file)) continue;
-      this.#toldGaps.add(file);
+      if (this.#batchedGaps.has(file)) continue;
+      this.#batchedGaps.add(file);
       batch.records.push(gapRecord(file, gap));
       batch.marks.set(file, undefined);
     }
@@ -207,7 +207,7 @@ export class Shipper {
         if (details?.again) rest = details.again.flatMap((place) => rest[place] ?? []);
         const askedMs = Math.min(details?.retryAfterMs ?? 0, maxAskedPauseMs);
         await this.#pause(askedMs > 0 ? askedMs : Math.min(firstRetryMs * 2 ** Math.min(failures, 10), maxRetryMs));
-        if (signal.aborted || this.#still.length > 0) return false;
+        if (signal.aborted || this.#idleTasks.length > 0) return false;
       } finally {
         cancel();
       }
@@ -215,7 +215,7 @@ export class Shipper {
     // Count refusals only now: an abandoned batch is read again, and its refused events would count twice.
     if (refused.count > 0) onRefused(refused.count, refused.problem);
     positions.set(pipeline, marks);
-    for (const [file, position] of marks) if (!position) this.#toldGaps.delete(file);
+    for (const [file, position] of marks) if (!position) this.#batchedGaps.delete(file);
     return true;
   }
 
@@ -231,7 +231,7 @@ export class Shipper {
   }
 
   #pause(durationMs: number): Promise<void> {
-    if (this.#still.length > 0 || this.#abort.signal.aborted) return Promise.resolve();
+    if (this.#idleTasks.length > 0 || this.#abort.signal.aborted) return Promise.resolve();
     return new Promise((resolve) => {
       const cancel = this.#options.clock.setTimer(durationMs, () => this.#endPause?.());
       this.#endPause = () => {

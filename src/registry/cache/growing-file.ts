@@ -13,7 +13,7 @@ export class GrowingFile {
   #written = 0;
   #isWhole = false;
   #failure: Error | undefined;
-  #news = Promise.withResolvers<void>();
+  #changed = Promise.withResolvers<void>();
 
   private constructor(file: FileHandle, sizeBytes: number) {
     this.#file = file;
@@ -38,19 +38,19 @@ export class GrowingFile {
       done += bytesWritten;
     }
     this.#written += piece.length;
-    this.#tell();
+    this.#notify();
   }
 
   /** Marks the content as complete and verified. */
   finish(): void {
     this.#isWhole = true;
-    this.#tell();
+    this.#notify();
   }
 
   /** Marks the download as failed. */
   fail(error: Error): void {
     this.#failure = error;
-    this.#tell();
+    this.#notify();
   }
 
   /**
@@ -68,7 +68,7 @@ export class GrowingFile {
         }
       } else {
         if (this.#failure) throw this.#failure;
-        await this.#news.promise;
+        await this.#changed.promise;
       }
     }
   }
@@ -77,9 +77,9 @@ export class GrowingFile {
     await this.#file.close();
   }
 
-  #tell(): void {
-    const { resolve } = this.#news;
-    this.#news = Promise.withResolvers<void>();
+  #notify(): void {
+    const { resolve } = this.#changed;
+    this.#changed = Promise.withResolvers<void>();
     resolve();
   }
 }

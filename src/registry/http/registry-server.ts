@@ -135,7 +135,7 @@ export class RegistryServer {
     // Drain the unread body, so that it does not block the connection.
     request.resume();
     if (signal.aborted) return;
-    const told = this.#told(error, request);
+    const told = this.#toRegistryError(error, request);
     if (response.headersSent) {
       // Close the connection, so that the client sees an incomplete response and retries.
       response.destroy();
@@ -145,7 +145,7 @@ export class RegistryServer {
     answer({ response }, told.status, { ...told.headers, 'content-type': 'application/json' }, told.toBody());
   }
 
-  #told(error: unknown, { url, method }: IncomingMessage): RegistryError {
+  #toRegistryError(error: unknown, { url, method }: IncomingMessage): RegistryError {
     if (error instanceof RegistryError) return error;
     const { message } = error as Error;
     if (error instanceof ApiError) {

@@ -91,12 +91,12 @@ async function* follow(
 class Changes {
   readonly #watcher: FSWatcher | undefined;
   readonly #timer: NodeJS.Timeout;
-  #news = Promise.withResolvers<void>();
+  #changed = Promise.withResolvers<void>();
 
   constructor(path: string) {
     const tell = () => {
-      const { resolve } = this.#news;
-      this.#news = Promise.withResolvers<void>();
+      const { resolve } = this.#changed;
+      this.#changed = Promise.withResolvers<void>();
       resolve();
     };
     this.#timer = setInterval(tell, pollMs).unref();
@@ -109,12 +109,12 @@ class Changes {
 
   /** Resolves at the next change. */
   get next(): Promise<void> {
-    return this.#news.promise;
+    return this.#changed.promise;
   }
 
   close(): void {
     clearInterval(this.#timer);
     this.#watcher?.close();
-    this.#news.resolve();
+    this.#changed.resolve();
   }
 }

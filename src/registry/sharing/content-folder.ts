@@ -51,7 +51,7 @@ export class ContentFolder {
     const names = (await readdir(this.#folder)).filter((name) => digestPattern.test(`sha256:${name}`));
     const before = this.#listed;
     this.#listed = new Set(names);
-    if (before) for (const name of names) if (!before.has(name)) await this.#believe(name);
+    if (before) for (const name of names) if (!before.has(name)) await this.#trust(name);
     return names.filter((name) => !this.#damaged.has(name));
   }
 
@@ -99,7 +99,7 @@ export class ContentFolder {
    * Trusts a blob that containerd has stored since the last listing. If its file times change later, it is verified
    * again.
    */
-  async #believe(name: string): Promise<void> {
+  async #trust(name: string): Promise<void> {
     const state = await stat(join(this.#folder, name)).catch(() => undefined);
     if (state && !this.#checked.has(name)) this.#remember(name, signatureOf(state), Promise.resolve(true));
   }

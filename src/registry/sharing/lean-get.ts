@@ -56,7 +56,7 @@ class Transfer {
   #left: number | undefined;
   #isPaused = false;
   #failure: Error | undefined;
-  #news = Promise.withResolvers<void>();
+  #changed = Promise.withResolvers<void>();
 
   constructor({ tls, host, port, path, headers, signal, ...limits }: LeanRequest) {
     const memory = Buffer.allocUnsafe(readBytes);
@@ -118,7 +118,7 @@ class Transfer {
     }
     if (this.#left === 0) {
       if (this.#filled > 0) this.#next();
-      this.#tell();
+      this.#notify();
       this.#socket.destroy();
     }
     this.#isPaused = this.#free.length === 0;
@@ -151,7 +151,7 @@ class Transfer {
     this.#full.push(this.#current.subarray(0, this.#filled));
     this.#filled = 0;
     this.#current = this.#free.pop() ?? Buffer.allocUnsafe(bufferBytes);
-    this.#tell();
+    this.#notify();
   }
 
   async *#body(): AsyncGenerator<Buffer> {
@@ -165,7 +165,7 @@ class Transfer {
           this.#isPaused = false;
         } else if (this.#left === 0) return;
         else if (this.#failure) throw this.#failure;
-        else await this.#news.promise;
+        else await this.#changed.promise;
       }
     } finally {
       this.#socket.destroy();
@@ -176,13 +176,13 @@ class Transfer {
     if (this.#failure || this.#left === 0) return;
     this.#failure = error;
     this.#head.reject(error);
-    this.#tell();
+    this.#notify();
     this.#socket.destroy();
   }
 
-  #tell(): void {
-    const { resolve } = this.#news;
-    this.#news = Promise.withResolvers<void>();
+  #notify(): void {
+    const { resolve } = this.#changed;
+    this.#changed = Promise.withResolvers<void>();
     resolve();
   }
 }

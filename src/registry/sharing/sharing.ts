@@ -60,11 +60,11 @@ export class ImageSharing {
   /** @throws Error if containerd's directory cannot be watched */
   static async start(options: ImageSharingOptions): Promise<ImageSharing> {
     const sharing = new ImageSharing(options);
-    await sharing.#content.watch(() => sharing.#tellSoon());
+    await sharing.#content.watch(() => sharing.#reportSoon());
     const onAsked: CachedSources['remember'] = (...asked) => sharing.#cached?.remember(...asked);
     if (options.hosts) sharing.#mirror = await startMirror(sharing.#blobs, sharing.#names, options.logger, onAsked);
     await sharing.prepare();
-    await sharing.#tell();
+    await sharing.#report();
     return sharing;
   }
 
@@ -98,14 +98,14 @@ export class ImageSharing {
     this.#peers.close();
   }
 
-  #tellSoon(): void {
+  #reportSoon(): void {
     this.#timer ??= setTimeout(() => {
       this.#timer = undefined;
-      void this.#tell();
+      void this.#report();
     }, settleMs);
   }
 
-  async #tell(): Promise<void> {
+  async #report(): Promise<void> {
     try {
       const digests = await this.#content.list();
       if (!this.#isStopped) this.#options.onContent(digests);

@@ -11,7 +11,7 @@ import { type HttpConfig, headersOf, userAgent } from './config.ts';
 import { retryAfterMs } from './retry-after.ts';
 
 const maxAnswerBytes = 64 << 20;
-const toldCharacters = 300;
+const maxExcerptBytes = 300;
 /** The retry delay after errors that need an operator to fix credentials, permissions or the URL. */
 const misconfiguredPauseMs = 30_000;
 const compress = promisify(gzip);
@@ -32,7 +32,7 @@ export function isSuccess({ status }: HttpAnswer): boolean {
 
 /** The start of a reply's body, on one line. */
 export function excerptOf(body: Buffer): string {
-  return body.toString('utf8', 0, toldCharacters).replace(/\s+/g, ' ').trim();
+  return body.toString('utf8', 0, maxExcerptBytes).replace(/\s+/g, ' ').trim();
 }
 
 export class HttpSender {
