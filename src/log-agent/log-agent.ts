@@ -373,8 +373,10 @@ export class LogAgent {
 
   /** Discovers the logs that already exist on disk. */
   async #find(): Promise<void> {
-    const { logsRoot, dataDir, podOf } = this.#options;
-    for (const removed of await this.#removed.list()) {
+    const { logsRoot, dataDir, podOf, logger } = this.#options;
+    const warn = (directory: string, err: unknown) =>
+      logger.warn({ directory, err }, "cannot read a deleted pod's logs; their unsent lines are not shipped");
+    for (const removed of await this.#removed.list(warn)) {
       this.files.addRemoved(removed);
       for (const container of await foldersIn(removed.folder)) {
         const folder = join(removed.folder, container);

@@ -16,6 +16,8 @@ export interface RemovedLog {
   readonly sizeBytes: number;
 }
 
+type OnUnreadable = (folder: string, error: unknown) => void;
+
 export class RemovedLogs {
   readonly #root: string;
 
@@ -35,10 +37,10 @@ export class RemovedLogs {
     return { folder: target, pod, removedAtMs: nowMs, sizeBytes: await sizeOf(target) };
   }
 
-  /** Lists the removed logs on disk, including those left by earlier agent processes. */
-  async list(): Promise<RemovedLog[]> {
+  /** Lists the removed logs on disk, including those left by earlier agent processes. Unreadable ones are skipped. */
+  async list(onUnreadable?: OnUnreadable): Promise<RemovedLog[]> {
     const names = await readdir(this.#root).catch(() => []);
-    const found = await Promise.all(names.map((name) => this.#read(join(this.#root, name))));
+    const found = await Promise.all(names.map((name) => this.#read(join(this.#root, name), onUnreadable)));
     return found.filter((one) => one !== undefined);
   }
 
@@ -51,13 +53,16 @@ export class RemovedLogs {
     return logsBelow(folder);
   }
 
-  async #read(folder: string): Promise<RemovedLog | undefined> {
+  async #read(folder: string, onUnreadable: OnUnreadable | undefined): Promise<RemovedLog | undefined> {
     try {
       const { pod, removedAtMs } = JSON.parse(await readFile(join(folder, podFile), 'utf8')) as RemovedLog;
       return { folder, pod, removedAtMs, sizeBytes: await sizeOf(folder) };
-    } catch {
-      // Without a readable pod.json, the logs cannot be attributed to a pod.
-      await rm(folder, { recursive: true, force: true });
+    } catch (error) {
+      onUnreadable?.(folder, error);
+      // Without a valid pod.json, the logs belong to no known pod. Any other error may be gone at the next start.
+      const { code, path } = error as NodeJS.ErrnoException;
+      if (error instanceof SyntaxError || (code === 'ENOENT' && path === join(folder, podFile)))
+        await rm(folder, { recursive: true, force: true });
       return undefined;
     }
   }
