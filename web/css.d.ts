@@ -1,4 +1,4 @@
-/** Style sheets of packages come as text. */
+/** Style sheets from packages are imported as text. */
 declare module '*.css' {
   const text: string;
   export default text;

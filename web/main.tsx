@@ -1,4 +1,4 @@
-/** The dashboard: finds out who is here and what there is, then shows the page that the address names. */
+/** The dashboard's entry point: loads the session and the served kinds, and then shows the page for the current URL. */
 import { effect, signal } from '@preact/signals';
 import { hydrate, render } from 'preact';
 import { isNobody } from './api/call.ts';
@@ -15,7 +15,7 @@ import { SignIn } from './pages/sign-in.tsx';
 import { Shell } from './parts/shell.tsx';
 import { followLinks, go, route } from './route.ts';
 
-/** Why there is nothing to see yet. */
+/** The error that prevents the dashboard from starting, or an empty string. */
 const problem = signal('');
 const isReady = signal(false);
 const isTrying = signal(false);
@@ -26,11 +26,11 @@ async function begin(): Promise<void> {
   const answer = takeAnswer();
   const enter = code ? () => signIn({ code }) : answer && (() => signInWith(answer));
   const refusal = enter ? await untilAnswered(enter).then(() => '', messageOf) : '';
-  // All at once: none needs the answer of another.
+  // Send these requests in parallel, because none depends on another.
   forgetRights();
   const places = new Set(['', route.value.namespace]);
   const isKnown = Promise.all([untilAnswered(findKinds), ...[...places].map(findRights)]);
-  // Whether there is anybody says the session.
+  // Avoid an unhandled rejection: the session request below reports whether the user is signed in.
   isKnown.catch(() => undefined);
   try {
     await untilAnswered(findSession);
@@ -55,7 +55,7 @@ async function untilAnswered(ask: () => Promise<void>): Promise<void> {
   problem.value = '';
 }
 
-/** Who may not see all of them begins with the first that is theirs. */
+/** A user who cannot see all namespaces starts in their first one. */
 function showOwnNamespace(): void {
   const current = route.value;
   const [first] = namespaces.value;
@@ -84,7 +84,7 @@ function App() {
 followLinks();
 keepSignedIn();
 guardDrafts();
-// Rights in a namespace are asked for when it is first looked at.
+// Load the permissions for a namespace when the user first opens it.
 effect(() => {
   const { namespace } = route.value;
   if (isReady.value && namespace) void findRights(namespace);
@@ -94,11 +94,11 @@ if (answers) {
   learn(location.href, answers);
   isReady.value = true;
   hydrate(<App />, document.body);
-  // What nobody has asked for by then is old when somebody does.
+  // Drop the embedded responses that the first render did not use, because they would be stale later.
   setTimeout(keepSentAlong, 0, {});
 } else {
   void begin();
-  // Until there is something to say, the page stays as it came.
+  // Keep the server's markup until there is something to render.
   const stop = effect(() => {
     if (isReady.value || isNobody.value || problem.value) queueMicrotask(start);
   });
@@ -109,7 +109,7 @@ if (answers) {
   }
 }
 
-/** Those that came with the page, unless somebody is about to sign in anew. */
+/** Returns the API responses embedded in the page, unless the URL has a sign-in code that may change the user. */
 function takeAnswers(): Answers | undefined {
   const block = document.getElementById('sent-along');
   block?.remove();

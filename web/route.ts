@@ -1,10 +1,11 @@
 /**
- * The address holds the whole view, so that a link shows what its sender saw.
+ * The URL holds the whole state of a view, so that a shared link shows the same view.
  *
- *   /ui/                                                     the cluster at a glance
- *   /ui/cluster                                              the masters and nodes themselves
+ *   /ui/                                   the overview
+ *   /ui/cluster                            masters and nodes
  *   /ui/list/deployments.apps?namespace=a&find=web&labels=app%3Dx&sort=-Age
- *   /ui/object/deployments.apps/a/web                        /ui/object/pods/a/web-1?tab=logs&find=error
+ *   /ui/object/deployments.apps/a/web
+ *   /ui/object/pods/a/web-1?tab=logs&find=error
  */
 import { signal } from '@preact/signals';
 
@@ -20,22 +21,22 @@ export interface ObjectRoute {
   readonly kind: string;
   readonly namespace: string;
   readonly name: string;
-  /** `id` of a tab. Absent: the object at a glance. */
+  /** The `id` of the open tab. If absent, the object's overview is shown. */
   readonly tab?: string;
-  /** How the tab is set, by names of its own. */
+  /** The tab's own settings. */
   readonly options?: Readonly<Record<string, string>>;
 }
 
 export interface ListRoute {
   readonly page: 'list';
   readonly kind: string;
-  /** Empty: all of them. */
+  /** An empty string selects all namespaces. */
   readonly namespace: string;
-  /** In names and cells. */
+  /** The text to search for in names and cells. */
   readonly find: string;
   /** A label selector. */
   readonly labels: string;
-  /** Name of a column, with `-` before it from the greatest down. Empty: by name. */
+  /** The column to sort by, with a leading `-` for descending order. An empty string sorts by name. */
   readonly sort: string;
 }
 
@@ -84,7 +85,7 @@ function decode(part: string): string {
 
 export const route = signal<Route>({ page: 'overview', namespace: '' });
 
-/** `replace`: what is only refined makes no step back of its own. */
+/** Navigates to a route. With `replace`, as for a change of filters, no history entry is added. */
 export function go(next: Route, replace = false): void {
   const address = formatRoute(next);
   if (replace) history.replaceState(null, '', address);
@@ -92,7 +93,10 @@ export function go(next: Route, replace = false): void {
   route.value = next;
 }
 
-/** Links are links: they open in new tabs, and a plain click stays in this page. */
+/**
+ * Handles plain clicks on internal links without a page load. Modified clicks keep the browser's behavior, such as
+ * opening a new tab.
+ */
 export function followLinks(): void {
   const read = () => {
     route.value = parseRoute(location.href);

@@ -1,4 +1,4 @@
-/** What can be done to an object from its page. Each action is a file here, and a line in `all.ts`. */
+/** An action on an object's page. Each action has a file in this directory and an entry in `all.ts`. */
 import type { ComponentType } from 'preact';
 import { type Kind, pathOf } from '../api/kinds.ts';
 import type { KubernetesObject } from '../api/object.ts';
@@ -9,11 +9,11 @@ export interface Target {
 }
 
 export interface Action {
-  /** On its button, and in the palette. */
+  /** The label on the action's button and in the command palette. */
   readonly title: string;
-  /** Whether it makes sense for this object as it is, and this user may. */
+  /** Whether the action applies to the object's current state, and the user is allowed to perform it. */
   readonly isOffered: (target: Target) => boolean;
-  /** Open from the first moment. Calls `onClose` when it has closed. */
+  /** The action's dialog, which opens as soon as it is mounted. It calls `onClose` after it closes. */
   readonly Dialog: ComponentType<ActionProps>;
 }
 

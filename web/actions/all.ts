@@ -1,4 +1,4 @@
-/** In the order of their buttons. */
+/** All actions, in the order of their buttons. */
 import type { Action } from './action.ts';
 import { cordon, uncordon } from './cordon.tsx';
 import { remove } from './delete.tsx';

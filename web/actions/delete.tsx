@@ -20,7 +20,7 @@ function Delete({ kind, object, onClose }: ActionProps) {
   const isOrphaning = useSignal(false);
   const isNamespace = kind.id === 'namespaces';
   const [owner] = ownerReferences;
-  // With the uid: another of the same name may have come meanwhile.
+  // The UID precondition protects a new object that has been created with the same name meanwhile.
   const body = { propagationPolicy: isOrphaning.value ? 'Orphan' : 'Background', preconditions: { uid } };
 
   useEffect(() => {

@@ -51,7 +51,7 @@ function Drain({ kind, object, onClose }: ActionProps) {
     const { signal } = ending.current;
     const look = async () => {
       fates.value = planDrain(await podsOn(name, signal));
-      // What a budget keeps is known before anything is done.
+      // Use dry-run evictions to show which pods a disruption budget blocks before the user confirms.
       for (const fate of fates.value.filter(({ type }) => type === 'goes')) {
         if (phase.value !== 'asks') return;
         const reason = await evict(fate.pod, true, signal);

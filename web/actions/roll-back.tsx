@@ -13,7 +13,7 @@ import { EditConfirmation } from '../parts/edit-confirmation.tsx';
 import { cellText } from '../text/now.ts';
 import type { Action, ActionProps } from './action.ts';
 
-/** What keeps the earlier templates. */
+/** For each workload kind, the kind that stores its earlier pod templates. */
 const keepers: Readonly<Record<string, string>> = {
   'deployments.apps': 'replicasets.apps',
   'statefulsets.apps': 'controllerrevisions.apps',
@@ -39,7 +39,7 @@ function RollBack({ kind, object, onClose }: ActionProps) {
   useEffect(() => {
     reach(() => getJson<{ items: KubernetesObject[] }>(pathOf(kindById(keepers[kind.id]!)!, namespace))).then(
       ({ items }) => {
-        // The latest is what it is.
+        // Omit the revision that matches the current template.
         revisions.value = revisionsOf(object, items).filter(({ template }) => !sameValue(template, spec.template));
         chosen.value = revisions.value[0];
       },

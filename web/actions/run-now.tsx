@@ -33,10 +33,10 @@ function RunNow({ kind, object, onClose }: ActionProps) {
   );
 }
 
-/** Names of jobs are at most this long, so that their pods' labels can hold them. */
+/** The maximum length of a Job's name, which must fit in a label of its pods. */
 const maxNameLength = 63;
 
-/** As `kubectl create job --from` makes it. */
+/** Builds a Job from a CronJob, as `kubectl create job --from` does. */
 export function jobOf({ metadata, spec }: KubernetesObject, apiVersion: string, nowMs: number) {
   const { name, uid = '' } = metadata;
   const template = Object(Object(spec).jobTemplate);

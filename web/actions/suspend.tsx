@@ -11,7 +11,7 @@ const texts: Readonly<Record<string, readonly [suspend: string, resume: string]>
   'jobs.batch': ['Running pods are terminated. New pods start when you resume the Job.', 'The Job starts its pods.'],
 };
 const maySuspend = ({ kind, object }: Target) => kind.id in texts && may('patch', kind, object.metadata);
-/** What has ended cannot be held up. */
+/** Whether the Job has completed, in which case it cannot be suspended. */
 const isOver = ({ object }: Target) => 'completionTime' in Object(object.status);
 
 export const suspend: Action = {

@@ -16,7 +16,7 @@ export const undo: Action = {
   Dialog: Undo,
 };
 
-/** Takes one change back, and leaves what others have changed since then. */
+/** Reverts one change, and keeps the changes that were made after it. */
 function Undo({ kind, object, onClose }: ActionProps) {
   const { name } = object.metadata;
   const found = useSignal<readonly EarlierChange[] | undefined>(undefined);

@@ -1,4 +1,4 @@
-/** Who else decides how many pods something has. */
+/** Finds the HorizontalPodAutoscaler that controls a workload's replicas. */
 import { getJson } from './call.ts';
 import { type Kind, kindById, pathOf } from './kinds.ts';
 import type { KubernetesObject } from './object.ts';
@@ -8,7 +8,7 @@ import { mayList } from './rights.ts';
 const id = 'horizontalpodautoscalers.autoscaling';
 
 export interface Autoscaler {
-  /** Of its own page. */
+  /** The autoscaler's `Kind.id`, for the link to its page. */
   readonly kind: string;
   readonly name: string;
   readonly least: number;
@@ -24,7 +24,7 @@ interface Found {
   };
 }
 
-/** Undefined: nobody, as far as this user may see. */
+/** Returns undefined if the workload has no autoscaler that this user may see. */
 export async function findAutoscaler(
   { group, kind }: Kind,
   { metadata }: KubernetesObject,

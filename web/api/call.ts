@@ -1,18 +1,18 @@
-/** Requests to the server that this page came from. The browser adds who is signed in. */
+/** Sends requests to the server that served this page. The browser adds the session's credentials. */
 import { signal } from '@preact/signals';
 import { takeSentAlong } from './sent-along.ts';
 
 export interface Cause {
   readonly reason?: string;
-  /** `spec.template.spec.containers[0].image` */
+  /** A field path, such as `spec.template.spec.containers[0].image`. */
   readonly field?: string;
   readonly message?: string;
 }
 
-/** An answer that is not what was asked for, in the server's words. */
+/** An error response, with the server's message. */
 export class Failure extends Error {
   readonly status: number;
-  /** Which fields it is about, where the server says it. */
+  /** The fields that caused the error, if the server names them. */
   readonly causes: readonly Cause[];
 
   constructor(status: number, message: string, causes: readonly Cause[] = []) {
@@ -21,7 +21,7 @@ export class Failure extends Error {
     this.causes = causes;
   }
 
-  /** Asking again would change nothing. */
+  /** Whether retrying the request is pointless. */
   get isFinal(): boolean {
     return this.status >= 400 && this.status < 500 && this.status !== 408 && this.status !== 429;
   }
@@ -30,22 +30,22 @@ export class Failure extends Error {
 export interface CallOptions {
   readonly method?: string;
   readonly body?: unknown;
-  /** Of the body. */
+  /** The content type of the body. */
   readonly type?: string;
   readonly accept?: string;
   readonly signal?: AbortSignal;
 }
 
-/** The server does not know us, or not any more. */
+/** Whether the user is unauthenticated: the server has returned a 401. */
 export const isNobody = signal(false);
 
-/** What can be done when the server does not know us; true: ask again. */
+/** Tries to restore the session after a 401. If `attempt` returns true, the request is retried. */
 export const recovery = { attempt: async () => false };
 
-/** The last request found nobody. */
+/** Whether the last request failed to reach the server. */
 export const isCutOff = signal(false);
 
-/** @throws Failure, or TypeError when nobody answers */
+/** @throws Failure for an error response, or TypeError if the server is unreachable */
 export async function call(path: string, options: CallOptions = {}): Promise<Response> {
   const response = await ask(path, options);
   return response.status === 401 && (await recovery.attempt()) ? accept(await ask(path, options)) : accept(response);
@@ -73,7 +73,7 @@ async function accept(response: Response): Promise<Response> {
   throw new Failure(response.status, message ?? `${response.status} ${response.statusText}`, details?.causes);
 }
 
-/** @throws as {@link call} */
+/** @throws the same errors as {@link call} */
 export async function getJson<T>(path: string, options?: CallOptions): Promise<T> {
   const sentAlong = options?.method === undefined ? takeSentAlong<T>(path) : undefined;
   return sentAlong ?? ((await call(path, options)).json() as Promise<T>);
@@ -84,7 +84,7 @@ interface Status {
   readonly details?: { readonly causes?: readonly Cause[] };
 }
 
-/** Nothing, if it is no Status of Kubernetes. */
+/** Parses a Kubernetes Status. Returns an empty object if the text is not JSON. */
 function statusIn(text: string): Status {
   try {
     return Object(JSON.parse(text));

@@ -1,4 +1,4 @@
-/** Writes. Each can be tried first: the server then judges it with all that it has, and keeps nothing. */
+/** Sends writes. Each can first be sent as a dry run, which the server validates fully but does not store. */
 import { call, type Failure } from './call.ts';
 import type { KubernetesObject } from './object.ts';
 import { reach } from './persist.ts';
@@ -7,22 +7,22 @@ export interface Change {
   readonly method: 'POST' | 'PATCH' | 'DELETE';
   readonly path: string;
   readonly body?: unknown;
-  /** Of the body; plain JSON where it is absent. */
+  /** The patch type of the body. If absent, the body is plain JSON. */
   readonly type?: keyof typeof patchTypes;
 }
 
 const patchTypes = {
-  /** RFC 7396: what is there takes the place of what was, null removes. */
+  /** RFC 7396: fields in the patch replace existing ones, and null removes a field. */
   merge: 'application/merge-patch+json',
   /** RFC 6902. */
   json: 'application/json-patch+json',
-  /** Knows Kubernetes' lists by their keys; not for custom resources. */
+  /** Merges lists by their keys. Custom resources do not support it. */
   strategic: 'application/strategic-merge-patch+json',
 } as const;
 
 export interface Answer {
   readonly object: KubernetesObject;
-  /** What the server thinks of it, although it takes it. */
+  /** The warnings that the server returned for an accepted write. */
   readonly warnings: readonly string[];
 }
 
@@ -31,12 +31,17 @@ export interface ChangeOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** A connection that breaks, as when a master dies, is tried again: what had been done by then is not done twice. @throws Failure */
+/**
+ * Sends the change, and retries if the connection breaks, as when a master dies. A create or delete that had already
+ * succeeded counts as successful.
+ *
+ * @throws Failure
+ */
 export async function make(change: Change, { isTrial = false, signal }: ChangeOptions = {}): Promise<Answer> {
   const { method, path, type } = change;
   // Kubernetes ignores the query's options for a DELETE that has a body.
   const body = method === 'DELETE' && isTrial ? { ...Object(change.body), dryRun: ['All'] } : change.body;
-  // Nobody else has a say in who manages the fields that people change here.
+  // All changes from the dashboard use the same field manager.
   const query = new URLSearchParams({ fieldManager: 'trimast-ui', ...(isTrial && { dryRun: 'All' }) });
   let tries = 0;
   const send = () => {
@@ -57,11 +62,11 @@ export async function make(change: Change, { isTrial = false, signal }: ChangeOp
 }
 
 const notFound = 404;
-/** Of what is to be made: it is there already. */
+/** The status for creating an object that already exists. */
 const conflict = 409;
 const nameIn = (body: unknown) => encodeURIComponent(Object(body).metadata?.name ?? '');
 
-/** `299 - "text", 299 - "text"` */
+/** Parses a Warning header of the form `299 - "text", 299 - "text"`. */
 export function readWarnings(header: string): string[] {
   return [...header.matchAll(/\d{3} \S+ "((?:[^"\\]|\\.)*)"/g)].map(([, text = '']) => text.replace(/\\(.)/g, '$1'));
 }

@@ -1,4 +1,4 @@
-/** What the first page tells: the masters, the nodes with what they have, use and have promised, and pods that are not well. */
+/** The data of the overview page: the masters, each node's capacity, usage and requests, and unhealthy pods. */
 import { getJson } from './call.ts';
 import { mayGetPath } from './rights.ts';
 
@@ -13,18 +13,18 @@ export interface Master {
   readonly problem?: string;
 }
 
-/** Cores, bytes or pods. */
+/** A node's capacity and use of one resource, in cores, bytes or pods. */
 export interface Room {
   readonly of: number;
-  /** By pods. Absent: this user may not see them. */
+  /** The sum of the pods' requests. Absent if the user may not list pods. */
   readonly requested?: number;
-  /** Absent: nobody has measured it. */
+  /** The measured usage. Absent if there is no measurement. */
   readonly used?: number;
 }
 
 export interface NodeRoom {
   readonly name: string;
-  /** Empty: it is ready. */
+  /** Why the node is not ready. Empty if it is ready. */
   readonly problem: string;
   readonly isCordoned: boolean;
   readonly cpu: Room;
@@ -42,7 +42,7 @@ export interface UnhealthyPod {
 }
 
 export interface Glance {
-  /** The fullest of them first. Absent: this user may not see them. */
+  /** The nodes, fullest first. Absent if the user may not list nodes. */
   readonly nodes?: readonly NodeRoom[];
   readonly nodeCount?: number;
   readonly pods?: readonly UnhealthyPod[];
@@ -56,7 +56,7 @@ export interface SeenMasters {
 
 export const maySeeMasters = () => mayGetPath(mastersPath);
 
-/** Undefined: this user may not see them. */
+/** Returns undefined if the user may not see the masters. */
 export async function findMasters(): Promise<readonly Master[] | undefined> {
   if (!maySeeMasters()) return undefined;
   return (await getJson<SeenMasters>(mastersPath)).masters;

@@ -1,11 +1,11 @@
-/** What the masters tell of themselves, and of certificates and backups. */
+/** Fetches the state of the masters, certificates and backups. */
 import { getJson } from './call.ts';
 import type { Master } from './cluster.ts';
 import { mayGetPath } from './rights.ts';
 import { session } from './session.ts';
 
 export interface DescribedMaster extends Master {
-  /** Entries of the log. Absent: nobody can tell. */
+  /** The number of log entries by which the master lags. Absent if unknown. */
   readonly behind?: number;
   readonly beganMs?: number;
   readonly machine?: {
@@ -16,12 +16,12 @@ export interface DescribedMaster extends Master {
   readonly stateBytes?: number;
 }
 
-/** One master's time at the head. */
+/** A period in which one master was the leader. */
 export interface Reign {
   readonly term: number;
   readonly name: string;
   readonly fromMs: number;
-  /** Absent: it still leads. */
+  /** Absent while the master is still the leader. */
   readonly untilMs?: number;
 }
 
@@ -33,10 +33,10 @@ export interface Backups {
 }
 
 export interface ControlPlane {
-  /** By the master's clock, as all times in it. */
+  /** The current time on the master's clock, which all times in this response use. */
   readonly nowMs: number;
   readonly masters: readonly DescribedMaster[];
-  /** Nothing is known of before `sinceMs`. */
+  /** The leadership history, which is known only from `sinceMs` on. */
   readonly leaders: { readonly sinceMs: number; readonly reigns: readonly Reign[] };
   readonly backups: Backups;
 }
@@ -58,12 +58,12 @@ export interface Certificates {
   readonly nowMs: number;
   readonly authorities: readonly (Certificate & { readonly signs: boolean })[];
   readonly members: readonly (Certificate & { readonly kind: string })[];
-  /** Members of which nobody has heard what they have. */
+  /** The members whose certificates are unknown. */
   readonly unknown: readonly string[];
   readonly change?: { readonly step: string; readonly waitingFor: readonly string[] };
 }
 
-/** As the masters' own rule is. */
+/** Mirrors the masters' authorization rule for this endpoint. */
 export const maySeeCertificates = () => session.value?.groups.includes('system:masters') ?? false;
 
 /** @throws Failure */

@@ -6,7 +6,8 @@ import { kindByName, pathOf } from './kinds.ts';
 const notFound = 404;
 
 /**
- * One after the other, as later ones may need earlier ones. `made`: has the places of those that exist by now, so that another try goes on where this one ended.
+ * Creates the objects in order, because later ones may depend on earlier ones. `made` collects the indexes of the
+ * created objects, so that a retry resumes where this call failed.
  *
  * @throws Error that names the object
  */
@@ -24,7 +25,7 @@ export async function createAll(
       answers.push(await make({ method: 'POST', path: placeOf(object, namespace), body: object }, options));
       if (!options.isTrial) made.add(index);
     } catch (error) {
-      // Its namespace may be one of those before it, which are only tried as well.
+      // In a dry run, the object's namespace may be an earlier object of this list, which was not really created.
       if (options.isTrial && objects.length > 1 && error instanceof Failure && error.status === notFound) continue;
       const text = `${kindName} ${metadata.name ?? ''}: ${(error as Error).message}`;
       throw error instanceof Failure

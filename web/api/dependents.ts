@@ -1,4 +1,4 @@
-/** What goes along when an object is deleted. */
+/** Counts the objects that are deleted together with an object. */
 import { getJson } from './call.ts';
 import { type Kind, kinds, pathOf } from './kinds.ts';
 import type { KubernetesObject } from './object.ts';
@@ -9,7 +9,7 @@ import type { Metadata } from './table.ts';
 export interface Amount {
   readonly kind: Kind;
   readonly count: number;
-  /** More may be there than were looked at. */
+  /** Whether `count` is a lower bound, because the list was truncated. */
   readonly isLeast: boolean;
 }
 
@@ -19,12 +19,16 @@ interface MetadataList {
 }
 
 const accept = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1';
-/** Of each kind, so many are asked who owns them. */
+/** The most objects per kind whose owners are checked. */
 const maxOwned = 5_000;
-/** They go by themselves, or with the object that they are about. */
+/** These kinds are not counted, because they expire or disappear with the object that they describe. */
 const ignored = new Set(['events', 'events.events.k8s.io', 'pods.metrics.k8s.io']);
 
-/** Only what this user may see. @throws Failure, if a kind cannot be looked at */
+/**
+ * Counts only the objects that this user may list.
+ *
+ * @throws Failure if listing a kind fails
+ */
 export async function findDependents(kind: Kind, object: KubernetesObject): Promise<Amount[]> {
   const { name, namespace = '', uid = '' } = object.metadata;
   if (kind.id === 'namespaces') return countContents(name);
@@ -64,7 +68,10 @@ async function countAll(counted: readonly Kind[], namespace: string): Promise<Am
 const list = (kind: Kind, namespace: string, limit: number) =>
   reach(() => getJson<MetadataList>(`${pathOf(kind, namespace)}?limit=${limit}`, { accept }));
 
-/** How many of each list belong to `uid`, or to what belongs to it. Who has other owners as well stays. */
+/**
+ * Counts the objects in each list that `uid` owns, directly or indirectly. An object with another surviving owner is
+ * not counted.
+ */
 export function ownedBy(uid: string, lists: readonly (readonly Metadata[])[]): number[] {
   const going = new Set([uid]);
   for (let before = 0; before < going.size; ) {

@@ -1,20 +1,24 @@
-/** Asks pods to leave, as disruption budgets allow it, and waits until they have left. */
+/** Evicts pods as their disruption budgets allow, and waits until they are gone. */
 import { Failure, getJson } from './call.ts';
 import { make } from './change.ts';
 import { kindById, pathOf } from './kinds.ts';
 import type { KubernetesObject } from './object.ts';
 import { pause } from './persist.ts';
 
-/** What keeps a pod, or that it has left. */
+/** A pod's eviction state: requested, gone, or blocked with a reason. */
 export type Progress = 'asked' | 'gone' | { readonly waits: string };
 
 const retryMs = 2_000;
-/** At a time. */
+/** The most evictions in progress at once. */
 const maxAsked = 6;
 const tooMany = 429;
 const notFound = 404;
 
-/** Why the pod may not leave at this moment; empty, if it may. @throws Failure where no waiting helps */
+/**
+ * Requests an eviction. Returns why it is currently blocked, or an empty string if it was accepted.
+ *
+ * @throws Failure for errors that waiting will not resolve
+ */
 export async function evict(pod: KubernetesObject, isTrial = false, signal?: AbortSignal): Promise<string> {
   const { name, namespace = '', uid } = pod.metadata;
   const body = {
@@ -35,7 +39,10 @@ export async function evict(pod: KubernetesObject, isTrial = false, signal?: Abo
   }
 }
 
-/** Ends when all have left, or with the signal. A pod that cannot be asked waits with the reason. */
+/**
+ * Resolves when all pods are gone or the signal aborts. A pod whose eviction fails is reported as waiting, with the
+ * reason.
+ */
 export async function evictAll(
   pods: readonly KubernetesObject[],
   onProgress: (uid: string, progress: Progress) => void,
@@ -50,7 +57,7 @@ export async function evictAll(
       const progress = await tell(pod, signal);
       if (signal.aborted) return;
       onProgress(pod.metadata.uid!, progress);
-      // Others may leave before it.
+      // Requeue the pod at the end, so that it does not hold up the others.
       if (progress !== 'gone') waiting.push(pod);
     }
   });

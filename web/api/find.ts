@@ -1,8 +1,8 @@
-/** Objects of any kind by a part of their name, as far as this user may list them. */
+/** Searches objects of all kinds that the user may list, by a substring of their name. */
 import { getJson } from './call.ts';
 
 export interface FoundObject {
-  /** As in `Kind.id`. */
+  /** The object's `Kind.id`. */
   readonly kind: string;
   readonly namespace: string;
   readonly name: string;

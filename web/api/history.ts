@@ -1,4 +1,4 @@
-/** What an object was, as far back as the server's history goes: some minutes. */
+/** Reads earlier versions of objects from the server's watch history, which covers a few minutes. */
 import { Failure, getJson } from './call.ts';
 import { type Kind, pathOf } from './kinds.ts';
 import type { KubernetesObject } from './object.ts';
@@ -7,7 +7,7 @@ import { openWatch } from './watch-events.ts';
 
 const expired = 410;
 
-/** The latest first, which is `object` itself. */
+/** Returns the object's versions, newest first. The first is `object` itself. */
 export async function findVersions(
   kind: Kind,
   object: KubernetesObject,
@@ -26,19 +26,19 @@ export async function findVersions(
     return found;
   };
   if (Number(latest) <= 1) return [object];
-  // Nothing has happened to it since then.
+  // If the object is older than the history, it has only its current version.
   const versions = await fromOldest((from) => (Number(from) < Number(latest) ? follow(from) : [object]));
   const beforeFirst = String(Number(versions[0]?.metadata.resourceVersion) - 1);
   const path = pathWith({ resourceVersion: beforeFirst, resourceVersionMatch: 'Exact' });
   const { items } = await getJson<{ items: KubernetesObject[] }>(path, { signal }).catch(() => ({ items: [] }));
-  // In a list, only the list says what its items are.
+  // The items of a list have no `apiVersion` or `kind`, so add them.
   const { apiVersion, kind: kindName } = object as KubernetesObject & { apiVersion?: string; kind?: string };
   return [...items.map((item) => ({ apiVersion, kind: kindName, ...item })), ...versions]
     .filter(({ metadata }) => metadata.uid === uid)
     .reverse();
 }
 
-/** `follow` gets the first revision of which the server still tells what has happened since. */
+/** Calls `follow` with the oldest revision from which the server can still start a watch. */
 async function fromOldest<T>(follow: (from: string) => Promise<T> | T): Promise<T> {
   try {
     return await follow('1');
@@ -49,13 +49,14 @@ async function fromOldest<T>(follow: (from: string) => Promise<T> | T): Promise<
   }
 }
 
-/** As long as a server has to tell of its history. */
+/** How long the watch stays open to replay the history. */
 const tellingSeconds = 3;
 const maxDeleted = 100;
 
 /**
- * What people may want back: objects of a kind that are gone, each as it last was, the latest first. `onFound` is called whenever there is another one. Those that
- * a controller had made are left out: it makes others. Resolves when the history has been told.
+ * Finds recently deleted objects of a kind, each in its last state, newest first. `onFound` is called whenever the list
+ * changes. Objects with a controller are omitted, because the controller replaces them. Resolves when the history has
+ * been replayed.
  */
 export async function findDeleted(
   kind: Kind,
@@ -77,7 +78,7 @@ export async function findDeleted(
   });
 }
 
-/** `too old resource version: 1 (560)`: 560 is the first that is not. */
+/** Extracts the oldest available revision from an error: 560 in `too old resource version: 1 (560)`. */
 export function oldestIn(message: string): string | undefined {
   return /\((\d+)\)$/.exec(message)?.[1];
 }

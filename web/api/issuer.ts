@@ -1,29 +1,40 @@
-/** Signing in at an OpenID Connect provider, and staying signed in: the session is renewed before its token ends. */
+/** Signs in through an OpenID Connect provider, and renews the session before its token expires. */
 import { go, parseRoute } from '../route.ts';
 import { call, Failure, getJson, recovery } from './call.ts';
 import { findSession, session } from './session.ts';
 
 const path = '/ui/issuers';
 const sessionPath = '/ui/session';
-/** Set while this browser has a session that can be renewed, so that nobody else asks for that. */
+/** A localStorage key that is set while this browser has a renewable session. Without it, no renewal is attempted. */
 const renewableKey = 'trimast-renewable';
 const placeKey = 'trimast-place';
-/** After a failure that may pass. */
+/** The retry delay after a transient failure. */
 const againMs = 10_000;
 
-/** Where one can sign in. @throws Failure */
+/**
+ * Returns the issuers at which a user can sign in.
+ *
+ * @throws Failure
+ */
 export async function findIssuers(): Promise<readonly string[]> {
   return (await getJson<{ issuers: string[] }>(path)).issuers;
 }
 
-/** Leaves the page. @throws Failure */
+/**
+ * Navigates to the issuer's sign-in page.
+ *
+ * @throws Failure
+ */
 export async function goToIssuer(issuer: string): Promise<void> {
   const { location: next } = await getJson<{ location: string }>(path, { method: 'POST', body: { issuer } });
   sessionStorage.setItem(placeKey, location.pathname + location.search);
   location.assign(next);
 }
 
-/** Takes a provider's answer out of the address, and goes back to the view from which one left. Undefined: there is none. */
+/**
+ * Returns the provider's callback parameters from the URL, and restores the view from before the sign-in. Returns
+ * undefined if this is not a callback.
+ */
 export function takeAnswer(): Record<string, string> | undefined {
   if (location.pathname !== '/ui/signed-in') return undefined;
   const answer = Object.fromEntries(new URLSearchParams(location.search));
@@ -31,7 +42,7 @@ export function takeAnswer(): Record<string, string> | undefined {
   return answer;
 }
 
-/** @throws Failure, also in the provider's words */
+/** @throws Failure, with the provider's message if it rejected the sign-in */
 export async function signInWith({ code, state, error, error_description }: Record<string, string>): Promise<void> {
   if (!code || !state)
     throw new Failure(
@@ -42,12 +53,12 @@ export async function signInWith({ code, state, error, error_description }: Reco
   localStorage.setItem(renewableKey, 'yes');
 }
 
-/** One page at a time: a provider may take each refresh token only once. */
+/** Renews the session. Only one tab does so at a time, because a provider may accept each refresh token only once. */
 async function renew(): Promise<boolean> {
   if (!localStorage.getItem(renewableKey)) return false;
   return navigator.locks.request(renewableKey, async () => {
     try {
-      // Another page may have done it meanwhile.
+      // Another tab may have renewed the session meanwhile.
       const found = await fetch(sessionPath);
       if (found.ok && (await found.json()).renewInMs > 0) return true;
       const answer = await fetch(sessionPath, { method: 'PUT' });
@@ -61,7 +72,7 @@ async function renew(): Promise<boolean> {
 
 let timer: ReturnType<typeof setTimeout> | undefined;
 
-/** Whenever it is known who is signed in: renews in time, and when a request finds nobody, as after a long sleep. */
+/** Renews the session before it expires, and also after a 401, such as when the computer wakes from a long sleep. */
 export function keepSignedIn(): void {
   recovery.attempt = renew;
   session.subscribe((current) => {

@@ -1,9 +1,9 @@
-/** The kinds that the server has, custom resources too, from its discovery documents. */
+/** The kinds that the server serves, including custom resources, from its discovery documents. */
 import { signal } from '@preact/signals';
 import { getJson } from './call.ts';
 
 export interface Kind {
-  /** `deployments.apps`, `pods`: as kubectl takes it, and as addresses have it. */
+  /** The qualified resource name, as kubectl and the dashboard's URLs use it: `deployments.apps`, `pods`. */
   readonly id: string;
   readonly group: string;
   readonly version: string;
@@ -11,7 +11,7 @@ export interface Kind {
   readonly kind: string;
   readonly namespaced: boolean;
   readonly shortNames: readonly string[];
-  /** `scale`, `status`. */
+  /** The subresource names, such as `scale` and `status`. */
   readonly subresources: readonly string[];
 }
 
@@ -47,7 +47,7 @@ export function learnKinds(documents: readonly Discovery[]): void {
   kinds.value = documents.flatMap(readDiscovery);
 }
 
-/** What can be listed, each in the version that the server prefers. */
+/** Returns the kinds that can be listed, each in the server's preferred version. */
 export function readDiscovery({ items = [] }: Discovery): Kind[] {
   const found = new Map<string, Kind>();
   for (const { metadata, versions = [] } of items) {
@@ -70,13 +70,13 @@ export function kindById(id: string): Kind | undefined {
   return kinds.value.find((kind) => kind.id === id);
 }
 
-/** Of a reference such as an owner's: `apps/v1`, `Deployment`. */
+/** Finds the kind of an object reference, such as `apps/v1` and `Deployment`. */
 export function kindByName(apiVersion: string, name: string): Kind | undefined {
   const group = apiVersion.includes('/') ? apiVersion.split('/')[0] : '';
   return kinds.value.find((kind) => kind.group === group && kind.kind === name);
 }
 
-/** Of the collection, or of one object in it. */
+/** Returns the API path of the collection, or of one object in it. */
 export function pathOf({ group, version, resource, namespaced }: Kind, namespace = '', name = ''): string {
   const root = group ? `/apis/${group}/${version}` : `/api/${version}`;
   const scope = namespaced && namespace ? `/namespaces/${encodeURIComponent(namespace)}` : '';

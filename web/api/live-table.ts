@@ -1,7 +1,7 @@
 /**
- * A list that stays true: page after page of the server's rows, and from the first page on one watch. When the connection breaks, as when a master
- * is killed, the watch goes on from the last revision that it knows, and what is shown stays. When the server has forgotten that revision, the list is
- * read anew and takes the place of the old one once it is whole.
+ * A live list. It loads the server's table page by page, and starts a watch after the first page. If the connection
+ * breaks, as when a master is killed, the rows stay on screen and the watch resumes from its last revision. If that
+ * revision has been compacted, the list is read again and replaces the old one once it is complete.
  */
 import { signal } from '@preact/signals';
 import { Failure, getJson } from './call.ts';
@@ -11,21 +11,21 @@ import { seeSentAlong } from './sent-along.ts';
 import { type Column, keyOf, type Metadata, type Row, readRow, type Table, tableAccept } from './table.ts';
 import { openWatch } from './watch-events.ts';
 
-/** The first page is there at once, the others are fewer. */
+/** The first page is small so that it appears at once. Later pages are large so that there are few of them. */
 const firstPageRows = 250;
 const pageRows = 2_000;
-/** Before a watch that has ended goes on. */
+/** The delay before reopening a closed watch. */
 const pauseMs = 100;
-/** Changes that come together are shown together. */
+/** Changes within this interval are rendered together. */
 const showAfterMs = 60;
 const expired = 410;
 
 export interface Source {
-  /** Of the collection. */
+  /** The API path of the collection. */
   readonly path: string;
   readonly labelSelector?: string;
   readonly fieldSelector?: string;
-  /** Of what the selectors let through. */
+  /** An additional client-side filter, applied after the selectors. */
   readonly accepts?: (metadata: Metadata) => boolean;
 }
 
@@ -34,14 +34,14 @@ export type LiveState = 'loading' | 'live' | 'reconnecting' | { readonly failure
 export class LiveTable {
   readonly columns = signal<readonly Column[]>([]);
   readonly state = signal<LiveState>('loading');
-  /** Rows that are still to come. */
+  /** The number of rows that have not been loaded yet. */
   readonly missing = signal(0);
-  /** Counts up whenever {@link rows} has changed. */
+  /** Incremented whenever {@link rows} changes. */
   readonly changes = signal(0);
   readonly #source: Source;
   #shown = new RowSet();
   #timer: ReturnType<typeof setTimeout> | undefined;
-  /** A list is shown as it comes; one that takes its place, once it is whole. */
+  /** The first list is shown while it loads. A later list replaces it only once it is complete. */
   #isFirst = true;
 
   constructor(source: Source) {
@@ -50,7 +50,7 @@ export class LiveTable {
     if (first) this.#begin(first);
   }
 
-  /** Its address. */
+  /** The request path of the first page. */
   get firstPage(): string {
     return this.#pathWith({ limit: String(firstPageRows) });
   }
@@ -59,7 +59,7 @@ export class LiveTable {
     return this.#shown.rows;
   }
 
-  /** Returns what ends it. */
+  /** Starts loading and watching. Returns a function that stops both. */
   start(): () => void {
     const ending = new AbortController();
     void this.#run(ending.signal);
@@ -84,9 +84,9 @@ export class LiveTable {
     }
   }
 
-  /** Ends with a failure only. */
+  /** Lists and watches. It never resolves; it only rejects. */
   async #follow(signal: AbortSignal): Promise<void> {
-    /** Keys of which an event has told more than the pages that are still to come. */
+    /** The keys that watch events have changed. Their rows in the remaining pages are outdated. */
     const changed = new Set<string>();
     const first = await this.#page(signal, firstPageRows);
     const rows = this.#begin(first);
@@ -173,7 +173,7 @@ export class LiveTable {
 
   #show(rows: RowSet): void {
     this.#shown = rows;
-    // Not read: who makes a table while it draws would have to draw again.
+    // Use `peek`: a component that creates a table while it renders would otherwise subscribe and render again.
     this.changes.value = this.changes.peek() + 1;
   }
 

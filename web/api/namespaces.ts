@@ -6,7 +6,7 @@ import { mayList } from './rights.ts';
 import { session } from './session.ts';
 
 export const namespaces = signal<readonly string[]>([]);
-/** False: only the single ones of {@link namespaces}. */
+/** False if the user may not list namespaces, and sees only those in {@link namespaces}. */
 export const seesAll = signal(true);
 
 export const namespacesPath = '/api/v1/namespaces';
@@ -16,13 +16,18 @@ export interface Named {
   readonly items: readonly { readonly metadata: { readonly name: string } }[];
 }
 
-/** After kinds and rights are known. */
+/** Must be called after the kinds and permissions are loaded. */
 export function mayListNamespaces(): boolean {
   const kind = kindById('namespaces');
   return kind !== undefined && mayList(kind, '');
 }
 
-/** After session, kinds and rights are known. Who may see only some namespaces has them at once. @throws Failure */
+/**
+ * Must be called after the session, kinds and permissions are loaded. A user who may not list namespaces gets those of
+ * the session, without a request.
+ *
+ * @throws Failure
+ */
 export async function findNamespaces(): Promise<void> {
   seesAll.value = mayListNamespaces();
   if (seesAll.value) learnNamespaces(await getJson<Named>(namespacesPath, { accept: namespacesAccept }));

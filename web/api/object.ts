@@ -1,4 +1,4 @@
-/** What every Kubernetes object has, as far as this page reads it. */
+/** The fields common to all Kubernetes objects that the dashboard reads. */
 import type { Metadata } from './table.ts';
 
 export interface Condition {
@@ -37,7 +37,7 @@ export interface KubernetesObject {
   readonly status?: { readonly conditions?: readonly Condition[] };
 }
 
-/** Answers may overtake each other. */
+/** Whether `a` is an older version of `b`. Responses can arrive out of order. */
 export function isOlder(a: KubernetesObject, b: KubernetesObject | undefined): boolean {
   return a.metadata.uid === b?.metadata.uid && Number(a.metadata.resourceVersion) < Number(b?.metadata.resourceVersion);
 }

@@ -1,10 +1,14 @@
-/** Asks until there is an answer: connections break when a master dies, and whenever the browser's own network changes. */
+/** Retries requests. Connections break when a master dies, and whenever the browser's network changes. */
 import { Failure } from './call.ts';
 
 const shortestPauseMs = 100;
 const longestPauseMs = 5_000;
 
-/** `onRetry`: told of each failure that another try may mend. @throws what no further try would change */
+/**
+ * Retries until `ask` succeeds. `onRetry` is called for each retryable failure.
+ *
+ * @throws the first error that is not retryable
+ */
 export async function persist<T>(
   ask: () => Promise<T>,
   onRetry: (error: Error) => void = () => undefined,
@@ -21,7 +25,11 @@ export async function persist<T>(
   }
 }
 
-/** Asks until somebody answers, whatever the answer is. For what may be refused for good with any status. @throws Failure */
+/**
+ * Retries until the server responds, with any status. Use it where even a 429 or 5xx may be a permanent rejection.
+ *
+ * @throws Failure
+ */
 export async function reach<T>(ask: () => Promise<T>, signal?: AbortSignal): Promise<T> {
   const answer = await persist(() => ask().catch(failureOf), undefined, signal);
   if (answer instanceof Failure) throw answer;

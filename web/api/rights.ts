@@ -1,4 +1,7 @@
-/** What the user may do, as the server says. What one may not do is not offered. */
+/**
+ * The user's permissions, as the server reports them. The dashboard does not offer actions that the user may not
+ * perform.
+ */
 import { signal } from '@preact/signals';
 import { getJson } from './call.ts';
 import type { Kind } from './kinds.ts';
@@ -19,13 +22,13 @@ export interface Rules {
 
 interface Place {
   readonly namespace?: string | undefined;
-  /** Absent: what has no name yet, or any of them. */
+  /** Absent for an object that has no name yet, or for all objects of the kind. */
   readonly name?: string | undefined;
 }
 
-/** By namespace; {@link everywhere}: in all of them. */
+/** The rules by namespace. Those under {@link everywhere} apply in all namespaces. */
 const rules = signal<Readonly<Record<string, Rules>>>({});
-/** No namespace has this name, so only what counts in the whole cluster is told of it. */
+/** No namespace has this name, so a review of it returns only the cluster-wide rules. */
 const everywhere = '*';
 
 export interface RulesReview {
@@ -39,7 +42,10 @@ export function rightsQuestion(namespace: string): object {
   return { apiVersion: 'authorization.k8s.io/v1', kind: 'SelfSubjectRulesReview', spec };
 }
 
-/** `namespace` empty: the whole cluster. What the server does not tell is not offered. */
+/**
+ * Loads the rules for a namespace, or the cluster-wide ones if `namespace` is empty. If the review fails, nothing is
+ * allowed.
+ */
 export async function findRights(namespace: string): Promise<void> {
   if (knowsRights(namespace)) return;
   const ask = () => getJson<RulesReview>(rightsPath, { method: 'POST', body: rightsQuestion(namespace) });
@@ -50,7 +56,7 @@ export function learnRights(namespace: string, { status }: RulesReview): void {
   rules.value = { ...rules.value, [namespace || everywhere]: status };
 }
 
-/** Of who was here before. */
+/** Forgets the previous user's permissions. */
 export function forgetRights(): void {
   rules.value = {};
 }
@@ -59,13 +65,13 @@ export function knowsRights(namespace: string): boolean {
   return rules.value[namespace || everywhere] !== undefined;
 }
 
-/** In `namespace`, or in all of them where it is empty. */
+/** Whether the user may list the kind in `namespace`, or in all namespaces if it is empty. */
 export function mayList(kind: Kind, namespace: string): boolean {
   if (allows(rules.value[everywhere], 'list', kind)) return true;
   return kind.namespaced && namespace !== '' && allows(rules.value[namespace], 'list', kind);
 }
 
-/** `verb` on the one object, or on a part of it such as `scale`. */
+/** Whether the user may perform `verb` on one object, or on a subresource such as `scale`. */
 export function may(verb: string, kind: Kind, { namespace = '', name }: Place, subresource = ''): boolean {
   const one = { group: kind.group, resource: subresource ? `${kind.resource}/${subresource}` : kind.resource };
   return [everywhere, namespace].some((place) => allows(rules.value[place], verb, one, name));
@@ -79,7 +85,7 @@ export function mayGetPath(path: string): boolean {
   );
 }
 
-/** Without a `name` all of them are meant, for which rights on single names are none. */
+/** Without a `name`, the check is for all objects, so rules with `resourceNames` do not match. */
 export function allows(
   given: Rules | undefined,
   verb: string,

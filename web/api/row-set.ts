@@ -1,4 +1,4 @@
-/** Rows in the order of their keys. A page of a list lands at the end, an event finds its place by halving. */
+/** Rows sorted by key. A list's pages are appended, and a watch event finds its position by binary search. */
 import type { Row } from './table.ts';
 
 export class RowSet {
@@ -19,7 +19,7 @@ export class RowSet {
     if (this.rows[at]?.key === key) this.rows.splice(at, 1);
   }
 
-  /** Of the first row that is not before `key`. */
+  /** Returns the index of the first row whose key is not less than `key`. */
   #find(key: string): number {
     let low = 0;
     let high = this.rows.length;

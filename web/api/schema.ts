@@ -1,4 +1,7 @@
-/** Which fields an object can have, as the server describes them in OpenAPI v3. One document for each group and version, read when it is first needed. */
+/**
+ * The fields of each kind, from the server's OpenAPI v3 documents. The document of a group and version is fetched on
+ * first use.
+ */
 import { item } from '../edit/yaml-place.ts';
 import { getJson } from './call.ts';
 import { reach } from './persist.ts';
@@ -25,7 +28,7 @@ export type Schemas = Readonly<Record<string, Schema>>;
 
 const documents = new Map<string, Promise<Schemas>>();
 
-/** Nothing where the server does not describe it. */
+/** Returns the fields at `path`, or an empty list if the server has no schema for it. */
 export async function findFields(apiVersion: string, kind: string, path: readonly string[]): Promise<Field[]> {
   if (!/^[\w./-]+$/.test(apiVersion)) return [];
   const address = `/openapi/v3/${apiVersion.includes('/') ? 'apis' : 'api'}/${apiVersion}`;

@@ -1,17 +1,17 @@
 /**
- * Answers that came with the page, by the address that they are of, so that its first view waits for nothing. Each counts once: who asks again asks the
- * server.
+ * API responses that were embedded in the page, keyed by request path, so that the first view needs no request. Each is
+ * used once; later requests go to the server.
  */
 export type Answers = Readonly<Record<string, unknown>>;
 
 let answers = new Map<string, unknown>();
 
-/** Takes the place of all that were there. */
+/** Replaces all embedded responses. */
 export function keepSentAlong(next: Answers): void {
   answers = new Map(Object.entries(next));
 }
 
-/** Undefined: it did not come along. */
+/** Returns the embedded response without consuming it, or undefined if there is none. */
 export function seeSentAlong<T>(path: string): T | undefined {
   return answers.get(path) as T | undefined;
 }

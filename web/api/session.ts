@@ -1,4 +1,4 @@
-/** Who is signed in, and how one signs in and out. */
+/** The current session, and signing in and out. */
 import { signal } from '@preact/signals';
 import { call, getJson, isNobody } from './call.ts';
 
@@ -7,15 +7,15 @@ export const sessionPath = '/ui/session';
 export interface Session {
   readonly user: string;
   readonly groups: readonly string[];
-  /** Where somebody has given this user a role. */
+  /** The namespaces in which this user has a role. */
   readonly namespaces: readonly string[];
-  /** False: known by a certificate, or through `kubectl proxy`; there is nothing to sign out of. */
+  /** False if the user is authenticated by a certificate or through `kubectl proxy`, and so cannot sign out. */
   readonly signedIn: boolean;
-  /** Absent: it cannot be renewed. */
+  /** The time until the session should be renewed. Absent if it is not renewable. */
   readonly renewInMs?: number;
 }
 
-/** Undefined: nobody, or not known yet. */
+/** Undefined if no user is signed in, or the session has not been loaded yet. */
 export const session = signal<Session | undefined>(undefined);
 
 /** @throws Failure */
@@ -37,7 +37,7 @@ export async function signIn(by: { readonly token: string } | { readonly code: s
 export async function signOut(cleanUp: () => void): Promise<void> {
   await call(sessionPath, { method: 'DELETE' });
   cleanUp();
-  // What was shown belongs to who has left.
+  // Reload the page to discard the previous user's data.
   location.assign('/ui/');
 }
 
@@ -45,7 +45,10 @@ const code = /^#code=([\w-]+)$/;
 
 export const hasCode = () => code.test(location.hash);
 
-/** Takes the code of `trimast ui` out of the address, so that it stays in no history. */
+/**
+ * Returns the sign-in code of `trimast ui`, and removes it from the URL so that it does not stay in the browser's
+ * history.
+ */
 export function takeCode(): string | undefined {
   const [, found] = code.exec(location.hash) ?? [];
   if (found) history.replaceState(null, '', location.pathname + location.search);

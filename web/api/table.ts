@@ -1,14 +1,17 @@
-/** Tables as the server makes them (`meta.k8s.io/v1`), and what is kept of them: 100,000 rows have to fit into a tab. */
+/** The server's tables (`meta.k8s.io/v1`), and their compact form in the browser: 100,000 rows must fit in a tab. */
 import { parseDuration } from '../text/duration.ts';
 
-/** Labels, annotations and who manages which field would be most of the bytes. Servers that do not know `metadata=short` send them. */
+/**
+ * `metadata=short` omits labels, annotations and managed fields, which would be most of the bytes. Servers that do not
+ * support it still send them.
+ */
 export const tableAccept = 'application/json;as=Table;g=meta.k8s.io;v=v1;metadata=short';
 
 export interface Column {
   readonly name: string;
   readonly type: string;
   readonly description: string;
-  /** 0: always worth its place. */
+  /** 0 means that the column is always shown. */
   readonly priority: number;
 }
 
@@ -31,7 +34,7 @@ export interface Table {
   readonly rows?: readonly { readonly cells: readonly unknown[]; readonly object: { readonly metadata: Metadata } }[];
 }
 
-/** A moment, in milliseconds since 1970, that is shown as the time since then. */
+/** A Unix time in milliseconds that is displayed as an age. */
 export interface Since {
   readonly sinceMs: number;
 }
@@ -39,17 +42,17 @@ export interface Since {
 export type Cell = string | number | Since;
 
 export interface Row {
-  /** Rows are in this order, which is the server's. */
+  /** The sort key, which gives the same order as the server's. */
   readonly key: string;
   readonly namespace: string;
   readonly name: string;
   readonly uid?: string | undefined;
   readonly cells: readonly Cell[];
-  /** All that can be searched for, in lower case. */
+  /** The row's searchable text, in lower case. */
   readonly text: string;
 }
 
-/** Columns of which the server says how long ago something was, as of the moment of its answer. */
+/** The columns in which the server reports an age, relative to the time of its response. */
 const timed = /^(Age|(First|Last) Seen|Last Schedule)$/;
 
 export function keyOf({ namespace, name }: Pick<Metadata, 'namespace' | 'name'>): string {

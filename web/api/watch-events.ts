@@ -1,4 +1,4 @@
-/** The events of a watch as they come: one JSON document a line. */
+/** Reads a watch's events as they arrive, one JSON document per line. */
 import { call, Failure } from './call.ts';
 
 export interface WatchEvent<T> {
@@ -6,10 +6,14 @@ export interface WatchEvent<T> {
   readonly object: T;
 }
 
-/** Servers say something every minute. After this long without a word there is nobody any more. */
+/** The server sends data at least once a minute. After this long without any, the connection is considered dead. */
 const silenceMs = 90_000;
 
-/** Resolves once the watch stands. The events end with the connection. @throws Failure, also for an ERROR among the events */
+/**
+ * Resolves once the watch is established. The events end when the connection closes.
+ *
+ * @throws Failure, also for an ERROR event
+ */
 export async function openWatch<T>(
   path: string,
   accept: string,

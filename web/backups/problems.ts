@@ -4,7 +4,7 @@ import type { Metadata } from '../api/table.ts';
 import type { Advice } from '../cluster/advice.ts';
 import { formatDuration } from '../text/duration.ts';
 
-/** Has the name of its PersistentVolumeClaim. */
+/** A VolumeBackup has the same name as its PersistentVolumeClaim. */
 export interface VolumeBackup {
   readonly metadata: Metadata;
   readonly status?: {

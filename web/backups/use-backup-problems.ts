@@ -14,7 +14,7 @@ import {
   type VolumeBackupPolicy,
 } from './problems.ts';
 
-/** A row among the overview's problems. */
+/** A row in the overview's list of problems. */
 export interface ProblemRow {
   readonly label: string;
   readonly name: string;
@@ -24,11 +24,13 @@ export interface ProblemRow {
   readonly details: readonly string[];
 }
 
-/** The masters' status has no watch. */
+/** The masters' status cannot be watched, so it is polled. */
 const pollMs = 15_000;
 const maxVolumeRows = 20;
 
-/** The requests of {@link useBackupProblems}, for the first view. */
+/**
+ * Returns the request paths of {@link useBackupProblems}, so that their responses can be embedded in the first view.
+ */
 export function backupPaths(namespace: string): string[] {
   const paths = [maySeeControlPlane() && controlPlanePath, listPath(policyKind, ''), listPath(backupKind, namespace)];
   return paths.filter((path) => typeof path === 'string');

@@ -44,7 +44,7 @@ const byKind: Readonly<Record<string, readonly BulkAction[]>> = {
 };
 
 export function bulkActionsOf({ id, kind }: Pick<Kind, 'id' | 'kind'>): BulkAction[] {
-  // A row of an event stands for the object that it is about, and metrics are not stored.
+  // Neither has bulk actions: an event's row represents the object that it is about, and metrics are not stored.
   if (kind === 'Event' || id.endsWith('.metrics.k8s.io')) return [];
   const description =
     id === 'pods'

@@ -15,7 +15,7 @@ import { runEach } from './run-each.ts';
 interface BulkDialogProps {
   readonly kind: Kind;
   readonly action: BulkAction;
-  /** As they were selected. Later changes of the list do not affect them. */
+  /** The rows at the time of selection. Later changes to the list do not affect them. */
   readonly rows: readonly Row[];
   readonly onClose: (isComplete: boolean) => void;
 }

@@ -1,7 +1,10 @@
 /** Leaves connections free for the list's watch. */
 const maxConcurrent = 4;
 
-/** Continues after a failure, and starts nothing once `signal` is aborted. An outcome is empty or an error message. */
+/**
+ * Runs each item, continuing after failures, and starts no more once `signal` is aborted. An outcome is an empty string
+ * or an error message.
+ */
 export async function runEach<T>(
   items: readonly T[],
   run: (item: T) => Promise<unknown>,

@@ -1,7 +1,7 @@
 /** The selected rows of a list, by UID, so that a recreated object is not selected. Pure. */
 import type { Row } from '../api/table.ts';
 
-/** Every selected object is named in the confirmation and changed by a request of its own. */
+/** The selection is limited because each object is named in the confirmation and needs its own request. */
 export const maxSelected = 500;
 
 /** Rows that the filters hide do not count. */

@@ -8,14 +8,14 @@ export interface RowSelection {
   /** True if no further row can be selected. */
   readonly isFull: boolean;
   readonly has: (row: Row) => boolean;
-  /** With `isRange`, also the rows up to the one that was toggled last. */
+  /** With `isRange`, also toggles the rows up to the one that was toggled last. */
   readonly toggle: (index: number, isRange?: boolean) => void;
   readonly add: (from: number, to: number) => void;
   readonly selectAll: () => void;
   readonly clear: () => void;
 }
 
-/** `rows` may be changed in place; `changes` counts that. */
+/** `rows` may be modified in place; `changes` is incremented when it is. */
 export function useSelection(rows: readonly Row[], changes: number): RowSelection {
   const uids = useSignal<ReadonlySet<string>>(new Set());
   const anchor = useRef('');

@@ -10,9 +10,12 @@ export interface Advice {
   readonly todo?: string;
 }
 
-/** Of its life. Masters renew long before. */
+/**
+ * Renewal is overdue when less than this share of a certificate's lifetime is left. Masters normally renew much
+ * earlier.
+ */
 const lateShare = 1 / 6;
-/** One process may play thousands of nodes. */
+/** The most names to list. One process may simulate thousands of nodes. */
 const maxNamed = 5;
 
 const isLate = ({ beginsMs, endsMs }: Certificate, nowMs: number) => endsMs - nowMs < (endsMs - beginsMs) * lateShare;

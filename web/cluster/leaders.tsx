@@ -1,4 +1,4 @@
-/** Who has led in the last hours: a lane for each master, and the latest changes in words. */
+/** The leader history of the last hours: a lane for each master, and a list of the latest changes. */
 import type { ControlPlane } from '../api/control-plane.ts';
 import { describeChanges, type Stretch, timelineOf } from './timeline.ts';
 
@@ -14,7 +14,7 @@ export function Leaders({ found }: { found: ControlPlane }) {
   return (
     <section class="card leaders">
       <h2>Leader history</h2>
-      {/* What it shows stands below in words. */}
+      {/* Hidden from screen readers, because the list below has the same information. */}
       <div class="lanes" aria-hidden="true">
         {lanes.map(({ name, stretches }) => (
           <Lane key={name} name={name} stretches={stretches} />
@@ -63,7 +63,7 @@ function Lane({ name, stretches, isGap = false }: LaneProps) {
 
 const timeOf = (ms: number) => new Date(ms).toLocaleTimeString('en-GB');
 
-/** With the day, unless it is today's. */
+/** Formats a time, with the date unless it is today. */
 function momentOf(ms: number, nowMs: number): string {
   const day = (one: number) => new Date(one).toLocaleDateString('en-GB', { day: 'numeric', month: 'short' });
   return day(ms) === day(nowMs) ? timeOf(ms) : `${day(ms)}, ${timeOf(ms)}`;

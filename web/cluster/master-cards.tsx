@@ -3,9 +3,9 @@ import { formatDuration } from '../text/duration.ts';
 import { masterState } from '../text/master-state.ts';
 import { formatBytes } from '../text/quantity.ts';
 
-/** Followers are a few entries behind whenever somebody writes. */
+/** A smaller lag is not shown, because followers are always a few entries behind during writes. */
 const noticeableEntries = 100;
-/** Of a disk. */
+/** A disk is flagged when less than this share of it is free. */
 const littleRoom = 0.1;
 
 interface CardsProps {

@@ -6,12 +6,12 @@ import { formatBytes, formatCores } from '../text/quantity.ts';
 interface NodesProps {
   readonly glance: Glance;
   readonly title: string;
-  /** With what is requested, used and left, in words. */
+  /** Also shows the requested, used and remaining amounts as text. */
   readonly isWhole?: boolean;
   readonly most?: number;
 }
 
-/** Those with the least room first. */
+/** Lists the nodes, fullest first. */
 export function Nodes({ glance, title, isWhole = false, most }: NodesProps) {
   const { nodeCount = 0 } = glance;
   const nodes = (glance.nodes ?? []).slice(0, most);

@@ -1,4 +1,4 @@
-/** The cluster itself: its masters and who has led, its nodes, certificates and backups. */
+/** The cluster page: masters, leader history, nodes, certificates and backups. */
 import { isCutOff } from '../api/call.ts';
 import { findGlance } from '../api/cluster.ts';
 import {
@@ -17,7 +17,7 @@ import { Leaders } from './leaders.tsx';
 import { MasterCards } from './master-cards.tsx';
 import { Nodes } from './node-room.tsx';
 
-/** Certificates live for months. */
+/** Certificates are polled rarely, because they are valid for months. */
 const rareMs = 60_000;
 
 export function ClusterPage() {

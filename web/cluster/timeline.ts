@@ -1,12 +1,12 @@
-/** Who led when, as shares of a span of time that a plot shows. Pure. */
+/** Computes the leader history as fractions of the plot's time span. Pure. */
 import type { ControlPlane, Reign } from '../api/control-plane.ts';
 import { formatDuration } from '../text/duration.ts';
 
 const longestMs = 6 * 3_600_000;
-/** A cluster that has just begun has room to the right of the first minute. */
+/** The plot spans at least a minute, even for a cluster that has just started. */
 const shortestMs = 60_000;
 
-/** Both from 0 to 1. */
+/** An interval of the plot. Both values are fractions from 0 to 1. */
 export interface Stretch {
   readonly from: number;
   readonly width: number;
@@ -16,11 +16,11 @@ export interface Timeline {
   readonly fromMs: number;
   readonly untilMs: number;
   readonly lanes: readonly { readonly name: string; readonly stretches: readonly Stretch[] }[];
-  /** While nobody led. */
+  /** The periods without a leader. */
   readonly gaps: readonly Stretch[];
 }
 
-/** `names`: of the lanes, in their order; who led and is no master any more comes after them. */
+/** `names` are the lanes, in order. Former leaders that are no longer masters get lanes after them. */
 export function timelineOf(
   { leaders, nowMs }: Pick<ControlPlane, 'leaders' | 'nowMs'>,
   names: readonly string[],
@@ -54,7 +54,7 @@ export interface Change {
   readonly text: string;
 }
 
-/** The latest first. */
+/** Returns the latest leader changes, newest first. */
 export function describeChanges({ reigns }: ControlPlane['leaders'], max: number): Change[] {
   return reigns
     .map((reign, index): Change => ({ atMs: reign.fromMs, term: reign.term, text: describe(reign, reigns[index - 1]) }))

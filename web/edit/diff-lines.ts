@@ -1,17 +1,20 @@
-/** What differs between two texts, line by line, with the lines around it. */
+/** A line diff of two texts, with context lines. */
 
 export interface DiffLine {
-  /** `gap`: lines that are the same in both were left out here. */
+  /** `gap` stands for omitted lines that are the same in both texts. */
   readonly type: 'same' | 'added' | 'removed' | 'gap';
   readonly text: string;
 }
 
-/** Of what is the same, this much is shown before and after each difference. */
+/** The number of unchanged lines shown before and after each difference. */
 const contextLines = 3;
-/** Two texts that differ in more are shown one below the other: a comparison would take too long. */
+/**
+ * If the comparison table would be larger, the differing parts are shown one after the other, because diffing would
+ * take too long.
+ */
 const maxCells = 4_000_000;
 
-/** Empty where there is no difference. */
+/** Returns an empty list if the texts are equal. */
 export function diffLines(before: string, after: string): DiffLine[] {
   const [from, to] = [before, after].map((text) => text.replace(/\n$/, '').split('\n')) as [string[], string[]];
   let start = 0;
@@ -27,7 +30,10 @@ export function diffLines(before: string, after: string): DiffLine[] {
   return leaveOutSame(all);
 }
 
-/** By the longest common subsequence: `lengths[i][j]` is that of what follows line i of `from` and line j of `to`. */
+/**
+ * Diffs by longest common subsequence. `lengths[i * width + j]` is its length for `from` from line i and `to` from line
+ * j on.
+ */
 function compare(from: readonly string[], to: readonly string[]): DiffLine[] {
   const removed = (text: string): DiffLine => ({ type: 'removed', text });
   const added = (text: string): DiffLine => ({ type: 'added', text });

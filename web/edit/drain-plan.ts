@@ -1,4 +1,4 @@
-/** Which pods leave a node that is drained, and why others do not. */
+/** Decides which pods a drain evicts, and why it skips the others. */
 import type { KubernetesObject } from '../api/object.ts';
 
 export interface Pod extends KubernetesObject {
@@ -8,9 +8,9 @@ export interface Pod extends KubernetesObject {
 
 export interface Fate {
   readonly pod: Pod;
-  /** `lost`: it could go, but nobody would make it again. */
+  /** `lost` means that the pod can be evicted, but no controller would recreate it. */
   readonly type: 'goes' | 'stays' | 'lost';
-  /** In plain words, if there is something to say. */
+  /** An explanation for the user, or an empty string. */
   readonly note: string;
 }
 
@@ -18,7 +18,10 @@ export function planDrain(pods: readonly Pod[]): Fate[] {
   return pods.map((pod) => ({ pod, ...fateOf(pod) }));
 }
 
-/** Includes pods that arrived before the node was cordoned. Of the unmanaged ones, only those that the user saw may go. */
+/**
+ * Plans again to include pods that arrived before the node was cordoned. A pod without a controller is evicted only if
+ * the user has seen it.
+ */
 export function replanDrain(confirmed: readonly Fate[], pods: readonly Pod[]): Fate[] {
   const seen = new Set(confirmed.filter(({ type }) => type === 'lost').map(({ pod }) => pod.metadata.uid));
   return planDrain(pods).map((fate) =>

@@ -1,4 +1,4 @@
-/** Which of an object's versions somebody meant, among all those that controllers write. */
+/** Finds the changes that users made to an object, among the versions that controllers also write. */
 import type { KubernetesObject } from '../api/object.ts';
 import { editable } from './own-change.ts';
 import { sameValue } from './values.ts';
@@ -6,20 +6,20 @@ import { sameValue } from './values.ts';
 export interface EarlierChange {
   readonly from: KubernetesObject;
   readonly to: KubernetesObject;
-  /** Undefined where nobody has noted it. */
+  /** When the change was made, or undefined if the managed fields do not record it. */
   readonly atMs: number | undefined;
   readonly by: string;
 }
 
 const maxChanges = 5;
 
-/** Of versions that follow each other, the latest first. */
+/** Returns the changes between consecutive versions. Both the versions and the result are newest first. */
 export function earlierChanges(versions: readonly KubernetesObject[]): EarlierChange[] {
   const changes = versions.slice(1).flatMap((earlier, index) => changeBetween(earlier, versions[index]!) ?? []);
   return changes.slice(0, maxChanges);
 }
 
-/** Undefined: only controllers and the server wrote something of their own. */
+/** Returns undefined if only fields that controllers or the server manage have changed. */
 function changeBetween(earlier: KubernetesObject, later: KubernetesObject): EarlierChange | undefined {
   const [from, to] = [meant(earlier), meant(later)];
   if (sameValue(from, to)) return undefined;

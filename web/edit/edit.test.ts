@@ -8,7 +8,11 @@ import { propose } from './own-change.ts';
 import { type Operation, patchBetween } from './patch.ts';
 import { sameValue } from './values.ts';
 
-/** As the server does it. @throws Error where it does not fit */
+/**
+ * Applies a JSON patch as the server does.
+ *
+ * @throws Error if the patch does not apply
+ */
 function apply(target: unknown, operations: readonly Operation[]): unknown {
   const root: Record<string, unknown> = { root: structuredClone(target) };
   for (const { op, path, value } of operations) {

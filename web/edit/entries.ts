@@ -1,15 +1,15 @@
 /**
- * ConfigMaps and Secrets, key by key. What nobody touches stays byte for byte: a text is only written anew if it was edited, and binary values are never
- * read as text.
+ * Edits ConfigMaps and Secrets key by key. Unedited values are kept byte for byte, and binary values are never decoded
+ * as text.
  */
 import type { KubernetesObject } from '../api/object.ts';
 
 export interface Entry {
   readonly key: string;
-  /** Undefined: binary. */
+  /** Undefined for a binary value. */
   readonly text: string | undefined;
   readonly bytes: number;
-  /** As the object has it: a text, or base64. */
+  /** The value as stored in the object: text or Base64. */
   readonly raw: string;
   readonly field: 'data' | 'binaryData';
 }
@@ -31,7 +31,7 @@ export function entriesOf(object: KubernetesObject, isSecret: boolean): Entry[] 
   return [...plain, ...binary].sort((a, b) => (a.key < b.key ? -1 : 1));
 }
 
-/** What takes the place of a value. Undefined: it is removed. */
+/** The new value of a key, or undefined to remove the key. */
 export type Edit = { readonly text: string } | { readonly bytes: Uint8Array } | undefined;
 /** By key. */
 export type Edits = ReadonlyMap<string, Edit>;
@@ -56,7 +56,7 @@ export function withEdits(object: KubernetesObject, isSecret: boolean, edits: Ed
   return { ...rest, ...Object.fromEntries(filled) };
 }
 
-/** Fields of a page have line feeds only, whatever was put into them. */
+/** Restores CRLF line endings if the original had them, because a textarea converts them to line feeds. */
 function withLineEndsOf(before: string, text: string): string {
   return /\r\n/.test(before) && !/[^\r]\n/.test(before) ? text.replace(/\r?\n/g, '\r\n') : text;
 }

@@ -1,4 +1,6 @@
-/** Fields as the server names them: `spec.containers[0].image`, `metadata.labels[app.kubernetes.io/name]`. */
+/**
+ * Formats a field path in the server's notation: `spec.containers[0].image`, `metadata.labels[app.kubernetes.io/name]`.
+ */
 
 export function fieldPath(path: readonly (string | number)[]): string {
   return path

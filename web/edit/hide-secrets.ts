@@ -1,4 +1,4 @@
-/** Two states of a Secret, so that a difference says which values are others, and not what they are. */
+/** Masks two versions of a Secret, so that a diff shows which values changed without revealing them. */
 import type { KubernetesObject } from '../api/object.ts';
 
 interface Secret extends KubernetesObject {
@@ -6,7 +6,7 @@ interface Secret extends KubernetesObject {
 }
 
 const hidden = '(hidden)';
-/** It has the values, too. */
+/** This annotation contains the values too. */
 const lastApplied = 'kubectl.kubernetes.io/last-applied-configuration';
 
 export function hideSecrets(before: Secret, after: Secret): [before: Secret, after: Secret] {

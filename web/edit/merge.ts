@@ -1,12 +1,13 @@
 /**
- * Two people change the same object. What only one of them touched is taken from that one; where both wrote different things, mine is taken, and the
- * place is told. Lists whose items have names are merged item by item, others count as one value.
+ * A three-way merge of concurrent changes to one object. A field that only one side changed takes that side's value. If
+ * both changed it differently, "mine" wins and a conflict is reported. Lists whose items have keys are merged item by
+ * item; other lists are treated as one value.
  */
 import { fieldPath } from './field-path.ts';
 import { isRecord, itemKey, type JsonRecord, sameValue } from './values.ts';
 
 export interface Conflict {
-  /** `spec.template.spec.containers[main].image` */
+  /** The field's path, such as `spec.template.spec.containers.main.image`. */
   readonly field: string;
   readonly base: unknown;
   readonly mine: unknown;
@@ -18,7 +19,7 @@ export interface Merged {
   readonly conflicts: readonly Conflict[];
 }
 
-/** `base`: what both began with. Undefined stands for what is not there. */
+/** `base` is the common ancestor. Undefined represents an absent value. */
 export function merge(base: unknown, mine: unknown, theirs: unknown): Merged {
   const conflicts: Conflict[] = [];
   const value = mergeAt([], base, mine, theirs, conflicts);
@@ -55,7 +56,10 @@ function mergeRecords(
   return merged;
 }
 
-/** In the order of who changed it; of both, in mine, with what they added at the end. */
+/**
+ * Merges two keyed lists. The result has my order if I reordered the list, and theirs otherwise. Items that only the
+ * other side has come last.
+ */
 function mergeLists(
   path: Path,
   key: string,

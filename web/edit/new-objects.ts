@@ -1,4 +1,4 @@
-/** New objects: from the fields of a form, or from the documents of a text. */
+/** Builds new objects from a form's fields or from YAML documents. */
 
 export interface NewObject {
   readonly apiVersion: string;
@@ -10,11 +10,11 @@ export interface DeploymentForm {
   readonly name: string;
   readonly image: string;
   readonly replicas: number;
-  /** Undefined: nobody connects to it. */
+  /** Undefined if the Deployment accepts no connections. */
   readonly port: number | undefined;
 }
 
-/** With a port there is a Service as well, so that others find it by its name. */
+/** Returns the Deployment and, if it has a port, a Service that makes it reachable by name. */
 export function deploymentOf({ name, image, replicas, port }: DeploymentForm): NewObject[] {
   const labels = { app: name };
   const ports = port === undefined ? {} : { ports: [{ containerPort: port }] };
@@ -37,7 +37,11 @@ export function deploymentOf({ name, image, replicas, port }: DeploymentForm): N
   return port === undefined ? [deployment] : [deployment, service];
 }
 
-/** Lists count as what is in them. @throws Error for what is no object */
+/**
+ * Returns the documents' objects, with lists flattened.
+ *
+ * @throws Error if a document lacks its apiVersion, kind or name
+ */
 export function objectsOf(documents: readonly unknown[]): NewObject[] {
   return documents.flatMap((document) => {
     const { apiVersion, kind, metadata, items } = Object(document);

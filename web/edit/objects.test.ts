@@ -1,4 +1,4 @@
-/** What is read from objects of the kinds that have actions of their own. */
+/** Tests the kind-specific logic behind the dashboard's editors and actions. */
 import { expect, test } from 'vitest';
 import type { KubernetesObject } from '../api/object.ts';
 import { fieldsAt } from '../api/schema.ts';

@@ -1,18 +1,18 @@
-/** What one person changed in an object, carried over to what the object is by now. */
+/** Rebases the user's change onto the current version of the object. */
 import type { KubernetesObject } from '../api/object.ts';
 import { type Conflict, merge } from './merge.ts';
 import { type Operation, patchBetween } from './patch.ts';
 import { isRecord } from './values.ts';
 
 export interface OwnChange {
-  /** As it was read. */
+  /** The object as it was when the user started editing. */
   readonly base: unknown;
-  /** As it should be. */
+  /** The object as the user edited it. */
   readonly mine: unknown;
 }
 
 export interface Proposal {
-  /** Both without what nobody edits. */
+  /** The current and the proposed object, both without server-managed fields. */
   readonly before: KubernetesObject;
   readonly after: KubernetesObject;
   readonly patch: readonly Operation[];
@@ -30,7 +30,10 @@ export function propose(change: OwnChange, current: KubernetesObject, winner: Si
   return { before, after: after as KubernetesObject, patch: patchBetween(before, after), conflicts };
 }
 
-/** Without what controllers and the server write. A resourceVersion is no change of anybody's, and to send an old one would be refused. */
+/**
+ * Removes the fields that controllers and the server write. A resourceVersion is not a user's change, and the server
+ * would reject an old one.
+ */
 export function editable({ status: _, ...object }: KubernetesObject): KubernetesObject {
   const { managedFields, resourceVersion, generation, ...metadata } = object.metadata as ServersMetadata;
   return { ...object, metadata };
@@ -41,7 +44,7 @@ type ServersMetadata = KubernetesObject['metadata'] & {
   readonly generation?: unknown;
 };
 
-/** What somebody has written may be anything. */
+/** Like `editable`, for user input that may have any shape. */
 function editablePart(value: unknown): unknown {
   return isRecord(value) && isRecord(value.metadata) ? editable(value as unknown as KubernetesObject) : value;
 }

@@ -1,6 +1,6 @@
 /**
- * A JSON patch (RFC 6902) that makes one value of another, and only fits where the fields that it touches are still what they were. So it needs no
- * resourceVersion: whoever changes other fields of the same object at the same time is in nobody's way.
+ * Computes a JSON patch (RFC 6902) from one value to another. The patch tests each field that it changes, so it needs
+ * no resourceVersion and does not conflict with concurrent changes to other fields.
  */
 import { isRecord, itemKey, type JsonRecord, sameValue } from './values.ts';
 
@@ -30,7 +30,7 @@ function compare(path: string, from: unknown, to: unknown, operations: Operation
   (from as JsonRecord[]).forEach((item, index) => {
     const next = (to as JsonRecord[])[index];
     if (sameValue(item, next)) return;
-    // It may have moved.
+    // Test the key, because the item may have moved to another index.
     operations.push({ op: 'test', path: `${path}/${index}/${key}`, value: item[key] });
     compare(`${path}/${index}`, item, next, operations);
   });
@@ -42,13 +42,15 @@ function compareMembers(path: string, from: JsonRecord, to: JsonRecord, operatio
     if (!Object.hasOwn(to, name)) {
       operations.push({ op: 'test', path: member, value: from[name] }, { op: 'remove', path: member });
     } else if (!Object.hasOwn(from, name)) {
-      // What is not there tests equal to null.
+      // A missing field tests equal to null.
       operations.push({ op: 'test', path: member, value: null }, { op: 'add', path: member, value: to[name] });
     } else compare(member, from[name], to[name], operations);
   }
 }
 
-/** Of lists with the same items in the same order: what has changed is within them. */
+/**
+ * Returns the item key if both lists have the same items in the same order, so that they can be patched item by item.
+ */
 function sharedKey(from: readonly unknown[], to: readonly unknown[]): string | undefined {
   const key = itemKey([from, to]);
   const keysOf = (list: readonly unknown[]) => list.map((item) => (item as JsonRecord)[key!]);

@@ -1,9 +1,9 @@
-/** What is to be made so that a deleted object is there again: as it was, without what the server gives to each object anew. Pure. */
+/** Builds the object that restores a deleted one: its last state without the server-assigned fields. Pure. */
 import type { KubernetesObject } from '../api/object.ts';
 import { editable } from './own-change.ts';
 import { isRecord } from './values.ts';
 
-/** The server makes these for a Job, from the uid that it gives it. */
+/** The server generates these labels for each new Job. */
 const labelsOfJobs = new Set(['controller-uid', 'batch.kubernetes.io/controller-uid', 'job-name']);
 
 type Whole = KubernetesObject['metadata'] & { readonly [name: string]: unknown };

@@ -1,11 +1,14 @@
-/** Earlier templates of a workload, as its controller keeps them: Deployments in ReplicaSets, others in ControllerRevisions. */
+/**
+ * The earlier pod templates of a workload. Deployments keep them in ReplicaSets, and other workloads in
+ * ControllerRevisions.
+ */
 import type { KubernetesObject } from '../api/object.ts';
 import type { JsonRecord } from './values.ts';
 
 export interface Revision {
   readonly number: number;
   readonly createdMs: number;
-  /** `kubernetes.io/change-cause` */
+  /** The annotation `kubernetes.io/change-cause`. */
   readonly cause: string;
   readonly template: JsonRecord;
 }
@@ -13,7 +16,7 @@ export interface Revision {
 const annotation = 'deployment.kubernetes.io/revision';
 const hash = 'pod-template-hash';
 
-/** The latest first. */
+/** Returns the workload's revisions, newest first. */
 export function revisionsOf({ metadata: { uid } }: KubernetesObject, kept: readonly KubernetesObject[]): Revision[] {
   return kept
     .filter(({ metadata }) => metadata.ownerReferences?.some((owner) => owner.uid === uid))
@@ -26,7 +29,7 @@ function read(object: KubernetesObject): Revision {
   const { annotations = {}, creationTimestamp = '' } = object.metadata;
   const { revision, data, spec } = object as KubernetesObject & { revision?: number; data?: unknown };
   const template = { ...(Object(Object(data).spec).template ?? Object(spec).template) };
-  // It belongs to the revision, not to what people wrote.
+  // Remove the hash label, which the controller adds to each revision.
   if (template.metadata?.labels?.[hash]) {
     const { [hash]: _, ...labels } = template.metadata.labels;
     template.metadata = { ...template.metadata, labels };

@@ -1,4 +1,4 @@
-/** JSON values, as they are compared and told apart. */
+/** Helpers that compare JSON values and identify list items. */
 
 export type JsonRecord = Readonly<Record<string, unknown>>;
 
@@ -6,7 +6,7 @@ export function isRecord(value: unknown): value is JsonRecord {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** The order of an object's members does not count. */
+/** Deep equality that ignores the order of an object's keys. */
 export function sameValue(a: unknown, b: unknown): boolean {
   if (a === b) return true;
   if (Array.isArray(a) && Array.isArray(b))
@@ -19,7 +19,7 @@ export function sameValue(a: unknown, b: unknown): boolean {
   );
 }
 
-/** By which Kubernetes tells the items of a list apart, the surest first. */
+/** The fields by which Kubernetes identifies list items, most reliable first. */
 const itemKeys = [
   'name',
   'uid',
@@ -33,7 +33,10 @@ const itemKeys = [
   'port',
 ];
 
-/** The field that each item of each list has, with a value of its own. Undefined: there is none, so a list is one value. */
+/**
+ * Returns a field that uniquely identifies every item in each list. Undefined means that there is none, so a list is
+ * treated as one value.
+ */
 export function itemKey(lists: readonly (readonly unknown[])[]): string | undefined {
   return itemKeys.find((key) =>
     lists.every((list) => {

@@ -1,27 +1,27 @@
-/** Where in an object the caret stands, while the text around it may be no whole YAML yet. Told from the margins alone. */
+/** Finds the caret's position in an object. It uses only indentation, because the text may not be valid YAML yet. */
 
 export interface Place {
   readonly apiVersion: string;
   readonly kind: string;
-  /** Names of the fields above it; {@link item} for an item of a list. */
+  /** The names of the enclosing fields; {@link item} stands for a list item. */
   readonly path: readonly string[];
-  /** Of the field's name, so far. */
+  /** The part of the field's name that has been typed so far. */
   readonly typed: string;
-  /** Fields that stand beside it already. */
+  /** The fields that already exist at the same level. */
   readonly siblings: ReadonlySet<string>;
 }
 
 export const item = '*';
 
 interface Line {
-  /** Of the dash, where the line begins an item. */
+  /** The column of the dash, if the line starts a list item. */
   readonly dash: number | undefined;
   readonly column: number;
   readonly name: string;
   readonly isOpen: boolean;
 }
 
-/** Undefined where no name of a field can stand. */
+/** Returns undefined if no field name can be written at the caret. */
 export function placeAt(text: string, caret: number): Place | undefined {
   const start = text.lastIndexOf('\n', caret - 1) + 1;
   const current = /^( *)(- +)?([A-Za-z]*)$/.exec(text.slice(start, caret));
@@ -43,7 +43,7 @@ export function placeAt(text: string, caret: number): Place | undefined {
   return { apiVersion: find('apiVersion'), kind: find('kind'), path, typed, siblings };
 }
 
-/** From the line before the caret up to the object itself. `dash`: that of the caret's own line. */
+/** Walks up from the line before the caret to the root. `dash` is the column of the dash on the caret's own line. */
 function climb(above: string, own: number, dash: number | undefined): { path: string[]; siblings: Set<string> } {
   const siblings = new Set<string>();
   const path: string[] = dash === undefined ? [] : [item];
@@ -56,7 +56,7 @@ function climb(above: string, own: number, dash: number | undefined): { path: st
   };
   for (const line of readLines(above).reverse()) {
     if (isItem) {
-      // The list may lie at the column of its name.
+      // A list's dashes may be in the same column as its name.
       if (line.column > column || line.dash === column || !line.isOpen) continue;
       path.unshift(line.name);
       enter(line);

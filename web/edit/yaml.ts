@@ -1,4 +1,6 @@
-/** Objects as texts that people edit. Loaded when one is opened: the reader is larger than the first page. */
+/**
+ * Converts objects to and from editable YAML. It is loaded on demand, because the parser is larger than the first page.
+ */
 import { readDocuments, writeYaml, type YamlDocument } from '../../src/lib/yaml/index.ts';
 import type { Cause } from '../api/call.ts';
 import { parseFieldPath } from './field-path.ts';
@@ -6,12 +8,12 @@ import { parseFieldPath } from './field-path.ts';
 export { readDocuments, writeYaml };
 
 export interface Problem {
-  /** From 1. */
+  /** The line number, counted from 1. */
   readonly line: number;
   readonly text: string;
 }
 
-/** What the parser says against a text; its messages tell the line. */
+/** Converts a parser error. The line number is taken from its message. */
 export function problemOfText(error: Error): Problem {
   const line = Number(/\bline (\d+)/.exec(error.message)?.[1] ?? 1);
   return { line, text: error.message.split('\n')[0]!.replace(/:$/, '') };
@@ -23,7 +25,7 @@ interface Node {
   readonly items?: readonly { readonly key?: Node & { readonly value?: unknown } }[];
 }
 
-/** Where the field stands that the server does not like, or what it should stand in. */
+/** Locates a field that the server rejected, or its nearest existing parent. */
 export function problemOfField(text: string, { contents }: YamlDocument, { field = '', message = '' }: Cause): Problem {
   let node = contents as Node;
   let offset = node.range?.[0] ?? 0;

@@ -1,7 +1,9 @@
-/** As much of a document as Preact needs to build a page in, where there is no browser. It ends as markup, in which every text stays text. */
+/**
+ * The minimal DOM that Preact needs to render without a browser. It serializes to markup in which all text is escaped.
+ */
 
 const textNode = 3;
-/** They have no content, and no end. */
+/** Elements without content or an end tag. */
 const voidElements = new Set(['br', 'hr', 'img', 'input']);
 
 class Leaf {
@@ -9,7 +11,7 @@ class Leaf {
 
   get nextSibling(): Leaf | null {
     const siblings = this.parentNode?.childNodes ?? [];
-    // Nearly always: pages are built from the first to the last.
+    // The last sibling is the common case, because pages are built in order.
     return siblings.at(-1) === this ? null : (siblings[siblings.indexOf(this) + 1] ?? null);
   }
 
@@ -47,7 +49,7 @@ export class Branch extends Leaf {
     this.localName = name;
   }
 
-  /** Preact makes new nodes with it. */
+  /** Preact creates new nodes through this document. */
   get ownerDocument() {
     return ownerDocument;
   }

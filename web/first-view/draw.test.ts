@@ -1,7 +1,7 @@
 import { beforeAll, expect, test, vi } from 'vitest';
 import type { Answers } from '../api/sent-along.ts';
 
-// As the build has them: effects are for browsers.
+// Effects are disabled, as in the build of the first view.
 vi.mock('preact/hooks', async (original) => ({
   ...(await original<object>()),
   useEffect: () => undefined,
@@ -35,7 +35,7 @@ function answerOf(path: string, user: string, mayList: readonly string[]): unkno
   return path.includes('selfsubjectrulesreviews') ? { status: { resourceRules } } : answers[path];
 }
 
-/** Undefined: there is no first view for this user. */
+/** Renders the first view, or returns undefined if this user has none. */
 function drawFor(user: string, mayList: readonly string[], address = 'https://host/ui/'): string | undefined {
   const answers: Record<string, unknown> = {};
   for (;;) {

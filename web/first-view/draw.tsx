@@ -1,6 +1,7 @@
 /**
- * The first view as markup, made by a master: the page's own components, so that the page can go on with it. Masters run it in a context that has nothing of
- * a browser (src/apiserver/dashboard/first-view.ts), for one user after the other: each drawing is done in one go, and begins with all that is its user's.
+ * Renders the first view on a master, with the page's own components, so that the browser can hydrate it. Masters run
+ * this without browser APIs (src/apiserver/dashboard/first-view.ts), and reuse the context for all users. Each
+ * rendering is therefore synchronous, and first replaces all state with its own user's.
  */
 import { render } from 'preact';
 import { type Answers, keepSentAlong } from '../api/sent-along.ts';
@@ -14,11 +15,11 @@ export { nextQuestions } from './questions.ts';
 
 interface FirstView {
   readonly markup: string;
-  /** What the page goes on with. */
+  /** The API responses to embed in the page. */
   readonly answers: Answers;
 }
 
-/** `answers`: to all of `nextQuestions`. */
+/** `answers` holds the responses to all requests of `nextQuestions`. */
 export function draw(address: string, answers: Answers): FirstView {
   route.value = parseRoute(address);
   nowMs.value = Date.now();

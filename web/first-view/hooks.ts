@@ -1,4 +1,4 @@
-/** For components that are drawn once and live nowhere: effects are what begins with a page that somebody sees. Takes the place of `preact/hooks`. */
+/** Replaces `preact/hooks` for server-side rendering, where components are rendered once and effects must not run. */
 export * from 'preact/hooks';
 
 export const useEffect = () => undefined;

@@ -1,4 +1,7 @@
-/** What the first view is made of, as requests to the server. The page that comes with the answers asks none of them itself. */
+/**
+ * The API requests that the first view needs. Their responses are embedded in the page, so the browser does not repeat
+ * them.
+ */
 import { glancePath, mastersPath, maySeeMasters } from '../api/cluster.ts';
 import { type Discovery, discoveryAccept, discoveryPaths, learnKinds } from '../api/kinds.ts';
 import { learnNamespaces, mayListNamespaces, type Named, namespacesAccept, namespacesPath } from '../api/namespaces.ts';
@@ -11,19 +14,20 @@ import { tablesOfTroubles } from '../parts/use-troubles.ts';
 import { parseRoute } from '../route.ts';
 
 export interface Question {
-  /** Of its answer among {@link Answers}. */
+  /** The key of its response in {@link Answers}. */
   readonly key: string;
   readonly path: string;
   readonly accept?: string;
-  /** Absent: a GET. */
+  /** The body of a POST. If absent, the request is a GET. */
   readonly body?: object;
 }
 
 const rightsKey = (namespace: string) => `${rightsPath} ${namespace}`;
 
 /**
- * What has to be asked next: answers tell what else there is to know. Empty: they are whole. Undefined: there is no such view for this user at `address`.
- * What is refused is `undefined` among the answers.
+ * Returns the next requests, which depend on earlier responses. An empty list means that the responses are complete.
+ * Undefined means that this user has no first view at `address`. A rejected request has the value `undefined` in
+ * `answers`.
  */
 export function nextQuestions(address: string, answers: Answers): readonly Question[] | undefined {
   const { page, namespace } = parseRoute(address);
@@ -40,7 +44,7 @@ export function nextQuestions(address: string, answers: Answers): readonly Quest
     if (missing.length > 0) return missing.some(({ key }) => key in answers) ? undefined : missing;
   }
   learnBasics(namespace, answers);
-  // Who may see some namespaces only begins in one of them.
+  // A user who cannot list namespaces starts in one of their own instead of on this view.
   if (!mayListNamespaces()) return undefined;
   const tables = [...tablesOfTroubles(namespace).values()].map(({ firstPage }) => firstPage);
   const shown = [
@@ -53,14 +57,14 @@ export function nextQuestions(address: string, answers: Answers): readonly Quest
   return shown.filter(({ key }) => !(key in answers));
 }
 
-/** Takes the place of all that was known, which may have been another user's. */
+/** Replaces all client state, which may belong to another user. */
 export function learn(address: string, answers: Answers): void {
   learnBasics(parseRoute(address).namespace, answers);
   learnNamespaces(answers[namespacesPath] as Named);
   keepSentAlong(answers);
 }
 
-/** Without what nobody looks at: of very many namespaces that would be most of the page. */
+/** Reduces the namespaces to their names. With many namespaces, their other fields would be most of the page. */
 export function withoutRest(answers: Answers): Answers {
   const { items } = answers[namespacesPath] as Named;
   return { ...answers, [namespacesPath]: { items: items.map(({ metadata: { name } }) => ({ metadata: { name } })) } };

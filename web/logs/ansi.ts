@@ -1,12 +1,12 @@
 /**
- * Colours of terminals (`ESC [ … m`) as ranges of a text. They hold for one line. All other control characters become visible signs, so that a log can
- * neither hide anything nor do anything.
+ * Converts ANSI color sequences (`ESC [ … m`) into styled ranges, which last for one line. All other control characters
+ * are made visible, so that a log can neither hide text nor affect the page.
  */
 
 export interface StyledRange {
   readonly from: number;
   readonly until: number;
-  /** Classes of the style sheet. */
+  /** CSS class names. */
   readonly className: string;
 }
 
@@ -24,7 +24,7 @@ interface Style {
 }
 
 const colours = ['black', 'red', 'green', 'yellow', 'blue', 'magenta', 'cyan', 'white'] as const;
-/** All but the tab. */
+/** Matches every control character except the tab. */
 const control = /[^\P{Cc}\t]/u;
 const controls = /[^\P{Cc}\t]/gu;
 const sequenceStart = '\x1b[';
@@ -49,7 +49,7 @@ export function readStyles(raw: string): StyledText {
   return { text, styles };
 }
 
-/** `^[`, as `cat -v` writes them. */
+/** Shows a control character in caret notation, such as `^[`, as `cat -v` does. */
 function visible(character: string): string {
   const code = character.charCodeAt(0);
   return code < 0x20 ? `^${String.fromCharCode(code + 0x40)}` : code === 0x7f ? '^?' : '\uFFFD';
@@ -73,7 +73,7 @@ function styleAfter(before: Style, codes: readonly number[]): Style {
     else if (code === 38 || code === 48) {
       const length = codes[at + 1] === 5 ? 2 : 4;
       const colour = length === 2 ? ofPalette(codes[at + 2] ?? 0) : nearest(codes.slice(at + 2, at + 5));
-      // Backgrounds are left out: texts have to be readable on the page's own.
+      // Background colors are ignored, so that text stays readable on the page's background.
       if (code === 38) style = { ...style, colour };
       at += length;
     }
@@ -81,7 +81,7 @@ function styleAfter(before: Style, codes: readonly number[]): Style {
   return style;
 }
 
-/** Of 256: the eight, the same bright, a cube of 6 × 6 × 6, and greys. */
+/** Maps a color of the 256-color palette: 8 basic colors, 8 bright ones, a 6 × 6 × 6 cube, and grays. */
 function ofPalette(index: number): string {
   if (index < 16) return colours[index % 8]!;
   if (index >= 232) return '';
@@ -89,7 +89,7 @@ function ofPalette(index: number): string {
   return nearest([Math.floor(cube / 36), Math.floor(cube / 6) % 6, cube % 6].map((level) => level * 51));
 }
 
-/** The one of the eight that has the same strong components: those have enough contrast in light and dark. */
+/** Returns the basic color with the same dominant components. The basic colors have enough contrast in both themes. */
 function nearest([red = 0, green = 0, blue = 0]: readonly number[]): string {
   const strongest = Math.max(red, green, blue);
   const weakest = Math.min(red, green, blue);

@@ -11,7 +11,7 @@ const attempt: Attempt = {
 };
 const line = (second: number) => `2026-01-02T03:04:0${second}.5Z line ${second}\n`;
 
-/** Each answer is the next one to the page's requests. Returns what was asked. */
+/** Stubs `fetch` to return these responses in order. Returns the query of each request. */
 function answer(...answers: readonly (Response | Error)[]): URLSearchParams[] {
   const asked: URLSearchParams[] = [];
   vi.stubGlobal('fetch', async (path: string) => {
@@ -22,7 +22,7 @@ function answer(...answers: readonly (Response | Error)[]): URLSearchParams[] {
   return asked;
 }
 
-/** Breaks off where it is not `whole`. */
+/** Returns a streaming response that fails after `text` unless `whole` is true. */
 function streamed(text: string, whole = true): Response {
   const body = new ReadableStream({
     start: (controller) => controller.enqueue(new TextEncoder().encode(text)),

@@ -1,6 +1,6 @@
 /**
- * The log of one attempt, to its end. A connection that breaks, as when a master is killed, is made anew, and the log goes on where it was; where lines
- * may have been rotated away meanwhile, a note says so.
+ * Streams the log of one container attempt to its end. If the connection breaks, as when a master is killed, it
+ * reconnects and resumes. It inserts a note if lines may have been rotated away meanwhile.
  */
 import { call, Failure } from '../api/call.ts';
 import { pause, persist } from '../api/persist.ts';
@@ -10,30 +10,36 @@ import { type LogLine, noteLine, readLine } from './line.ts';
 import { Overlap } from './overlap.ts';
 import { readLines } from './read-lines.ts';
 
-/** Nobody says whether a connection without lines still stands, so it is made anew. */
+/** The client reconnects after this long without a line, because it cannot tell a quiet connection from a dead one. */
 const silenceMs = 60_000;
 const endPauseMs = 1_000;
 const retryPauseMs = 100;
 const notFound = 404;
 const gapNote = 'Lines may be missing here: the log was rotated while the connection was down.';
 
-/** Where a log begins: the last lines, or all since a moment. */
+/** Where to start reading: the last lines, or everything since a given time. */
 export type Beginning = { readonly tailLines: number } | { readonly sinceTime: string };
 
 export interface AttemptLogOptions {
   readonly attempt: Attempt;
   readonly beginning: Beginning;
-  /** Not its own log, but that of the attempt before it. */
+  /** Reads the log of the previous attempt instead. */
   readonly previous: boolean;
-  /** Stands before its first line. */
+  /** A note to show before the first line. */
   readonly note: string;
-  /** As its pod tells of it now. Undefined: another attempt has taken its place, or the pod is gone. */
+  /**
+   * Returns the attempt's current state in its pod, or undefined if a newer attempt has replaced it or the pod is gone.
+   */
   readonly now: () => Attempt | undefined;
   readonly onCutOff: (isCutOff: boolean) => void;
   readonly signal: AbortSignal;
 }
 
-/** Ends with the log. The first batch comes as soon as the server has answered, and may be empty. @throws Failure */
+/**
+ * Yields batches of lines until the log ends. The first batch comes as soon as the server responds, and may be empty.
+ *
+ * @throws Failure
+ */
 export async function* attemptLog(options: AttemptLogOptions): AsyncGenerator<readonly LogLine[]> {
   const { signal, now } = options;
   let { attempt } = options;
@@ -71,7 +77,7 @@ export async function* attemptLog(options: AttemptLogOptions): AsyncGenerator<re
         if (read.length > 0) yield read;
       }
       if (hasEnded) return;
-      // The end of a log comes a little before the news that its container has ended.
+      // A log ends slightly before the pod's status shows that the container has exited.
       await pause(endPauseMs);
       if (!now()?.isRunning) return;
     } catch (error) {
@@ -80,7 +86,7 @@ export async function* attemptLog(options: AttemptLogOptions): AsyncGenerator<re
         attempt = { ...attempt, keptLog: kept };
         continue;
       }
-      // The pod has taken its log with it.
+      // The log was deleted together with the pod.
       if (error instanceof Failure && isReplaced) return;
       if (signal.aborted || error instanceof Failure) throw error;
       await pause(retryPauseMs);
@@ -104,14 +110,14 @@ async function open(path: string, signal: AbortSignal, onCutOff: (isCutOff: bool
   }
 }
 
-/** Undefined: the pod is there, or no node has its log any more. */
+/** Finds the retained log of a deleted pod. Returns undefined if the pod still exists or no node has its log. */
 async function keptLogOf({ namespace, pod, containerId, container, keptLog }: Attempt, signal: AbortSignal) {
   if (keptLog) return undefined;
   const found = await findDeletedPods({ namespace, name: pod }, signal).catch(() => []);
   return found.find(({ uid }) => `${uid}/${container}` === containerId);
 }
 
-/** Of the log of one container. */
+/** Returns the request path of one container's log. */
 export function logPath(
   { namespace, pod, container, keptLog }: Pick<Attempt, 'namespace' | 'pod' | 'container' | 'keptLog'>,
   options: Readonly<Record<string, string | number | boolean>>,

@@ -1,4 +1,4 @@
-/** Containers as pods tell of them. Each start of a container is an attempt, with a log of its own. */
+/** Reads container states from pods. Each start of a container is an attempt, which has its own log. */
 import type { Metadata } from '../api/table.ts';
 import type { KeptLog } from './deleted-pods.ts';
 
@@ -33,14 +33,16 @@ export interface Pod {
     readonly initContainerStatuses?: readonly ContainerStatus[];
     readonly ephemeralContainerStatuses?: readonly ContainerStatus[];
   };
-  /** The pod was deleted. */
+  /** Set if the pod has been deleted. */
   readonly keptLog?: KeptLog;
 }
 
 export interface Attempt {
-  /** Of all containers of all pods. */
+  /** Unique across all containers of all pods. */
   readonly id: string;
-  /** The same for all attempts of a container; the log of a deleted pod has them all, and this for its {@link id}. */
+  /**
+   * The same for all attempts of a container. A deleted pod's log covers all attempts, and uses this as its {@link id}.
+   */
   readonly containerId: string;
   readonly namespace: string;
   readonly pod: string;
@@ -50,7 +52,7 @@ export interface Attempt {
   readonly keptLog?: KeptLog;
 }
 
-/** The one that is meant first, as for kubectl, then the others, those for the start at the end. */
+/** Returns the container names: the default container first, as in kubectl, and init containers last. */
 export function containersOf({ metadata, spec = {} }: Pod): readonly string[] {
   const { containers = [], initContainers = [], ephemeralContainers = [] } = spec;
   const names = [...containers, ...ephemeralContainers, ...initContainers].map(({ name }) => name);
@@ -72,7 +74,7 @@ function statusOf({ status = {} }: Pod, container: string): ContainerStatus | un
   return all.find(({ name }) => name === container);
 }
 
-/** Undefined: it has not been started yet, so there is no log. */
+/** Returns undefined if the container has not started yet, and so has no log. */
 export function attemptOf(pod: Pod, container: string): Attempt | undefined {
   const { name, namespace = '', uid = '' } = pod.metadata;
   const containerId = `${uid}/${container}`;
@@ -92,12 +94,12 @@ export function attemptOf(pod: Pod, container: string): Attempt | undefined {
   };
 }
 
-/** Whether there is a log of the time before the last start. */
+/** Whether the container has restarted, and so has a previous log. */
 export function hasPrevious(pod: Pod, container: string): boolean {
   return (statusOf(pod, container)?.restartCount ?? 0) > 0;
 }
 
-/** Why nothing comes from it now; empty: it runs. */
+/** Explains why the container produces no output, or returns an empty string if it is running. */
 export function stillness(pod: Pod, container: string): string {
   if (pod.keptLog) return 'The pod was deleted';
   const status = statusOf(pod, container);

@@ -1,4 +1,4 @@
-/** From where a log is shown, as one chooses it. */
+/** The choices for where a log starts. */
 import type { Beginning } from './attempt-log.ts';
 
 interface Choice {
@@ -28,7 +28,7 @@ export const beginnings: readonly Choice[] = [
   { id: 'all', title: 'From the beginning', beginning: () => ({ sinceTime: new Date(0).toISOString() }) },
 ];
 
-/** `id`: of a choice, or a moment. */
+/** `id` is the ID of a choice, or a timestamp. */
 export function beginningOf(id: string, nowMs: number): Beginning {
   const chosen = beginnings.find((one) => one.id === id);
   if (chosen) return chosen.beginning(nowMs);

@@ -1,4 +1,4 @@
-/** Pods that were deleted, each with the way to its log. */
+/** Lists deleted pods, each with a link to its log. */
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { closeDialog, Dialog } from '../parts/dialog.tsx';
@@ -7,7 +7,7 @@ import { formatDuration } from '../text/duration.ts';
 import { type DeletedPod, findDeletedPods } from './deleted-pods.ts';
 
 interface DeletedListProps {
-  /** Empty: all of them. */
+  /** An empty string selects all namespaces. */
   readonly namespace: string;
   readonly onClose: () => void;
 }

@@ -1,4 +1,4 @@
-/** In place of a pod that was deleted: its log, as long as a node has it. */
+/** Shows a deleted pod's log on that pod's page, as long as a node retains it. */
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { Pod } from './attempts.ts';
@@ -13,7 +13,7 @@ export function DeletedPod({ namespace, name }: { readonly namespace: string; re
       ([latest]) => {
         pod.value = latest && podOfDeleted(latest);
       },
-      // The page says already that there is no such pod.
+      // Ignore the error: the page already says that the pod does not exist.
       () => undefined,
     );
     return () => over.abort();

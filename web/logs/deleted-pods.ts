@@ -1,4 +1,4 @@
-/** Pods that were deleted and whose logs are still on their nodes: for an hour, as a rule. */
+/** Finds deleted pods whose logs are still on their nodes, which usually keep them for an hour. */
 import { getJson } from '../api/call.ts';
 import type { Pod } from './attempts.ts';
 
@@ -7,7 +7,7 @@ export const deletedLogsPath = '/trimast/logs/removed';
 /** Where the log of a deleted pod is. */
 export interface KeptLog {
   readonly node: string;
-  /** On that node. */
+  /** The log's ID on that node. */
   readonly id: string;
 }
 
@@ -20,20 +20,24 @@ export interface DeletedPod extends KeptLog {
 }
 
 export interface DeletedPodChoice {
-  /** Empty: all of them. */
+  /** An empty string selects all namespaces. */
   readonly namespace: string;
   readonly name?: string;
   readonly labelSelector?: string;
 }
 
-/** The latest first. Every node is asked, so this is for when somebody wants to know. @throws Failure */
+/**
+ * Returns the deleted pods, newest first. The request queries every node, so send it only on demand.
+ *
+ * @throws Failure
+ */
 export async function findDeletedPods(choice: DeletedPodChoice, signal?: AbortSignal): Promise<readonly DeletedPod[]> {
   const given = Object.entries(choice).filter(([, value]) => value);
   const path = `${deletedLogsPath}?${new URLSearchParams(given)}`;
   return (await getJson<{ items: readonly DeletedPod[] }>(path, signal ? { signal } : {})).items;
 }
 
-/** As far as the pages of logs have to know it. */
+/** Builds a Pod with only the fields that the log pages need. */
 export function podOfDeleted({ node, id, namespace, name, uid, containers }: DeletedPod): Pod {
   return {
     metadata: { name, namespace, uid },

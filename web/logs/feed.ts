@@ -1,43 +1,51 @@
-/** The logs of one container or of many as one: each attempt is read by itself, from when it is first seen to its end. */
+/**
+ * Merges the logs of one or more containers. Each attempt is read separately, from when it is first seen until it ends.
+ */
 import { signal } from '@preact/signals';
 import { pause } from '../api/persist.ts';
 import { attemptLog, type Beginning } from './attempt-log.ts';
 import type { Attempt } from './attempts.ts';
 import { LineStore } from './line-store.ts';
 
-/** Of all logs of a page together. */
+/** The limits for all logs on a page together. */
 const limits = { lines: 50_000, characters: 30_000_000 };
-/** Logs at a time. Where the browser speaks HTTP/1.1, as through `kubectl proxy`, it has six connections for everything. */
+/**
+ * The most logs to read at once. Over HTTP/1.1, as through `kubectl proxy`, the browser has only six connections in
+ * total.
+ */
 const mostLogs = isHttp1() ? 3 : 50;
-/** Of deleted pods, beside those. They end soon, so they do not wait for logs that go on. */
+/**
+ * The most logs of deleted pods to read at once. They finish quickly, so they have their own limit and do not wait for
+ * live logs.
+ */
 const mostKeptLogs = isHttp1() ? 1 : 10;
-/** Lines that come together are shown together. */
+/** Lines that arrive within this interval are rendered together. */
 const showAfterMs = 80;
-/** After this long without a pause the page gets its turn. */
+/** After reading for this long without a pause, yield to the browser. */
 const busyMs = 20;
 
 export interface FeedOptions {
   readonly beginning: Beginning;
-  /** The log of the attempt before the present one, which has ended. */
+  /** Reads the log of the previous, finished attempt instead of the current one. */
   readonly previous: boolean;
 }
 
 export class LogFeed {
-  /** Counts up whenever {@link store} has changed. */
+  /** Incremented whenever {@link store} changes. */
   readonly changes = signal(0);
-  /** Logs whose first answer is still to come. */
+  /** The number of logs that are waiting for their first response. */
   readonly loading = signal(0);
-  /** Logs that have lost their connection. */
+  /** The number of logs that have lost their connection. */
   readonly cutOff = signal(0);
-  /** Logs that wait until others have ended. */
+  /** The number of logs that are queued until others end. */
   readonly waiting = signal(0);
   readonly problem = signal('');
   readonly store = new LineStore(limits);
   readonly #options: FeedOptions;
   readonly #ending = new AbortController();
-  /** As pods tell of them now, by {@link Attempt.id}. */
+  /** The pods' current attempts, by {@link Attempt.id}. */
   #attempts: ReadonlyMap<string, Attempt> = new Map();
-  /** Those that are read, or have been. */
+  /** The IDs of the attempts that are being read or have been read. */
   readonly #begun = new Set<string>();
   #reading = 0;
   #readingKept = 0;
@@ -48,7 +56,7 @@ export class LogFeed {
     this.#options = options;
   }
 
-  /** Those that there are now. Who comes while we look is read from its beginning. */
+  /** Sets the current attempts. One that appears after the first call is read from its beginning. */
   follow(attempts: readonly Attempt[]): void {
     this.#attempts = new Map(attempts.map((attempt) => [attempt.id, attempt]));
     this.#beginNext();
@@ -61,7 +69,7 @@ export class LogFeed {
     const others = next.filter(({ keptLog }) => !keptLog);
     const chosen = [...others.splice(0, mostLogs - this.#reading), ...kept.splice(0, mostKeptLogs - this.#readingKept)];
     for (const attempt of chosen) {
-      // What was read while its pod was there does not come again once that is deleted.
+      // Record the container ID too, so that the log is not read again after the pod is deleted.
       this.#begun.add(attempt.id).add(attempt.containerId);
       void this.#readAttempt(attempt, this.#isFirst || attempt.keptLog !== undefined);
     }

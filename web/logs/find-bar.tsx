@@ -3,13 +3,13 @@ import { useEffect, useRef } from 'preact/hooks';
 
 interface FindBarProps {
   readonly find: Signal<string>;
-  /** Numbers of the lines that have it, in their order. */
+  /** The numbers of the matching lines, in order. */
   readonly hits: readonly number[];
   /** Number of the line that was jumped to. */
   readonly marked: Signal<number | undefined>;
 }
 
-/** Enter goes to the next line that has the text, Shift and Enter to the one before; the first jump goes to the newest. */
+/** Enter jumps to the next match and Shift+Enter to the previous one. The first jump goes to the newest match. */
 export function FindBar({ find, hits, marked }: FindBarProps) {
   const input = useRef<HTMLInputElement>(null);
   const at = marked.value === undefined ? -1 : hits.indexOf(marked.value);

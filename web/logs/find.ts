@@ -1,11 +1,11 @@
-/** Finding in a log, and a line as the pieces that it is drawn of. */
+/** Searches a log, and splits a line into styled segments for rendering. */
 import type { StyledRange } from './ansi.ts';
 import type { LogLine } from './line.ts';
 
-/** Not by lower case: that may change how long a text is. */
+/** Uses a case-insensitive pattern, because lowercasing can change a text's length. */
 const patternOf = (find: string) => new RegExp(RegExp.escape(find), 'gi');
 
-/** Indexes of the lines that hold the text, in any case. */
+/** Returns the indexes of the lines that contain the text, ignoring case. */
 export function findHits(lines: readonly LogLine[], find: string): readonly number[] {
   if (find === '') return [];
   const pattern = patternOf(find);

@@ -1,13 +1,16 @@
-/** Where lines stand, without drawing them. */
+/** Computes the positions of lines without rendering them. */
 
 export interface LineLayout {
   readonly heightPx: number;
   topOf(line: number): number;
-  /** The line at this height. */
+  /** Returns the line at this vertical offset. */
   lineAt(topPx: number): number;
 }
 
-/** `lengths`: characters of each line. `columns`: characters that fit side by side; undefined: lines do not wrap. */
+/**
+ * `lengths` is the number of characters in each line. `columns` is the number of characters per row, or undefined if
+ * lines do not wrap.
+ */
 export function lineLayout(lengths: readonly number[], columns: number | undefined, linePx: number): LineLayout {
   const count = lengths.length;
   if (columns === undefined) {

@@ -20,12 +20,12 @@ export class LineStore {
     return this.#lines;
   }
 
-  /** How many older ones are not here any more: the first line has this number. */
+  /** The number of older lines that have been dropped, which is also the number of the first line. */
   get dropped(): number {
     return this.#dropped;
   }
 
-  /** Of one log, in its order. Lines of the same moment stand in the order in which they came. */
+  /** Inserts consecutive lines of one log. Lines with the same time stay in arrival order. */
   add(added: readonly LogLine[]): void {
     const [first] = added;
     if (!first) return;
@@ -40,7 +40,7 @@ export class LineStore {
     this.#trim();
   }
 
-  /** Behind all lines that are not later. */
+  /** Returns the index after all lines with this time or an earlier one. */
   #placeAfter(timeMs: number): number {
     let low = 0;
     let high = this.#lines.length;

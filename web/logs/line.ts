@@ -1,10 +1,13 @@
-/** One line of a container's log, as the server sends it with `timestamps=true`: a moment in RFC 3339, a space, and what was written. */
+/**
+ * One line of a container's log, as the server sends it with `timestamps=true`: an RFC 3339 timestamp, a space, and the
+ * text.
+ */
 import { readStyles, type StyledRange } from './ansi.ts';
 
-/** What is longer is cut: a page has to lay it out. */
+/** Longer lines are truncated, to keep layout fast. */
 export const maxLineCharacters = 20_000;
 
-/** Who wrote a line. One object for all of its lines. */
+/** The container that wrote a line. All its lines share one object. */
 export interface Origin {
   readonly pod: string;
   readonly container: string;
@@ -12,20 +15,20 @@ export interface Origin {
 
 export interface LogLine {
   readonly origin: Origin;
-  /** Since 1970, with fractions. Never before that of the line before it in the same log. */
+  /** Unix time in fractional milliseconds. It never decreases within one log. */
   readonly timeMs: number;
-  /** As the server says it. Empty: it says none. */
+  /** The server's timestamp, or an empty string if the line has none. */
   readonly stamp: string;
-  /** Without escape sequences for colours. */
+  /** The text without color escape sequences. */
   readonly text: string;
   readonly styles: readonly StyledRange[];
-  /** Not from the container: this page says it about the log. */
+  /** Whether this is a note from the dashboard instead of container output. */
   readonly isNote: boolean;
 }
 
 const none: readonly StyledRange[] = [];
 
-/** `earliestMs`: of the line before it. */
+/** `earliestMs` is the time of the previous line. */
 export function readLine(origin: Origin, raw: string, earliestMs: number): LogLine {
   const space = raw.indexOf(' ');
   const timeMs = space > 0 ? timeOf(raw.slice(0, space)) : Number.NaN;
@@ -47,7 +50,10 @@ export function noteLine(origin: Origin, text: string, timeMs: number): LogLine 
   return { origin, timeMs, stamp: '', text, styles: none, isNote: true };
 }
 
-/** NaN: no moment. `Date` knows no more than milliseconds, by which busy logs cannot be put in order. */
+/**
+ * Parses a timestamp, or returns NaN. It keeps fractions of a millisecond, which `Date` drops but which are needed to
+ * order busy logs.
+ */
 export function timeOf(stamp: string): number {
   const finer = /^\d{4}-\d\d-\d\dT[\d:]{8}\.\d{3}(\d+)/.exec(stamp)?.[1];
   return Date.parse(stamp) + (finer ? Number(`0.${finer}`) : 0);

@@ -5,12 +5,12 @@ import type { LogFeed } from './feed.ts';
 
 interface LogStateProps {
   readonly feed: LogFeed;
-  /** Why nothing new comes; empty: something may come. */
+  /** Why no new lines will arrive, or an empty string if they may. */
   readonly stillness: string;
   readonly isPrevious: boolean;
 }
 
-/** One line on how true the log is, and how much of it is here. */
+/** A status line that shows whether the log is live, and how much of it is loaded. */
 export function LogState({ feed, stillness, isPrevious }: LogStateProps) {
   void feed.changes.value;
   const { lines, dropped } = feed.store;
@@ -37,7 +37,7 @@ export function LogState({ feed, stillness, isPrevious }: LogStateProps) {
 
 const other = 'other';
 
-/** Last lines, last time, or any moment. */
+/** Selects where the log starts: the last lines, a recent period, or a specific time. */
 export function BeginningChoice({ from }: { from: Signal<string> }) {
   const isOther = useSignal(!isChoice(from.value));
   return (
@@ -76,7 +76,7 @@ export function BeginningChoice({ from }: { from: Signal<string> }) {
 
 const isChoice = (from: string) => beginnings.some(({ id }) => id === from);
 
-/** As inputs for times have it. */
+/** Formats a time as the value of a `datetime-local` input. */
 function localTime(moment: string): string {
   const date = new Date(moment);
   if (Number.isNaN(date.getTime())) return '';

@@ -1,27 +1,27 @@
-/** Draws those lines of a log that are in view. Stays at its end while lines come, until somebody scrolls up. */
+/** Renders only the visible lines of a log. It follows new lines until the user scrolls up. */
 import { type Signal, useSignal } from '@preact/signals';
 import { useEffect, useLayoutEffect, useMemo, useRef } from 'preact/hooks';
 import { pieces } from './find.ts';
 import { lineLayout } from './layout.ts';
 import type { LogLine } from './line.ts';
 
-/** Also in the style sheet. */
+/** Must match the style sheet. */
 const linePx = 18;
 const paddingPx = 12;
 const spareLines = 20;
 
 export interface LogLinesProps {
   readonly lines: readonly LogLine[];
-  /** Counts up when {@link lines}, which is one and the same array, has changed. */
+  /** Incremented when {@link lines} changes, because that array is modified in place. */
   readonly changes: number;
-  /** Number of the first line: it counts up while old lines go. */
+  /** The number of the first line. It increases as old lines are dropped. */
   readonly firstNumber: number;
   readonly wraps: boolean;
   readonly withTimes: boolean;
-  /** What stands before a line to tell whose it is; empty: there is only one log. */
+  /** Returns the prefix that names a line's source, or an empty string if there is only one log. */
   readonly nameOf: (line: LogLine) => string;
   readonly find: string;
-  /** Number of the line that is to be seen. */
+  /** The number of the line to scroll to and highlight. */
   readonly marked: number | undefined;
   readonly isFollowing: Signal<boolean>;
 }
@@ -54,10 +54,10 @@ export function LogLines(props: LogLinesProps) {
 
   useLayoutEffect(() => {
     const element = scroller.current!;
-    // Who scrolls up is heard only after this, and lines may come with each frame.
+    // Check for an upward scroll here, because its event fires later and new lines may arrive in every frame.
     if (element.scrollTop < before.current.top) onScroll(element);
     const gone = firstNumber - before.current.firstNumber;
-    // What is read stays where it is while older lines go.
+    // Keep the visible lines in place when older lines are dropped.
     if (isFollowing.value) element.scrollTop = element.scrollHeight;
     else if (gone > 0) element.scrollTop -= gone * linePx;
     before.current = { top: element.scrollTop, firstNumber };
@@ -145,18 +145,18 @@ function Line({ line, withTimes, name, find, isMarked }: LineProps) {
   );
 }
 
-/** As it is drawn before the text. */
+/** Returns the prefix that is rendered before a line's text. */
 export function headOf(line: LogLine, withTimes: boolean, nameOf: LogLinesProps['nameOf']): string {
   const name = nameOf(line);
   return `${withTimes ? `${timeText(line)} ` : ''}${name && `${name} `}`;
 }
 
-/** To the millisecond. */
+/** Truncates the timestamp to milliseconds. */
 const timeText = ({ stamp }: LogLine) => stamp.replace(/(\.\d{3})\d+/, '$1');
 
 const colours = 8;
 
-/** The same for a pod wherever and whenever it is seen. */
+/** Derives the color from the pod's name, so that it is always the same. */
 function colourOf(pod: string): number {
   let hash = 0;
   for (const character of pod) hash = (hash * 31 + character.charCodeAt(0)) >>> 0;

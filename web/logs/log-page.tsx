@@ -29,7 +29,7 @@ import { saveFile } from './save.ts';
 import { useDeletedPods } from './use-deleted-pods.ts';
 import { type PodsProps, usePods } from './use-pods.ts';
 
-/** As one likes to read, on every page. */
+/** Display preferences, shared by all log pages. */
 const wraps = signal(false);
 const withTimes = signal(false);
 
@@ -48,11 +48,11 @@ function WorkloadLogs({ name, ...source }: PodsProps & { name: string }) {
 }
 
 interface LogsProps {
-  /** Of the workload; empty: it is about one pod. */
+  /** The workload's name, or an empty string for a single pod. */
   readonly name: string;
-  /** Those that are there. */
+  /** The pods that currently exist. */
   readonly pods: readonly Pod[];
-  /** Pods that were deleted and can be shown, too. */
+  /** Selects the deleted pods whose logs can also be shown. */
   readonly deleted?: DeletedPodChoice;
 }
 
@@ -139,13 +139,13 @@ export function Logs({ name, pods: existing, deleted }: LogsProps) {
   );
 }
 
-/** As the address has them. */
+/** Reads the options from the URL. */
 function optionsOf(): Readonly<Record<string, string>> {
   const current = route.peek();
   return (current.page === 'object' && current.options) || {};
 }
 
-/** In the address, so that a link shows the same. */
+/** Stores the options in the URL, so that a link shows the same view. */
 function keepOptions(all: Readonly<Record<string, string>>): void {
   const current = route.peek();
   const options = Object.fromEntries(Object.entries(all).filter(([, value]) => value !== ''));
@@ -153,7 +153,7 @@ function keepOptions(all: Readonly<Record<string, string>>): void {
   if (current.page === 'object' && formatRoute(next) !== formatRoute(current)) go(next, true);
 }
 
-/** Why nothing new comes; empty: something may come. */
+/** Explains why no new lines will arrive, or returns an empty string if they may. */
 function stillnessOf(pods: readonly Pod[], container: string, attempts: readonly Attempt[]): string {
   const [only] = pods;
   if (!only) return 'There are no pods';
@@ -161,7 +161,7 @@ function stillnessOf(pods: readonly Pod[], container: string, attempts: readonly
   return attempts.some(({ isRunning }) => isRunning) ? '' : 'No container is running';
 }
 
-/** Pods of a workload begin with its name. */
+/** Removes the workload's name, with which its pods' names begin. */
 function shortName(pod: string, workload: string): string {
   return pod.startsWith(`${workload}-`) ? pod.slice(workload.length + 1) : pod;
 }

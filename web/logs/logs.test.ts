@@ -39,7 +39,7 @@ test('a log that is read again goes on without a double line, also where many ha
   const known = [at('1'), at('2000001'), at('2000001'), at('2000002', 'y')];
   expect(overlap.take(known)).toEqual({ fresh: known, isGap: false });
   expect(overlap.since).toBe('2026-01-02T03:04:05.200Z');
-  // Cut anywhere, as it comes.
+  // Split the repeated lines into batches at different points.
   for (const parts of [[1, 2], [3], [4]]) {
     overlap.begin();
     const again = [...known.slice(1), at('3', String(parts))];

@@ -1,34 +1,34 @@
 /**
- * Goes on with a log whose connection broke. The server is asked for all lines from the last known moment on, and sends again those that are here
- * already: there may be several of one moment, and moments are only compared to the millisecond.
+ * Removes duplicate lines when a log resumes. The client requests all lines since the last known time, so the server
+ * resends some: several lines can share a timestamp, and times are compared only to the millisecond.
  */
 import { timeOf } from './line.ts';
 
 export class Overlap {
-  /** To the millisecond, as the server compares. */
+  /** The latest line's time, truncated to milliseconds as the server compares it. */
   #latestMs = Number.NEGATIVE_INFINITY;
-  /** Lines from the first one of that moment on, as they came. */
+  /** The lines received since the first one with that time, in order. */
   #known: string[] = [];
-  /** Where in them the lines stand that come again. Undefined: nothing comes again. */
+  /** The index in `#known` of the next expected duplicate, or undefined if none is expected. */
   #repeated: number | undefined;
 
-  /** For `sinceTime`. Undefined: no line has come yet. */
+  /** The value for `sinceTime`, or undefined before the first line. */
   get since(): string | undefined {
     return Number.isFinite(this.#latestMs) ? new Date(this.#latestMs).toISOString() : undefined;
   }
 
-  /** The server begins again, with {@link since}. */
+  /** Must be called when the log is requested again from {@link since}. */
   begin(): void {
     this.#repeated = this.#known.length > 0 ? 0 : undefined;
   }
 
-  /** Of the next lines from the server those that are new. `isGap`: something is missing before them. */
+  /** Returns the lines that are new. `isGap` means that lines are missing before them. */
   take(lines: readonly string[]): { readonly fresh: readonly string[]; readonly isGap: boolean } {
     let isGap = false;
     let at = 0;
     while (this.#repeated !== undefined && at < lines.length) {
       const isFirst = this.#repeated === 0;
-      // What came first of that moment may have been rotated away.
+      // The first lines with that time may have been rotated away, so search for the start.
       const found = isFirst ? this.#known.indexOf(lines[at]!) : this.#repeated;
       if (found >= 0 && this.#known[found] === lines[at]) {
         this.#repeated = found + 1;

@@ -1,6 +1,6 @@
-/** A log as it comes: whole lines, as many at a time as have arrived. */
+/** Splits a log stream into batches of complete lines. */
 
-/** What has no end by then is given out in pieces. */
+/** An unterminated line is yielded in parts once it exceeds this length. */
 const maxPendingCharacters = 1_000_000;
 
 export async function* readLines(body: ReadableStream<Uint8Array<ArrayBuffer>>): AsyncGenerator<string[]> {

@@ -1,9 +1,9 @@
-/** Gives a file to the browser to keep. */
+/** Makes the browser download a file. */
 export function saveFile(name: string, content: Blob): void {
   const link = document.createElement('a');
   link.href = URL.createObjectURL(content);
   link.download = name;
   link.click();
-  // The browser has taken it by then.
+  // By then, the browser has read the blob.
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
 }

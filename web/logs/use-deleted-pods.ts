@@ -3,10 +3,10 @@ import { useEffect } from 'preact/hooks';
 import type { Pod } from './attempts.ts';
 import { type DeletedPodChoice, findDeletedPods, podOfDeleted } from './deleted-pods.ts';
 
-/** Older ones are left out. */
+/** Only this many of the most recently deleted pods are shown. */
 const mostPods = 100;
 
-/** Asked anew whenever `occasion` changes. Undefined `choice`: none are wanted. */
+/** Fetches the deleted pods, and again whenever `occasion` changes. With an undefined `choice`, the result is empty. */
 export function useDeletedPods(choice: DeletedPodChoice | undefined, occasion: string): Signal<readonly Pod[]> {
   const pods = useSignal<readonly Pod[]>([]);
   useEffect(() => {
@@ -19,7 +19,7 @@ export function useDeletedPods(choice: DeletedPodChoice | undefined, occasion: s
       (found) => {
         pods.value = found.slice(0, mostPods).map(podOfDeleted);
       },
-      // The logs of the others are there all the same.
+      // Ignore the error: the logs of the existing pods are still shown.
       () => undefined,
     );
     return () => over.abort();

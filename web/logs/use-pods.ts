@@ -7,18 +7,18 @@ import { useLiveTable } from '../parts/use-live-table.ts';
 import type { Related } from '../text/related.ts';
 import type { Pod } from './attempts.ts';
 
-/** More cannot be followed at a time. */
+/** The most pods whose logs can be followed at once. */
 const mostPods = 500;
 
 export interface PodsProps {
   readonly pods: Kind;
   readonly namespace: string;
   readonly related: Related;
-  /** Of the owner, where only what it owns is meant. */
+  /** The workload's UID, used if only the pods that it owns are selected. */
   readonly uid: string;
 }
 
-/** The pods of a workload as they come and go. Undefined: not known yet. */
+/** Tracks a workload's pods. The value is undefined until they are loaded. */
 export function usePods({ pods: kind, namespace, related, uid }: PodsProps): Signal<readonly Pod[] | undefined> {
   const pods = useSignal<readonly Pod[] | undefined>(undefined);
   const { labelSelector = '', owned } = related;
@@ -37,7 +37,7 @@ export function usePods({ pods: kind, namespace, related, uid }: PodsProps): Sig
           ({ metadata }) => !owned || metadata.ownerReferences?.some((owner) => owner.uid === uid),
         );
       },
-      // Asked again at the next change.
+      // Ignore the error: the next change triggers another request.
       () => undefined,
     );
     return () => over.abort();

@@ -12,7 +12,7 @@ import { isTooLargeForUsage, maxPodsWithUsage, useTableUsage } from '../pod/use-
 import { go, type ListRoute } from '../route.ts';
 import { countOf, plural } from '../text/kind-names.ts';
 
-/** Nobody wants them back, and their history is long. */
+/** Kinds without a restore button: users do not restore them, and their history is long. */
 const comingAndGoing = new Set([
   'pods',
   'events',
@@ -22,7 +22,7 @@ const comingAndGoing = new Set([
   'leases.coordination.k8s.io',
 ]);
 
-/** All objects of a kind. What is typed into the filters is in the address at once. */
+/** Lists all objects of a kind. The filters are stored in the URL. */
 export function ListPage({ kind, route }: { kind: Kind; route: ListRoute }) {
   const { find, labels, sort } = route;
   const namespace = kind.namespaced ? route.namespace : '';
@@ -82,7 +82,9 @@ export function ListPage({ kind, route }: { kind: Kind; route: ListRoute }) {
   );
 }
 
-/** The server selects by labels, so it is asked when the selector is complete: on Enter, or when the field is left. */
+/**
+ * The server evaluates the label selector, so it is sent only when complete: on Enter, or when the field loses focus.
+ */
 function LabelFilter({ labels, onChange }: { labels: string; onChange: (labels: string) => void }) {
   const text = useSignal(labels);
   useEffect(() => {

@@ -1,4 +1,4 @@
-/** One object: what it is, how it is, what belongs to it, what happened to it; what can be done to it; and its tabs. */
+/** The page of one object: details, conditions, related objects, events, actions and tabs. */
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { getJson } from '../api/call.ts';
@@ -23,7 +23,7 @@ import { relatedTo } from '../text/related.ts';
 import { toneOf } from '../text/tone.ts';
 
 const withEntries = new Set(['configmaps', 'secrets']);
-/** Those that are pods, or have some. */
+/** Pods and the workloads that own pods. Their pages explain why pods are not ready. */
 const withWhy = new Set([
   'pods',
   'jobs.batch',
@@ -52,7 +52,7 @@ export function ObjectPage({ kind, route }: ObjectProps) {
   const problem = useSignal('');
   const isGone = object.value !== undefined && table.state.value === 'live' && table.rows.length === 0;
   const changes = table.changes.value;
-  // Also without the right to list: then there are no changes to wait for.
+  // Also true if the user may not list the kind. The object is then fetched once, without live updates.
   const isListed = table.state.value !== 'loading';
   useEffect(() => {
     if (!isListed) return;
@@ -149,7 +149,7 @@ function Details({ kind, object, table }: DetailsProps) {
   );
 }
 
-/** What the server puts into its tables, the wide ones too: so every kind has some. */
+/** Shows the columns of the server's table, including the wide ones, so that every kind has details. */
 function Facts({ table, object }: Pick<DetailsProps, 'table' | 'object'>) {
   const { labels = {}, ownerReferences = [], namespace = '' } = object.metadata;
   const [row] = table.rows;

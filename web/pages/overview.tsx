@@ -22,13 +22,13 @@ import { formatRoute, route } from '../route.ts';
 import { masterState } from '../text/master-state.ts';
 import type { Trouble } from '../text/troubles.ts';
 
-/** All that are told of stand on the page of the masters and nodes. */
+/** The overview shows only this many nodes. The cluster page shows all that the server reports. */
 const mostNodes = 10;
 
 export function Overview() {
   const { namespace } = route.value;
   const masters = usePolled(findMasters, undefined, seeSentAlong<SeenMasters>(mastersPath)?.masters).value;
-  // What comes later pushes nothing down that is being read.
+  // The nodes are rendered only after the masters, so that they are not pushed down while the user reads.
   const areMastersKnown = masters !== undefined || !maySeeMasters();
   return (
     <div class="overview">

@@ -5,7 +5,7 @@ import { persist } from '../api/persist.ts';
 import { signIn } from '../api/session.ts';
 import { Logo } from '../parts/logo.tsx';
 
-/** `reason`: why an earlier way in did not work. */
+/** `reason` explains why an earlier sign-in attempt failed. */
 export function SignIn({ onSignedIn, reason }: { onSignedIn: () => Promise<void>; reason: string }) {
   const token = useSignal('');
   const problem = useSignal('');

@@ -1,4 +1,4 @@
-/** The buttons of an object's actions. They come in a file of their own, which the first page does not need. */
+/** The buttons for an object's actions. The actions are loaded on demand, because the first page does not need them. */
 import { signal, useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { Action, Target } from '../actions/action.ts';
@@ -6,7 +6,7 @@ import { persist } from '../api/persist.ts';
 
 const actions = signal<readonly Action[]>([]);
 
-/** Those of the object that is open, for the palette. */
+/** The actions of the currently open object, for the command palette. */
 export const offeredActions = signal<readonly { readonly title: string; readonly open: () => void }[]>([]);
 
 export function ActionBar({ kind, object }: Target) {

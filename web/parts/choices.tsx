@@ -7,7 +7,7 @@ interface ChoicesProps<T> {
   readonly onChoose: (value: T) => void;
 }
 
-/** One of several, all of them in sight. */
+/** A group of radio buttons. */
 export function Choices<T>({ label, choices, chosen, onChoose }: ChoicesProps<T>) {
   const name = useId();
   if (choices.length === 0) return null;

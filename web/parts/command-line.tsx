@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals';
 
-/** A command to run elsewhere, to be copied. */
+/** Shows a shell command with a copy button. */
 export function CommandLine({ text }: { text: string }) {
   const isCopied = useSignal(false);
   return (

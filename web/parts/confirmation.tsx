@@ -2,11 +2,11 @@ import { type Change, type ChangeOptions, make } from '../api/change.ts';
 import { Question, type QuestionProps } from './question.tsx';
 
 interface ConfirmationProps extends Omit<QuestionProps, 'attempt' | 'about'> {
-  /** Made one after the other. Empty: there is nothing to do yet. */
+  /** The changes to send, in order. An empty list disables the confirmation button. */
   readonly changes: readonly Change[];
 }
 
-/** A question about changes that stand there as they are sent. */
+/** A confirmation dialog for a fixed list of changes. */
 export function Confirmation({ changes, ...question }: ConfirmationProps) {
   const attempt = async (options: ChangeOptions) => {
     const answers = [];

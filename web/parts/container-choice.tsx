@@ -2,14 +2,14 @@ import type { Signal } from '@preact/signals';
 
 interface ContainerChoiceProps {
   readonly containers: readonly string[];
-  /** The one that counts, also while nobody has chosen. */
+  /** The effective container, which is the default until the user chooses one. */
   readonly container: string;
   readonly chosen: Signal<string>;
-  /** Of them, those that can be chosen; absent: all. */
+  /** The containers that can be chosen. If absent, all can. */
   readonly usable?: readonly string[];
 }
 
-/** Which container of a pod. Nothing is asked where there is only one. */
+/** Selects one of a pod's containers. Renders nothing if there is only one. */
 export function ContainerChoice({ containers, container, chosen, usable = containers }: ContainerChoiceProps) {
   if (containers.length < 2) return null;
   return (

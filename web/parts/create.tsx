@@ -63,7 +63,7 @@ export function Create({ onClose }: { onClose: () => void }) {
   }
 
   async function attempt(options: ChangeOptions) {
-    // What was made stays made as long as the text does.
+    // Remember which objects were created until the input changes, so that a retry skips them.
     if (made.current.about !== about) made.current = { about, places: new Set() };
     return createAll(objects, namespace, made.current.places, options);
   }

@@ -5,7 +5,7 @@ import { Lazy } from './lazy.tsx';
 
 const load = async () => (await import('../logs/deleted-list.tsx')).DeletedList;
 
-/** Offered to who may read the logs of all pods there. */
+/** Shown only to users who may read the logs of all pods in the namespace. */
 export function DeletedLogsButton({ pods, namespace }: { pods: Kind; namespace: string }) {
   const isOpen = useSignal(false);
   if (!may('get', pods, { namespace }, 'log')) return null;

@@ -4,12 +4,15 @@ import { useEffect, useId, useRef } from 'preact/hooks';
 interface DialogProps {
   readonly title: string;
   readonly isWide?: boolean;
-  /** However it was closed. What shows the dialog takes it away then. */
+  /** Called however the dialog was closed. The parent must then unmount it. */
   readonly onClose: () => void;
   readonly children: ComponentChildren;
 }
 
-/** Open as long as it is there. The browser keeps the focus inside, closes on Escape, and gives the focus back. */
+/**
+ * A modal dialog that is open while it is mounted. The browser traps the focus, closes it on Escape, and restores the
+ * focus.
+ */
 export function Dialog({ title, isWide = false, onClose, children }: DialogProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   const heading = useId();
@@ -22,7 +25,7 @@ export function Dialog({ title, isWide = false, onClose, children }: DialogProps
   );
 }
 
-/** So that the focus goes back to where it was. */
+/** Closes the dialog through the browser, so that the focus is restored. */
 export function closeDialog(inside: Element): void {
   inside.closest('dialog')?.close();
 }

@@ -5,14 +5,14 @@ import { useYaml } from './use-yaml.ts';
 interface DifferenceProps {
   readonly before: unknown;
   readonly after: unknown;
-  /** Said where there is none. */
+  /** The text to show if there is no difference. */
   readonly none: string;
 }
 
 const signs = { same: ' ', added: '+', removed: '−', gap: '⋯' } as const;
 const tags = { same: 'span', added: 'ins', removed: 'del', gap: 'span' } as const;
 
-/** Two values as YAML, line by line. */
+/** Shows a line diff of two values as YAML. */
 export function Difference({ before, after, none }: DifferenceProps) {
   const yaml = useYaml();
   const lines = useMemo(

@@ -4,12 +4,12 @@ import { useEffect } from 'preact/hooks';
 import { persist } from '../api/persist.ts';
 
 interface LazyProps<P extends object> {
-  /** Always the same one: only the first counts. */
+  /** Must not change: only the first value is used. */
   readonly load: () => Promise<ComponentType<P>>;
   readonly props: P;
 }
 
-/** A part of the page with a file of its own, which the first page does not need. */
+/** Loads a component on demand, to keep it out of the first page's bundle. */
 export function Lazy<P extends object>({ load, props }: LazyProps<P>) {
   const found = useSignal<{ readonly Part: ComponentType<P> } | undefined>(undefined);
   useEffect(() => {

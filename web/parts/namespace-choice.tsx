@@ -2,7 +2,7 @@ import { kindById } from '../api/kinds.ts';
 import { namespaces, seesAll } from '../api/namespaces.ts';
 import { go, listOf, route } from '../route.ts';
 
-/** Keeps the page, and changes the namespace that it is about. */
+/** Switches the namespace and stays on the same kind of page. */
 export function NamespaceChoice() {
   const current = route.value;
   const { namespace } = current;

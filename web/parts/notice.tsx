@@ -1,7 +1,7 @@
 import { signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 
-/** What was done last, in one sentence. */
+/** A one-sentence message about the last action. */
 export const notice = signal('');
 
 const shownMs = 8_000;
@@ -15,7 +15,7 @@ export function Notice() {
     }, shownMs);
     return () => clearTimeout(timer);
   }, [text]);
-  // There also without a text: only what changes is read aloud.
+  // Render the element even when it is empty, because screen readers announce only changes to an existing one.
   return (
     <p class="notice" role="status">
       {text}

@@ -1,4 +1,4 @@
-/** Ctrl K: by a few letters to any kind, namespace or object, and to whatever can be done to the open object. */
+/** The command palette (Ctrl+K). It searches kinds, namespaces, objects and the open object's actions. */
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import { maySeeControlPlane } from '../api/control-plane.ts';
@@ -24,7 +24,7 @@ export function openPalette(): void {
 interface Target {
   readonly title: string;
   readonly hint: string;
-  /** What may be typed for it. */
+  /** The text that the search matches against. */
   readonly words: string;
   readonly choose: () => void;
 }
@@ -78,7 +78,7 @@ function objectTarget({ kind, namespace, name }: FoundObject): Target {
   return { title: name, hint, words: name, choose: () => go({ page: 'object', kind, namespace, name }) };
 }
 
-/** Those that begin with the text come before those that hold it. */
+/** Returns the matching targets. Those with a word that starts with the text come first. */
 function match(all: readonly Target[], text: string): Target[] {
   const rank = ({ words }: Target) => (words.split(' ').some((word) => word.startsWith(text)) ? 0 : 1);
   const found = all.filter(({ words }) => words.includes(text));
@@ -91,14 +91,14 @@ export function Palette() {
   const dialog = useRef<HTMLDialogElement>(null);
   const wanted = text.value.trim().toLowerCase();
   const objects = useFoundObjects(wanted)
-    // They have a place of their own above.
+    // Namespaces are already among the targets above.
     .value.filter(({ kind }) => kind !== 'namespaces')
     .map(objectTarget);
   const found = [...match(targets(), wanted), ...objects];
 
   useEffect(() => {
     const onKey = (event: KeyboardEvent) => {
-      // A capital one with Caps Lock.
+      // With Caps Lock, the key is an uppercase K.
       if (event.key.toLowerCase() !== 'k' || !(event.ctrlKey || event.metaKey)) return;
       event.preventDefault();
       openPalette();

@@ -1,4 +1,6 @@
-/** Asks before something is changed. It is tried on the server at once, so that a refusal comes before the decision. */
+/**
+ * A confirmation dialog for a change. It sends a dry run at once, so that the user sees a rejection before confirming.
+ */
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
@@ -10,25 +12,29 @@ import { notice } from './notice.tsx';
 
 export interface QuestionProps {
   readonly title: string;
-  /** What it is answered with. */
+  /** The label of the confirmation button. */
   readonly button: string;
   readonly isDangerous?: boolean;
   readonly isWide?: boolean;
-  /** Tries it, or does it. Undefined: there is nothing to do yet. @throws Error with the reason why not */
+  /**
+   * Sends the change, or its dry run. Undefined disables the button.
+   *
+   * @throws Error with the reason for a rejection
+   */
   readonly attempt: ((options: ChangeOptions) => Promise<readonly Answer[]>) | undefined;
-  /** All that the attempt depends on: with another, it is tried anew. */
+  /** A key that covers all inputs of `attempt`. The dry run is repeated when it changes. */
   readonly about: string;
-  /** Said once it is done. */
+  /** The notice to show after success. */
   readonly done: string;
-  /** With what the server made of it. */
+  /** Called after success, with the last object that the server returned. */
   readonly onDone?: ((last: KubernetesObject | undefined) => void) | undefined;
   readonly onRefused?: ((reason: Error) => void) | undefined;
   readonly onClose: () => void;
-  /** Says in plain words what will happen, and has the fields on which that depends. */
+  /** Explains what will happen, and holds the input fields. */
   readonly children?: ComponentChildren;
 }
 
-/** While somebody types. */
+/** Debounces the dry run while the user types. */
 const settleMs = 200;
 
 export function Question(props: QuestionProps) {
@@ -50,7 +56,7 @@ export function Question(props: QuestionProps) {
         const answers = await attempt({ isTrial: true, signal: ending.signal });
         warnings.value = answers.flatMap((answer) => answer.warnings);
       } catch (error) {
-        // Who does not answer has refused nothing.
+        // Show only definite rejections. A failed connection does not mean that the change is invalid.
         if (!ending.signal.aborted && error instanceof Failure && error.isFinal) refuse(error);
       }
     }, settleMs);
@@ -67,7 +73,7 @@ export function Question(props: QuestionProps) {
 
   async function submit(event: Event): Promise<void> {
     event.preventDefault();
-    // It would be judged beside what it tries.
+    // Abort the dry run, which could otherwise conflict with the real change.
     trial.current?.abort();
     isBusy.value = true;
     problem.value = '';

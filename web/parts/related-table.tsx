@@ -11,12 +11,12 @@ interface RelatedProps {
   readonly namespace: string;
   readonly labelSelector?: string | undefined;
   readonly fieldSelector?: string | undefined;
-  /** Only what this object owns, by its uid. */
+  /** If set, only objects owned by this UID are listed. */
   readonly owner?: string | undefined;
   readonly sort?: string;
 }
 
-/** A list inside a page: what belongs to the object that the page is about. */
+/** A list of related objects, embedded in an object's page. */
 export function RelatedTable({
   title,
   kind,

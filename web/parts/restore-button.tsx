@@ -13,7 +13,7 @@ interface RestoreButtonProps {
   readonly object?: KubernetesObject | undefined;
 }
 
-/** Offered to who may make such objects. */
+/** Shown only to users who may create objects of this kind. */
 export function RestoreButton({ text, ...props }: RestoreButtonProps) {
   const isOpen = useSignal(false);
   if (!may('create', props.kind, { namespace: props.namespace })) return null;

@@ -1,4 +1,4 @@
-/** Makes a deleted object anew, as it was. */
+/** A dialog that recreates a deleted object from its last state. */
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { type ChangeOptions, make } from '../api/change.ts';
@@ -15,9 +15,9 @@ import { useYaml } from './use-yaml.ts';
 
 interface RestoreProps {
   readonly kind: Kind;
-  /** Empty: all of them. */
+  /** An empty string selects all namespaces. */
   readonly namespace: string;
-  /** Absent: one of those that the history knows. */
+  /** If absent, the user chooses from the recently deleted objects. */
   readonly object?: KubernetesObject | undefined;
   readonly onClose: () => void;
 }

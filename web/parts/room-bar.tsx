@@ -5,11 +5,11 @@ export interface RoomBarProps {
   readonly room: Room;
   readonly format: (amount: number) => string;
   readonly unit?: string;
-  /** With what is requested, used and left, in words. */
+  /** Also shows the requested, used and remaining amounts as text. */
   readonly isWhole?: boolean;
 }
 
-/** How much of something is promised to pods, and how much of it is in use: a bar in the bar, and in words. */
+/** Shows a resource's requests and usage as two nested bars and as text. */
 export function RoomBar({ label, room, format, unit = '', isWhole = false }: RoomBarProps) {
   const { of, requested, used } = room;
   const share = (amount = 0) => `${of > 0 ? Math.min(100, (100 * amount) / of) : 0}%`;

@@ -8,7 +8,7 @@ export interface RowLink {
   readonly hrefOf: (row: Row) => string;
 }
 
-/** A row leads to its object, and an event to what it is about. */
+/** A row links to its object. An event's row links to the object that the event is about. */
 export function rowLink(kind: Kind, columns: readonly Column[]): RowLink {
   const own = ({ namespace, name }: Row) => formatRoute({ page: 'object', kind: kind.id, namespace, name });
   const about = kind.kind === 'Event' ? columns.findIndex(({ name }) => name === 'Object') : -1;

@@ -1,6 +1,7 @@
 /**
- * The rows of a live table. Only those in sight are in the document, so 100,000 scroll like ten. The keyboard moves a mark (arrows, Page, Home, End),
- * Enter opens the row that has it. In a list with actions, Space, Shift with an arrow, and Ctrl A select rows.
+ * The rows of a live table. Only the visible rows are in the DOM, so 100,000 rows scroll smoothly. The arrow keys, Page
+ * Up, Page Down, Home and End move the cursor, and Enter opens its row. In a list with actions, Space, Shift+arrow and
+ * Ctrl+A select rows.
  */
 import { useSignal } from '@preact/signals';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
@@ -20,9 +21,9 @@ import { toneOf } from '../text/tone.ts';
 import { isNarrow } from './is-narrow.ts';
 import { rowLink } from './row-link.ts';
 
-/** As in styles/3-rows.css. */
+/** The row heights in pixels, which must match styles/3-rows.css. */
 const heights = { wide: 36, narrow: 60, narrowWithUsage: 80 };
-/** Drawn ahead on both sides. */
+/** The number of extra rows rendered above and below the visible ones. */
 const spareRows = 8;
 
 export interface RowsProps {
@@ -32,12 +33,12 @@ export interface RowsProps {
   readonly withNamespace: boolean;
   readonly find?: string;
   readonly sort?: string;
-  /** Absent: headings are no buttons. */
+  /** If absent, the headings cannot be clicked to sort. */
   readonly onSort?: (sort: string) => void;
   readonly empty: string;
   /** Adds the CPU and memory columns to a list of pods. */
   readonly usage?: PodUsage | undefined;
-  /** Rows can be selected if there are any. */
+  /** The bulk actions. Rows can be selected only if there is at least one. */
   readonly actions?: readonly BulkAction[];
 }
 
@@ -51,7 +52,7 @@ export function Rows(props: RowsProps) {
   const listed = table.columns.value;
   const hasUsage = usage !== undefined && listed.length > 0;
   const columns = useMemo(() => (hasUsage ? [...listed, ...usageColumns] : listed), [listed, hasUsage]);
-  // Not for every frame of scrolling.
+  // Memoized, so that scrolling does not filter and sort in every frame.
   const rows = useMemo(
     () => selectRows(usage ? withUsage(table.rows, usage) : table.rows, columns, { find, sort }),
     [table, changes, columns, find, sort, usage],
@@ -63,7 +64,7 @@ export function Rows(props: RowsProps) {
   const link = rowLink(kind, columns);
   const isEmpty = rows.length === 0 && table.state.value !== 'loading';
   const shown = columns.map((column, index) => ({ column, index })).filter(({ column }) => column.priority === 0);
-  // Columns stay where they are while rows come and go.
+  // The widths are memoized, so that columns do not shift when rows change.
   const widths = useMemo(
     () => columnWidths(columns, table.rows, withNamespace),
     [columns, withNamespace, Math.min(table.rows.length, sampleRows)],
@@ -82,7 +83,7 @@ export function Rows(props: RowsProps) {
   const mark = Math.min(marked.value, rows.length - 1);
 
   function onKeyDown(event: KeyboardEvent): void {
-    // Headings and links have keys of their own.
+    // Ignore keys pressed on headings and links, which handle them themselves.
     if (event.target !== event.currentTarget) return;
     const page = Math.max(1, Math.floor(height.value / rowHeight) - 1);
     const steps: Record<string, number> = {
@@ -182,7 +183,7 @@ export function Rows(props: RowsProps) {
           </tbody>
         </table>
       </div>
-      {/* Who could not be asked has not said that there is nothing. */}
+      {/* Do not claim that the list is empty if the request failed. */}
       {isEmpty && typeof table.state.value === 'string' && <p class="empty">{empty}</p>}
       {isSelectable && <SelectionBar kind={kind} actions={actions} selection={selection} onLeave={focusGrid} />}
     </>
@@ -212,6 +213,6 @@ function Heading({ column: { name, description }, sort, onSort }: HeadingProps) 
   );
 }
 
-/** Shown before the number where rows stand without headings. */
+/** Returns the label to show before a number in the narrow layout, which has no headings. */
 const numberName = ({ type, name }: Column) => (type === 'integer' || type === 'number' ? name : undefined);
 const rowId = (label: string, index: number) => `${label.replace(/\W+/g, '-')}-${index}`;

@@ -1,4 +1,4 @@
-/** What is around every page: the menu of kinds, the namespace, the palette, and who one is. */
+/** The frame around every page: the menu of kinds, the namespace selector, the command palette and the current user. */
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import { maySeeControlPlane } from '../api/control-plane.ts';
@@ -25,7 +25,7 @@ export function Shell() {
     isMenuOpen.value = false;
     document.title = titleOf(current);
   }, [current]);
-  // Who reads with the keyboard or a screen reader goes on where the new page begins.
+  // After navigation, move the focus to the new page's content for keyboard and screen reader users.
   const place = placeOf(current);
   const first = useRef(place);
   useEffect(() => {
@@ -72,7 +72,7 @@ export function Shell() {
 
 const loadCluster = async () => (await import('../cluster/page.tsx')).ClusterPage;
 
-/** The same while a view is only refined. */
+/** Identifies the page. The result does not change with filters, sorting or tabs. */
 function placeOf(current: typeof route.value): string {
   if (current.page === 'object') return `${current.kind}/${current.namespace}/${current.name}`;
   return current.page === 'list' ? current.kind : current.page;

@@ -1,4 +1,7 @@
-/** Names of fields that can stand at the caret. They come as one types, or with Ctrl Space; Tab takes the marked one, Escape sends them away. */
+/**
+ * Suggests field names at the caret, while typing or on Ctrl+Space. Tab accepts the highlighted one, and Escape closes
+ * the list.
+ */
 import { useSignal } from '@preact/signals';
 import { useId } from 'preact/hooks';
 import { type Field, findFields } from '../api/schema.ts';
@@ -18,7 +21,7 @@ export function useSuggestions() {
   const offer = useSignal<Offer | undefined>(undefined);
   const marked = useSignal(0);
 
-  /** `isAsked`: also before the first letter. */
+  /** With `isAsked`, suggestions appear even before the first letter is typed. */
   async function look(field: HTMLTextAreaElement, isAsked = false): Promise<void> {
     offer.value = undefined;
     const { value, selectionStart: caret } = field;
@@ -29,7 +32,7 @@ export function useSuggestions() {
     const fields = all
       .filter(({ name }) => name.toLowerCase().startsWith(typed) && name !== place.typed && !place.siblings.has(name))
       .slice(0, maxShown);
-    // Somebody who types on wants something else.
+    // Drop the result if the user has typed or moved the caret meanwhile.
     if (fields.length === 0 || field.selectionStart !== caret || field.value !== value) return;
     const before = value.slice(0, caret - place.typed.length).split('\n');
     marked.value = 0;
@@ -40,12 +43,12 @@ export function useSuggestions() {
     const caret = field.selectionStart;
     field.focus();
     field.setSelectionRange(caret - offer.value!.place.typed.length, caret);
-    // The one way that the browser's own undo knows of.
+    // execCommand is the only way to edit the text that keeps the browser's undo history.
     document.execCommand('insertText', false, type === 'object' || type === 'array' ? `${name}:` : `${name}: `);
     offer.value = undefined;
   }
 
-  /** True: the key was meant for the suggestions. */
+  /** Returns whether the suggestions handled the key. */
   function onKey(event: KeyboardEvent, field: HTMLTextAreaElement): boolean {
     if (event.key === ' ' && event.ctrlKey) {
       void look(field, true);
@@ -73,7 +76,7 @@ interface SuggestionsProps {
   readonly onTake: (field: Field) => void;
 }
 
-/** Below the caret: letters of the editor all have the same width. */
+/** Shows the list below the caret. The position can be computed because the editor's font is monospaced. */
 export function Suggestions({ from: { id, offer, marked }, onTake }: SuggestionsProps) {
   if (!offer) return null;
   const place = { top: `calc(${offer.line} * 1.55em)`, left: `calc(${offer.column}ch + 12px)` };

@@ -5,7 +5,7 @@ import type { Tab, TabProps } from '../tabs/tab.ts';
 import { Badge } from './badge.tsx';
 import { Lazy } from './lazy.tsx';
 
-/** Links, so that a tab can be sent to others and opened beside this one. */
+/** Tabs are links, so that they can be shared and opened in a new window. */
 export function TabBar({ route, offered }: { route: ObjectRoute; offered: readonly Tab[] }) {
   const { tab: current, options: _, ...glance } = route;
   const hrefOf = (id: string) => formatRoute(id ? { ...glance, tab: id } : glance);

@@ -2,7 +2,10 @@ import type { LiveTable } from '../api/live-table.ts';
 
 export const connectionLost = 'Connection lost. Showing the last known state while reconnecting.';
 
-/** One line on how true a list is; read aloud when it changes, but not how many rows have come so far. `isQuiet`: says nothing while all is well. */
+/**
+ * A status line that shows whether a list is live. Screen readers announce its changes, except for loading progress.
+ * With `isQuiet`, nothing is shown while the list is live and complete.
+ */
 export function TableState({ table, isQuiet = false }: { table: LiveTable; isQuiet?: boolean }) {
   const state = table.state.value;
   const missing = table.missing.value;

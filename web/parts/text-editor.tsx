@@ -6,13 +6,13 @@ interface TextEditorProps {
   readonly label: string;
   readonly text: string;
   readonly problems: readonly Problem[];
-  /** Undefined: to be read only. */
+  /** Undefined makes the editor read-only. */
   readonly onChange: ((text: string) => void) | undefined;
-  /** Shown at least. */
+  /** The minimum height, in lines. */
   readonly minLines?: number;
 }
 
-/** As high as its text, with the numbers of its lines, and what is wrong with which of them. */
+/** A text editor that grows with its content, and shows line numbers and the problems on each line. */
 export function TextEditor({ label, text, problems, onChange, minLines = 1 }: TextEditorProps) {
   const field = useRef<HTMLTextAreaElement>(null);
   const count = Math.max(minLines, text.split('\n').length);
@@ -26,7 +26,7 @@ export function TextEditor({ label, text, problems, onChange, minLines = 1 }: Te
     field.current!.setSelectionRange(end - starts.at(-1)!.length, end);
   }
 
-  /** In YAML a new line mostly begins below the last one. */
+  /** Enter keeps the indentation of the current line. */
   function onKeyDown(event: KeyboardEvent): void {
     if (onChange && suggestions.onKey(event, field.current!)) {
       event.preventDefault();
@@ -37,7 +37,7 @@ export function TextEditor({ label, text, problems, onChange, minLines = 1 }: Te
     const margin = /^ *(?:- )?/.exec(value.slice(value.lastIndexOf('\n', selectionStart - 1) + 1, selectionStart))![0];
     if (margin === '') return;
     event.preventDefault();
-    // The one way that the browser's own undo knows of.
+    // execCommand is the only way to edit the text that keeps the browser's undo history.
     document.execCommand('insertText', false, `\n${margin.replace('-', ' ')}`);
   }
 

@@ -2,12 +2,12 @@ import { type Signal, useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { type FoundObject, findByName } from '../api/find.ts';
 
-/** Shorter texts are in too many names. */
+/** The minimum length of a search text. Shorter ones match too many names. */
 const shortest = 2;
-/** Nobody is asked for a text that somebody is still typing. */
+/** Debounces the search while the user types. */
 const pauseMs = 150;
 
-/** What is called like that, a moment after it was typed. */
+/** Searches for objects whose name contains the text, shortly after the user stops typing. */
 export function useFoundObjects(text: string): Signal<readonly FoundObject[]> {
   const found = useSignal<readonly FoundObject[]>([]);
   useEffect(() => {

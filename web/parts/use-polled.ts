@@ -4,12 +4,12 @@ import { useLayoutEffect } from 'preact/hooks';
 const usualMs = 5_000;
 
 /**
- * The latest answer, asked for again and again while somebody looks. What does not answer leaves the last answer standing. `first`: what is known
- * already. A new `key` starts a new request at once.
+ * Polls `ask` while the page is visible, and returns the latest result. A failed request keeps the previous one.
+ * `first` is the initial value. A new `key` starts a new request at once.
  */
 export function usePolled<T>(ask: () => Promise<T>, everyMs = usualMs, first?: T, key = ''): Signal<T | undefined> {
   const answer = useSignal<T | undefined>(first);
-  // Asked for before the page is drawn, not after.
+  // A layout effect starts the request before the page is painted.
   useLayoutEffect(() => {
     let timer: ReturnType<typeof setTimeout> | undefined;
     let isOver = false;

@@ -8,7 +8,7 @@ import { type Trouble, troublesOf } from '../text/troubles.ts';
 
 const workloadKinds = ['deployments.apps', 'statefulsets.apps', 'daemonsets.apps'];
 
-/** By id of the kind; of those that this user may list. */
+/** Returns the tables in which problems are found, keyed by kind ID, for the kinds that the user may list. */
 export function tablesOfTroubles(namespace: string): ReadonlyMap<string, LiveTable> {
   const open = (id: string, fieldSelector = '') => {
     const kind = kindById(id);
@@ -19,10 +19,10 @@ export function tablesOfTroubles(namespace: string): ReadonlyMap<string, LiveTab
   return new Map([...workloadKinds.flatMap((id) => open(id)), ...open('events', 'type=Warning')]);
 }
 
-/** What is not well in one namespace, or in all of them; follows the cluster. Undefined until all of it is known. */
+/** Tracks the problems in one namespace, or in all. Returns undefined until all data is loaded. */
 export function useTroubles(namespace: string, glance: Glance | undefined): readonly Trouble[] | undefined {
   const tables = useMemo(() => tablesOfTroubles(namespace), [namespace]);
-  // Asked for before the page is drawn, not after.
+  // A layout effect starts the requests before the page is painted.
   useLayoutEffect(() => {
     const ends = [...tables.values()].map((table) => table.start());
     return () => {
@@ -34,7 +34,7 @@ export function useTroubles(namespace: string, glance: Glance | undefined): read
   if (!glance || !isKnown) return undefined;
   const rowsOf = (id: string) => {
     const table = tables.get(id);
-    // Read, so that a change is seen.
+    // Reading `changes` subscribes the component to the table.
     return table && table.changes.value >= 0
       ? { columns: table.columns.value, rows: table.rows }
       : { columns: [], rows: [] };

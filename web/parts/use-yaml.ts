@@ -5,7 +5,7 @@ import { persist } from '../api/persist.ts';
 type YamlTools = typeof import('../edit/yaml.ts');
 const tools = signal<YamlTools | undefined>(undefined);
 
-/** Undefined until it is loaded. */
+/** Loads the YAML module on demand. Returns undefined until it is loaded. */
 export function useYaml(): YamlTools | undefined {
   useEffect(() => {
     if (tools.value) return;

@@ -10,7 +10,7 @@ export interface PodContainer {
   readonly status: ContainerStatus | undefined;
 }
 
-/** In start order. */
+/** Returns the containers in start order. */
 export function containersIn({ spec = {}, status = {} }: Pick<Pod, 'spec' | 'status'>): PodContainer[] {
   const pair = (
     role: PodContainer['role'],
@@ -44,7 +44,7 @@ export function describeState({ role, status }: PodContainer): { readonly text: 
   return { text: `Waiting: ${waiting.reason}`, tone: isStarting(waiting.reason) ? 'busy' : 'bad' };
 }
 
-/** Every container passes through these waiting reasons. */
+/** Whether the waiting reason is one that every container passes through while it starts. */
 export const isStarting = (reason: string): boolean => /^(ContainerCreating|PodInitializing|)$/.test(reason);
 
 const signals: Readonly<Record<number, string>> = {
@@ -55,7 +55,7 @@ const signals: Readonly<Record<number, string>> = {
   143: 'SIGTERM',
 };
 
-/** `exit code 137 (OOMKilled)`, `exit code 143 (SIGTERM)`. */
+/** Formats an exit, such as `exit code 137 (OOMKilled)` or `exit code 143 (SIGTERM)`. */
 export function describeExit({ exitCode = 0, reason }: Termination): string {
   const cause = reason && reason !== 'Error' ? reason : signals[exitCode];
   return `exit code ${exitCode}${cause ? ` (${cause})` : ''}`;
@@ -95,7 +95,7 @@ export interface Setting {
   readonly lines: readonly string[];
 }
 
-/** Values from Secrets and ConfigMaps are named, not read. */
+/** Describes a container's settings. For values from Secrets and ConfigMaps it shows only the source. */
 export function settingsOf(container: Container): Setting[] {
   const { command = [], args = [], ports = [], env = [], envFrom = [], volumeMounts = [] } = container;
   const sources = envFrom.map(({ prefix = '', secretRef, configMapRef }) => {

@@ -14,7 +14,7 @@ export interface PodSelection {
 
 /** The metrics API has no watch, and masters cache each measurement for this long. */
 const pollMs = 10_000;
-/** The metrics API has no paging either, so larger lists go without usage. */
+/** The metrics API has no paging, so usage is not shown for larger lists. */
 export const maxPodsWithUsage = 2_000;
 const none: PodUsage = new Map();
 
@@ -32,7 +32,7 @@ export function useUsage(selection: PodSelection | undefined, isPaused = false):
     isAllowed && !isPaused ? `${pathOf(kind, namespace)}?${new URLSearchParams({ labelSelector, fieldSelector })}` : '';
   const ask = async () => {
     if (!path) return none;
-    // An old measurement would look like a current one, so a failure shows none.
+    // On failure, show no usage: an old measurement would look like a current one.
     const { items } = await getJson<{ items?: PodMetrics[] }>(path).catch(() => ({ items: [] }));
     return readUsage(items ?? []);
   };
@@ -40,7 +40,7 @@ export function useUsage(selection: PodSelection | undefined, isPaused = false):
   return isAllowed ? (usage ?? none) : undefined;
 }
 
-/** Usage for the rows of a pod list. It waits for the first page, which tells how long the list is. */
+/** Returns the usage for a pod list. It waits for the first page, which reveals the list's length. */
 export function useTableUsage(table: LiveTable, selection: PodSelection | undefined): PodUsage | undefined {
   const isTooLarge = selection !== undefined && isTooLargeForUsage(table);
   return useUsage(isTooLarge ? undefined : selection, table.state.value === 'loading');

@@ -1,12 +1,12 @@
 /**
- * How one reaches the ports of a pod or a Service from the own machine. What a pod serves is not shown below the dashboard's own address: its scripts would be
- * this page's, with all of its user's rights.
+ * Shows how to forward the ports of a pod or Service to the user's machine. The dashboard does not proxy them under its
+ * own origin, because the pod's scripts would then run with the user's permissions.
  */
 import type { Target } from '../actions/action.ts';
 import { CommandLine } from '../parts/command-line.tsx';
 import { portsOf } from './ports.ts';
 
-/** Ports below are for administrators. */
+/** Binding a lower local port needs root. */
 const firstFreePort = 1024;
 
 export function PortPage({ kind, object }: Target) {

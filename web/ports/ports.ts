@@ -19,7 +19,7 @@ interface WithPorts {
   };
 }
 
-/** Those of TCP that a Service has, or that the containers of a pod name. */
+/** Returns the TCP ports of a Service, or those that a pod's containers declare. */
 export function portsOf(kind: string, object: KubernetesObject): readonly Port[] {
   const { ports = [], containers = [] } = (object as unknown as WithPorts).spec ?? {};
   const isTcp = ({ protocol = 'TCP' }: { readonly protocol?: string }) => protocol === 'TCP';

@@ -1,4 +1,4 @@
-/** Which pods answer for a Service, and why the others do not. Pure. */
+/** Lists a Service's endpoints, and explains why some are not ready. Pure. */
 import type { Condition } from '../api/object.ts';
 
 export interface Slice {
@@ -27,15 +27,18 @@ export interface Pod {
 
 export interface Endpoint {
   readonly address: string;
-  /** Empty: no pod, but an address that somebody has entered. */
+  /** The pod's name, or an empty string for a manually configured address. */
   readonly pod: string;
   readonly node: string;
   readonly isReady: boolean;
-  /** Why it is not. */
+  /** Why the endpoint is not ready. */
   readonly why: string;
 }
 
-/** `pods`: those that the Service selects; some have no address yet. Those that are not ready come first. */
+/**
+ * Returns the endpoints, unready ones first. `pods` are those that the Service selects, including pods without an
+ * address.
+ */
 export function describeEndpoints(slices: readonly Slice[], pods: readonly Pod[]): Endpoint[] {
   const byName = new Map(pods.map((pod) => [pod.metadata.name, pod]));
   const told = slices.flatMap(({ endpoints }) => endpoints ?? []);

@@ -1,4 +1,4 @@
-/** Who answers for a Service, and who reaches it: what `trimast net explain` says. */
+/** Shows a Service's endpoints, and traces a connection to it as `trimast net explain` does. */
 import { useSignal } from '@preact/signals';
 import { getJson } from '../api/call.ts';
 import { findByName } from '../api/find.ts';

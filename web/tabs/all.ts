@@ -1,4 +1,4 @@
-/** In the order in which they are shown. */
+/** All tabs, in display order. */
 import { logs } from './logs.ts';
 import { ports } from './ports.ts';
 import { reach } from './reach.ts';

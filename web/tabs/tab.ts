@@ -1,18 +1,18 @@
-/** What an object's page has beside the object at a glance. Each tab is a file here, and a line in `all.ts`. */
+/** A tab on an object's page, next to its overview. Each tab has a file in this directory and an entry in `all.ts`. */
 import type { ComponentType } from 'preact';
 import type { Target } from '../actions/action.ts';
 
 export interface Tab {
-  /** In the address. */
+  /** The tab's name in the URL. */
   readonly id: string;
   readonly title: string;
-  /** Whether it makes sense for this object as it is, and this user may. */
+  /** Whether the tab applies to the object's current state, and the user is allowed to use it. */
   readonly isOffered: (target: Target) => boolean;
   /** Loaded when the tab is opened for the first time. */
   readonly load: () => Promise<ComponentType<TabProps>>;
 }
 
 export interface TabProps extends Target {
-  /** Counts up when the object has changed. */
+  /** Incremented whenever the object changes. */
   readonly changes: number;
 }

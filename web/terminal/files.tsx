@@ -1,4 +1,4 @@
-/** Fetches a file or a folder, and takes files that are dropped or chosen. */
+/** Downloads a file or directory from the container, and uploads dropped or selected files. */
 import { useSignal } from '@preact/signals';
 import { saveFile } from '../logs/save.ts';
 import { formatBytes } from '../text/quantity.ts';

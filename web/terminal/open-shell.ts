@@ -1,4 +1,4 @@
-/** A shell in a container: the best that its image has. */
+/** Opens a shell in a container: bash if the image has it, and otherwise sh. */
 import { type Command, type Outcome, RemoteProcess } from './remote-process.ts';
 
 const shells = ['bash', 'sh'];
@@ -6,11 +6,11 @@ const shells = ['bash', 'sh'];
 export type ShellEnd = Outcome | 'no shell';
 
 export interface ShellOptions extends Omit<Command, 'command' | 'tty' | 'stdin'> {
-  /** The shell that is asked now: input goes to this one. */
+  /** Called with each shell that is tried. Input must go to the latest one. */
   readonly onProcess: (process: RemoteProcess) => void;
 }
 
-/** Resolves when the shell has ended. */
+/** Resolves when the shell exits. */
 export async function openShell({ onProcess, ...command }: ShellOptions): Promise<ShellEnd> {
   for (const shell of shells) {
     const process = new RemoteProcess({ ...command, command: [shell], tty: true, stdin: true });
@@ -21,7 +21,7 @@ export async function openShell({ onProcess, ...command }: ShellOptions): Promis
   return 'no shell';
 }
 
-/** Runtimes have no code for it, only sentences. */
+/** Whether the executable was not found. Runtimes report that only in the message, not with an error code. */
 export function isMissing({ exitCode, message }: Outcome): boolean {
   return exitCode === undefined && /executable file not found|no such file or directory/i.test(message);
 }

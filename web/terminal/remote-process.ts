@@ -1,13 +1,14 @@
 /**
- * A command in a container, over the API's WebSocket (`v5.channel.k8s.io`): the first byte of a message is its channel, 0 to 2 are the standard streams, 3 says
- * how the command ended, 4 the size of the terminal, 255 that a channel has ended. The server's pings keep it open while nothing happens.
+ * Runs a command in a container over the API's WebSocket protocol `v5.channel.k8s.io`. The first byte of a message is
+ * its channel: 0 to 2 are the standard streams, 3 is the exit status, 4 is the terminal size, and 255 closes a channel.
+ * The server's pings keep an idle connection open.
  */
 import { call } from '../api/call.ts';
 
 const channels = { stdin: 0, stdout: 1, stderr: 2, status: 3, resize: 4, close: 255 } as const;
 const protocol = 'v5.channel.k8s.io';
 const messageBytes = 64 * 1024;
-/** What the browser holds until the network takes it. */
+/** The most unsent data to buffer in the browser. */
 const maxBufferedBytes = 4 * 1024 * 1024;
 const bufferPauseMs = 10;
 
@@ -25,11 +26,11 @@ export interface Command extends Place {
 }
 
 export interface Outcome {
-  /** Of the command. Undefined: it did not start, or nobody knows how it ended. */
+  /** The command's exit code. Undefined if it did not start or its result is unknown. */
   readonly exitCode: number | undefined;
-  /** In the server's words, with what the command said on its standard error. Empty: all went well. */
+  /** The command's standard error, or else the server's message. Empty on success. */
   readonly message: string;
-  /** The connection broke. */
+  /** Whether the connection was lost. */
   readonly isCutOff: boolean;
 }
 
@@ -74,7 +75,7 @@ export class RemoteProcess {
     });
   }
 
-  /** Resolves when there is room for more. */
+  /** Resolves when all bytes are queued. It waits while the send buffer is full. */
   async write(bytes: Uint8Array): Promise<void> {
     await this.#opened;
     for (let at = 0; at < bytes.length; at += messageBytes) {
@@ -89,13 +90,13 @@ export class RemoteProcess {
     this.#send(channels.resize, new TextEncoder().encode(JSON.stringify({ Width: columns, Height: rows })));
   }
 
-  /** The command sees the end of its input. */
+  /** Closes the command's standard input. */
   async endInput(): Promise<void> {
     await this.#opened;
     this.#send(channels.close, Uint8Array.of(channels.stdin));
   }
 
-  /** Ends the command, too. */
+  /** Closes the connection, which also terminates the command. */
   close(): void {
     this.#socket.close();
   }
@@ -124,7 +125,10 @@ export function readStatus({ status, reason, message = '', details }: Status, er
   return { exitCode, message: errors || message, isCutOff: false };
 }
 
-/** Browsers do not tell why a WebSocket was refused, but a plain request gets the same answer. */
+/**
+ * Browsers do not reveal why a WebSocket was rejected, so this repeats it as a plain request, which gets the same
+ * error.
+ */
 async function reasonOf(path: string): Promise<string> {
   const isAnswered = () => 'the server rejected the connection';
   return call(path).then(isAnswered, (error: Error) => error.message);

@@ -1,6 +1,7 @@
 /**
- * xterm.js as this page's rules let it be: no style elements and no style attributes in texts. What it writes into the first goes to style sheets that scripts
- * have made, what it writes into the others (colours of 24 bits) through the styles of the element.
+ * Adapts xterm.js to the page's Content Security Policy, which forbids style elements and style attributes. Its style
+ * elements become constructed style sheets. Its style attributes, used for 24-bit colors, are set through
+ * `element.style`.
  */
 import { FitAddon } from '@xterm/addon-fit';
 import { Terminal } from '@xterm/xterm';
@@ -37,7 +38,7 @@ export interface Screen {
 export interface ScreenOptions {
   readonly onInput: (bytes: Uint8Array) => void;
   readonly onResize: (columns: number, rows: number) => void;
-  /** Somebody wants to leave by the keyboard, of which the terminal takes all other keys. */
+  /** Called on Shift+Escape, to move the focus out of the terminal, which captures all other keys. */
   readonly onLeave: () => void;
 }
 
@@ -92,7 +93,7 @@ export function openScreen(parent: HTMLElement, { onInput, onResize, onLeave }: 
   };
 }
 
-/** xterm.js makes its texts with the global document, so that nothing narrower than all texts of the page can be reached. */
+/** xterm.js creates its spans with the global document, so this must patch all spans on the page. */
 HTMLSpanElement.prototype.setAttribute = function (name: string, value: string) {
   if (name === 'style') this.style.cssText = value;
   else Element.prototype.setAttribute.call(this, name, value);
@@ -100,7 +101,7 @@ HTMLSpanElement.prototype.setAttribute = function (name: string, value: string) 
 
 class OwnSheets {
   readonly #sheets = new Set<CSSStyleSheet>();
-  /** The page's, but for the style elements that it makes. */
+  /** A proxy of the page's document that intercepts the creation of style elements. */
   readonly document = new Proxy(document, {
     get: (target, name) => {
       if (name === 'createElement') return (tag: string) => this.#createElement(tag);

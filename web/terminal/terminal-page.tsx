@@ -1,4 +1,4 @@
-/** A shell in a container of a pod, and files to and from it. */
+/** A shell in one of a pod's containers, with file upload and download. */
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import type { Target } from '../actions/action.ts';
@@ -17,7 +17,7 @@ export function TerminalPage({ object }: Target) {
   const containers = containersOf(pod);
   const running = containers.filter((container) => stillness(pod, container) === '');
   const chosen = useSignal('');
-  // One that ends stays, with what it has said.
+  // The container stays selected after it exits, so that its output remains visible.
   const container = chosen.value || running[0];
   useEffect(() => {
     if (!chosen.value && container) chosen.value = container;
@@ -98,7 +98,7 @@ function Shell({ place }: { place: Place }) {
   );
 }
 
-/** It sees the processes of the container, and its files below `/proc/1/root`. */
+/** The debug container sees the target container's processes, and its files under `/proc/1/root`. */
 function debugCommand({ namespace, pod, container }: Place): string {
   return `kubectl debug -it ${pod} -n ${namespace} --image=busybox --target=${container} -- sh`;
 }

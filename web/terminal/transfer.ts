@@ -1,10 +1,10 @@
-/** Files to and from a container, through programs that most images have. */
+/** Copies files to and from a container, using programs that most images have. */
 import { type Outcome, type Place, RemoteProcess } from './remote-process.ts';
 
 export interface Path {
-  /** With a slash at the end. */
+  /** The directory, with a trailing slash. */
   readonly folder: string;
-  /** Empty: the folder itself. */
+  /** An empty name means the directory itself. */
   readonly name: string;
 }
 
@@ -14,7 +14,11 @@ export function splitPath(path: string): Path {
   return { folder: trimmed.slice(0, at) || './', name: trimmed.slice(at) };
 }
 
-/** A file or a folder with all that is in it, as a tar archive. @throws Error with what tar says */
+/**
+ * Downloads a file or a whole directory as a tar archive.
+ *
+ * @throws Error with tar's message
+ */
 export async function download(
   place: Place,
   path: string,
@@ -23,7 +27,7 @@ export async function download(
   const { folder, name } = splitPath(path);
   const parts: Uint8Array<ArrayBuffer>[] = [];
   let bytes = 0;
-  // A name that begins with a dash is no option.
+  // The `./` prefix keeps a name that starts with a dash from being read as an option.
   const command = ['tar', 'cf', '-', '-C', folder, name ? `./${name}` : '.'];
   const process = new RemoteProcess({
     ...place,
@@ -38,7 +42,11 @@ export async function download(
   return { name: `${name || place.pod}.tar`, archive: new Blob(parts, { type: 'application/x-tar' }) };
 }
 
-/** Into a folder that is there. Takes the place of a file of the same name. @throws Error with what the shell says */
+/**
+ * Uploads a file into an existing directory, and replaces any file with the same name.
+ *
+ * @throws Error with the shell's message
+ */
 export async function upload(
   place: Place,
   folder: string,

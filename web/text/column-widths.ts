@@ -1,12 +1,12 @@
 import type { Cell, Column, Row } from '../api/table.ts';
 
-/** The first rows say how wide columns have to be. */
+/** The number of leading rows from which the column widths are computed. */
 export const sampleRows = 200;
 const mostCharacters = 48;
-/** What a column keeps on a screen that is too small for all. */
+/** On a small screen, a column does not shrink below this width. */
 const leastCharacters = 24;
 
-/** For `grid-template-columns`: each as wide as its longest text, and a share of what is left by the same measure. */
+/** Returns a `grid-template-columns` value in which each column's share is proportional to its longest text. */
 export function columnWidths(columns: readonly Column[], rows: readonly Row[], withNamespace: boolean): string {
   const sample = rows.slice(0, sampleRows);
   const texts = columns.flatMap(({ name, priority }, index) =>
@@ -17,5 +17,5 @@ export function columnWidths(columns: readonly Column[], rows: readonly Row[], w
   return widths.map((width) => `minmax(${Math.min(width, leastCharacters)}ch, ${width}fr)`).join(' ');
 }
 
-/** Times are short. */
+/** Ages count as empty, because they are always short. */
 const plain = (cell: Cell | undefined) => (typeof cell === 'object' ? '' : String(cell ?? ''));

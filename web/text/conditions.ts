@@ -2,7 +2,7 @@
 import type { Condition } from '../api/object.ts';
 import { words } from './kind-names.ts';
 
-/** If it is so, and if it is not; by type, or by kind and type. */
+/** The texts for the statuses True and False, keyed by type or by kind and type. */
 const sentences: Readonly<Record<string, readonly [yes: string, no: string]>> = {
   'Pod.PodScheduled': ['Scheduled', 'Not scheduled'],
   'Pod.PodReadyToStartContainers': ['Sandbox and network ready', 'Sandbox and network not ready'],
@@ -27,11 +27,11 @@ const sentences: Readonly<Record<string, readonly [yes: string, no: string]>> = 
   Suspended: ['Suspended', 'Not suspended'],
 };
 
-/** Types of which it is good when they are not so. */
+/** Condition types for which False is the healthy status. */
 const unwelcome =
   /(Pressure|Unavailable|Failure|FailureTarget|Failed|Suspended|DisruptionTarget|Remaining|Degraded|Stalled|NonStructuralSchema)$/;
 
-/** Either state is normal. */
+/** Conditions for which both statuses are normal. */
 const neutral: ReadonlySet<string> = new Set([
   'CustomResourceDefinition.StorageMigrating',
   'DeviceTaintRule.EvictionInProgress',
@@ -43,7 +43,7 @@ const neutral: ReadonlySet<string> = new Set([
 export interface PlainCondition {
   readonly text: string;
   readonly isGood: boolean;
-  /** The server's own words, where they say more. */
+  /** The condition's message, or else its reason. */
   readonly detail: string;
 }
 

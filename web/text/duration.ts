@@ -1,15 +1,15 @@
-/** Times as Kubernetes writes them: `12s`, `5m12s`, `3d4h`, `2y30d`. */
+/** Durations in Kubernetes' format: `12s`, `5m12s`, `3d4h`, `2y30d`. */
 
 const unitsMs = { y: 365 * 86_400_000, d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000 } as const;
 
-/** Undefined: no such time. */
+/** Returns milliseconds, or undefined if the text is not a duration. */
 export function parseDuration(text: string): number | undefined {
   if (!/^(\d+[ydhms])+$/.test(text)) return undefined;
   const parts = text.matchAll(/(\d+)([ydhms])/g);
   return [...parts].reduce((sum, [, count, unit]) => sum + Number(count) * unitsMs[unit as keyof typeof unitsMs], 0);
 }
 
-/** One unit, two where the first is small: `45s`, `5m12s`, `3h20m`, `12h`, `2d4h`, `40d`. */
+/** Uses one unit, or two if the first count is below 10: `45s`, `5m12s`, `3h20m`, `12h`, `2d4h`, `40d`. */
 export function formatDuration(ms: number): string {
   const entries = Object.entries(unitsMs);
   const at = entries.findIndex(([, unitMs]) => ms >= unitMs);

@@ -1,10 +1,10 @@
-/** How kinds are called, and where they stand in the menu. */
+/** The display names of kinds, and their sections in the menu. */
 import type { Kind } from '../api/kinds.ts';
 
-/** `MemoryPressure`: `Memory pressure`. */
+/** Splits a camel-case name into words: `MemoryPressure` becomes `Memory pressure`. */
 export function words(name: string): string {
   const text = name.replace(/([a-z])(?=[A-Z])|([A-Z])(?=[A-Z][a-z])/g, '$& ');
-  // Abbreviations stay as they are.
+  // Abbreviations keep their capitals.
   return text.replace(/ ([A-Z])(?=[a-z])/g, (_, letter: string) => ` ${letter.toLowerCase()}`);
 }
 
@@ -14,7 +14,7 @@ export function plural(kind: string): string {
   return /(s|x|ch|sh)$/.test(kind) ? `${kind}es` : `${kind}s`;
 }
 
-/** `1 pod`, `2 pods`. */
+/** Formats a count with its noun: `1 pod`, `2 pods`. */
 export function countOf(count: number, noun: string): string {
   return `${count.toLocaleString('en')} ${count === 1 ? noun : plural(noun)}`;
 }
@@ -35,7 +35,7 @@ const sections: Readonly<Record<string, readonly string[]>> = {
   Cluster: ['nodes', 'namespaces', 'events'],
 };
 
-/** The same objects under a second name. */
+/** Kinds that are hidden because they serve the same objects as another kind. */
 const doubles = new Set(['events.events.k8s.io']);
 
 export interface Section {
@@ -43,7 +43,7 @@ export interface Section {
   readonly kinds: readonly Kind[];
 }
 
-/** The usual ones first, then custom resources, then all others. Sections without a kind are left out. */
+/** Returns the menu sections: common kinds, then custom resources, then all others. Empty sections are omitted. */
 export function sectionsOf(kinds: readonly Kind[]): Section[] {
   const placed = new Set([...Object.values(sections).flat(), ...doubles]);
   const rest = kinds.filter(({ id }) => !placed.has(id)).sort((a, b) => (a.kind < b.kind ? -1 : 1));

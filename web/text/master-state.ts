@@ -1,6 +1,6 @@
 import type { Master } from '../api/cluster.ts';
 
-/** After the name of a master. */
+/** Returns the state to show after a master's name. */
 export function masterState({ answers, leads, role, problem }: Master): string {
   if (!answers) return 'unreachable';
   return (

@@ -4,7 +4,7 @@ import { formatDuration } from './duration.ts';
 
 const tickMs = 5_000;
 
-/** So that ages grow while nothing else happens. */
+/** The current time, updated periodically so that ages advance without other changes. */
 export const nowMs = signal(Date.now());
 setInterval(() => {
   if (!document.hidden) nowMs.value = Date.now();

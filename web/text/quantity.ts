@@ -1,4 +1,4 @@
-/** Kubernetes' amounts: `1500m`, `8Gi`, `128974848`, `123n`. */
+/** Kubernetes quantities, such as `1500m`, `8Gi`, `128974848` and `123n`. */
 
 const suffixes: Readonly<Record<string, number>> = {
   n: 1e-9,
@@ -19,7 +19,7 @@ const suffixes: Readonly<Record<string, number>> = {
   Ei: 2 ** 60,
 };
 
-/** NaN: none. */
+/** Returns NaN if the text is not a quantity. */
 export function parseQuantity(text: string): number {
   const [, number, suffix = ''] = /^([\d.]+(?:[eE][+-]?\d+)?)([A-Za-z]*)$/.exec(text) ?? [];
   return Number(number) * (suffixes[suffix] ?? Number.NaN);

@@ -1,12 +1,12 @@
-/** What belongs to an object, and how the server finds it. */
+/** The objects related to an object, and the selectors that find them. */
 import type { KubernetesObject, LabelSelector } from '../api/object.ts';
 
 export interface Related {
-  /** As in `Kind.id`. */
+  /** The `Kind.id` of the related objects. */
   readonly kind: string;
   readonly labelSelector?: string;
   readonly fieldSelector?: string;
-  /** Only those that name this object as their owner: others may have the same labels. */
+  /** Whether to keep only objects that this object owns, because others may have the same labels. */
   readonly owned: boolean;
 }
 
@@ -31,7 +31,7 @@ export function relatedTo(kind: string, { metadata, spec }: KubernetesObject): R
       return [{ kind: 'pods', fieldSelector: `spec.nodeName=${name}`, owned: false }];
     case 'services': {
       const matchLabels = selector as Record<string, string> | undefined;
-      // Without a selector somebody else says where it leads.
+      // A Service without a selector has manually managed endpoints.
       return matchLabels ? [{ kind: 'pods', labelSelector: formatSelector({ matchLabels }), owned: false }] : [];
     }
     default:

@@ -1,15 +1,15 @@
-/** Which rows are shown, in which order. */
+/** Filters and sorts the rows of a list. */
 import type { Column, Row } from '../api/table.ts';
 import { type SortKey, sortKeys } from './sort-keys.ts';
 
 export interface Selection {
-  /** Every word has to be somewhere in a row. */
+  /** A row matches if it contains every word. */
   readonly find: string;
-  /** As in the address. */
+  /** The sort order, in the format of `ListRoute.sort`. */
   readonly sort: string;
 }
 
-/** The rows themselves where nothing is asked for: 100,000 are not copied for nothing. */
+/** Without a filter or sort order, returns `rows` itself, to avoid copying up to 100,000 rows. */
 export function selectRows(
   rows: readonly Row[],
   columns: readonly Column[],

@@ -10,7 +10,7 @@ const placeholder = /^(|None|<\w+>)$/;
 /** Enough for any 64-bit number. */
 const digits = 20;
 
-/** The whole column decides how it is read, because `5m` is both a quantity and a duration. */
+/** The type is inferred from the whole column, because `5m` is both a quantity and a duration. */
 export function sortKeys(cells: readonly (Cell | undefined)[]): SortKey[] {
   const values = cells.map((cell) => (typeof cell === 'string' && placeholder.test(cell) ? undefined : cell));
   return (
@@ -31,7 +31,7 @@ function allAs(values: readonly (Cell | undefined)[], parse: (text: string) => n
   return keys;
 }
 
-/** Padded numbers sort by value, which also covers IPv4 addresses, versions and `web-10`. */
+/** Zero-pads numbers so that they sort by value, which also covers IPv4 addresses, versions and `web-10`. */
 function textKey(text: string): string {
   const [first = ''] = text.split(/[,/]/, 1);
   const groups = first.includes(':') ? ipv6Groups(first) : undefined;

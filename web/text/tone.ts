@@ -1,4 +1,4 @@
-/** Whether a word of a status is good news. Colour only repeats what the word says. */
+/** Classifies a status as good, busy or bad. The color is only an addition to the text. */
 
 export type Tone = 'good' | 'busy' | 'bad' | 'plain';
 
@@ -7,7 +7,7 @@ const bad =
   /(Error|Failed|BackOff|Evicted|OOMKilled|NotReady|Unknown|Lost|Invalid|Unschedulable|DeadlineExceeded|Warning|ContainerCannotRun|Denied)/;
 const busy =
   /^(Pending|ContainerCreating|PodInitializing|Terminating|Init:.*|Released|Suspended|Ready,SchedulingDisabled|Progressing)$/;
-/** Where such words stand. */
+/** The columns that contain a status. */
 const columns = new Set(['Status', 'Phase', 'Type', 'Ready', 'Condition', 'Established']);
 
 export function toneOf(column: string, value: unknown): Tone {

@@ -79,7 +79,7 @@ function unreadyIn(kind: string, { columns, rows }: Rows): Line[] {
   });
 }
 
-/** The oldest first. */
+/** Returns the recent warnings, oldest first. */
 function recentWarnings({ columns, rows }: Rows, kinds: readonly Kind[], nowMs: number): Line[] {
   const placeOf = (wanted: string) => columns.findIndex(({ name }) => name === wanted);
   const [seen, object, message] = ['Last Seen', 'Object', 'Message'].map(placeOf) as [number, number, number];

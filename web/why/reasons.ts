@@ -6,7 +6,7 @@ export interface Reason {
   readonly text: string;
   /** The message of the component that reported it. */
   readonly detail: string;
-  /** The log that probably says more. */
+  /** The container log that is likely to have more details. */
   readonly log?: { readonly container: string; readonly isPrevious: boolean };
 }
 

@@ -25,7 +25,7 @@ test('scheduling, image and crash problems are named', () => {
   const unplaced = { type: 'PodScheduled', status: 'False', message: '0/3 nodes are available: 3 Insufficient cpu.' };
   expect(textsOf(pod({ conditions: [unplaced] }))).toEqual([['The pod cannot be scheduled.', unplaced.message]]);
   const pulling = { waiting: { reason: 'ImagePullBackOff', message: 'no such tag' } };
-  // An earlier exit is not the reason why it waits now.
+  // An earlier exit must not be reported as the reason for the current wait.
   expect(textsOf(container(pulling, exited({ exitCode: 0 })))).toEqual([
     ['Container main cannot pull image shop:9.', 'no such tag'],
   ]);

@@ -1,4 +1,4 @@
-/** The causes of an unhealthy pod or workload. They follow its pods and warning events. */
+/** Shows why a pod or workload is unhealthy, and updates as its pods and warning events change. */
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { Target } from '../actions/action.ts';
@@ -38,7 +38,7 @@ function Problems(target: Target) {
     const names = inspected.map(({ name }) => name);
     reach(() => findProblems(target, names, ending.signal), ending.signal).then(
       (found) => (findings.value = found),
-      // The conditions and events below still show what is known.
+      // Ignore the error: the page still shows the conditions and events.
       () => undefined,
     );
     return () => ending.abort();

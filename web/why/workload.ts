@@ -29,7 +29,7 @@ export function workloadReasons(kind: string, object: KubernetesObject, warnings
   return failure ? [{ text: 'Pods cannot be created.', detail: failure.message ?? '' }] : [];
 }
 
-/** A symptom, so it is listed after the causes. */
+/** Reports a stalled rollout. It is a symptom, so it is listed after the causes. */
 export function stalledRollout(object: KubernetesObject): Reason[] {
   const stalled = conditionOf(object, 'Progressing', 'False');
   return stalled ? [{ text: 'The rollout has stalled.', detail: stalled.message ?? '' }] : [];
