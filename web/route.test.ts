@@ -12,11 +12,11 @@ test.each([
   '/ui/object/deployments.apps/shop/web?tab=yaml',
   '/ui/object/pods/shop/web-1?tab=logs&previous=yes&find=a+b',
   '/ui/object/clusterroles.rbac.authorization.k8s.io/system%3Anode',
-])('%s is the whole view', (address) => {
+])('%s survives parsing and formatting', (address) => {
   expect(formatRoute(parseRoute(address))).toBe(address);
 });
 
-test('what is no address of a view is the first page', () => {
+test('an unknown URL leads to the overview', () => {
   for (const address of ['/ui/nothing', '/ui/object/pods', '/ui/list', '/ui/%zz'])
     expect(parseRoute(address).page).toBe('overview');
 });

@@ -18,7 +18,7 @@ function row(name: string, status = 'Running', restarts: unknown = 0, ageDays = 
   return readRow(columns, cells, { name, namespace: 'a', creationTimestamp }, Date.UTC(2026, 0, 30));
 }
 
-test('rows stay in the order of the server, however they come', () => {
+test("RowSet keeps rows in the server's order, regardless of the order of insertion", () => {
   const set = new RowSet();
   for (const name of ['b', 'd', 'a', 'c', 'b', 'e']) set.put(row(name));
   set.delete('a/d');
@@ -26,14 +26,14 @@ test('rows stay in the order of the server, however they come', () => {
   expect(set.rows.map(({ name }) => name)).toEqual(['a', 'b', 'c', 'e']);
 });
 
-test('times are kept as moments, so that they grow', () => {
+test('ages are stored as timestamps, so that they keep advancing', () => {
   const nowMs = Date.UTC(2026, 0, 30);
   expect(row('a').cells[3]).toEqual({ sinceMs: nowMs - 86_400_000 });
   const seen = readRow([{ ...columns[0]!, name: 'Last Seen' }], ['5m'], { name: 'e' }, nowMs);
   expect(seen.cells).toEqual([{ sinceMs: nowMs - 300_000 }]);
 });
 
-test('every word has to be found; columns sort by size, ages from the youngest', () => {
+test('the filter requires every word to match; numbers sort by value, and ages from the youngest', () => {
   const rows = [
     row('web-1', 'Running', '2 (5m ago)', 3),
     row('web-2', 'CrashLoopBackOff', 14, 1),
@@ -46,7 +46,7 @@ test('every word has to be found; columns sort by size, ages from the youngest',
   expect(names('', 'Age')).toEqual(['web-2', 'db', 'web-1']);
 });
 
-test('kinds that can be listed, in the preferred version', () => {
+test('discovery returns only listable kinds, in the preferred version', () => {
   const pods = { resource: 'pods', responseKind: { kind: 'Pod' }, scope: 'Namespaced', verbs: ['get', 'list'] };
   const reviews = {
     resource: 'tokenreviews',
@@ -59,7 +59,7 @@ test('kinds that can be listed, in the preferred version', () => {
   expect(found).toMatchObject([{ id: 'pods.x.io', version: 'v1', kind: 'Pod', namespaced: true }]);
 });
 
-test('rights: stars count, single names do not', () => {
+test('permissions on a kind honor wildcards, and ignore rules with resourceNames', () => {
   const rule = { verbs: ['get', 'list'], apiGroups: [''], resources: ['pods'] };
   const pods = { group: '', resource: 'pods' };
   expect(allows({ resourceRules: [rule] }, 'list', pods)).toBe(true);
@@ -69,7 +69,7 @@ test('rights: stars count, single names do not', () => {
   expect(allows(undefined, 'list', pods)).toBe(false);
 });
 
-test('rights on an object: its own name counts, and parts have rights of their own', () => {
+test('permissions on an object honor resourceNames, and subresources need their own rules', () => {
   const apps = { verbs: ['patch'], apiGroups: ['apps'] };
   const web = { group: 'apps', resource: 'deployments' };
   const scale = { group: 'apps', resource: 'deployments/scale' };

@@ -31,7 +31,7 @@ test('each request is bound to one object by name and UID', () => {
   expect(() => changeOf(remove!, kind, row('', 'u1'), 0)).toThrow('no name');
 });
 
-test('a failure does not stop the others, but an abort does', async () => {
+test('a failed item does not stop the other items, but an abort does', async () => {
   const items = Array.from({ length: 20 }, (_, index) => index);
   const outcomes = new Map<number, string>();
   const run = async (item: number) => {

@@ -17,7 +17,7 @@ const leaders: ControlPlane['leaders'] = {
   ],
 };
 
-test('the plot shows six hours at most, a lane for each master, and when nobody led', () => {
+test('the timeline shows at most six hours, a lane for each master, and the periods without a leader', () => {
   const { fromMs, lanes, gaps } = timelineOf({ leaders, nowMs }, ['m1', 'm2', 'm3']);
   expect(fromMs).toBe(nowMs - 6 * hourMs);
   expect(lanes.map(({ name, stretches }) => [name, stretches.length])).toEqual([
@@ -40,7 +40,7 @@ test('the plot shows six hours at most, a lane for each master, and when nobody 
   ]);
 });
 
-test('changes are told the latest first, with the time without a leader', () => {
+test('leader changes are listed newest first, with the time without a leader', () => {
   expect(describeChanges(leaders, 3).map(({ text }) => text)).toEqual([
     'm2 was re-elected immediately',
     'm2 took over from m1 after 180 ms without a leader',
@@ -62,7 +62,7 @@ const certificates: Certificates = {
   unknown: [],
 };
 
-test('certificates: all is well, or whose is late and what to do', () => {
+test('certificate advice reports a healthy state, or names the overdue certificates and what to do', () => {
   expect(adviseOnCertificates(certificates)).toEqual([
     { tone: 'good', text: 'The cluster CA expires in 8y80d.' },
     { tone: 'good', text: 'The masters renew 2 certificates automatically. The earliest expires in 200d.' },

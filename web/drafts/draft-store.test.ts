@@ -23,7 +23,7 @@ test('a draft survives a reload for its user only, until it is discarded', () =>
   expect(new DraftStore(storage, 'anna').keys).toEqual([]);
 });
 
-test('a draft that becomes memory-only leaves the storage', () => {
+test('a draft that becomes memory-only is removed from storage', () => {
   const items = new Map<string, string>();
   const store = new DraftStore(storageOf(items), 'anna');
   store.set('create', 'password: tiger');
@@ -33,7 +33,7 @@ test('a draft that becomes memory-only leaves the storage', () => {
   expect(store.isAtRisk).toBe(false);
 });
 
-test('with full or damaged storage the draft stays in memory, and no older one returns', () => {
+test('with full or corrupt storage the draft stays in memory, and a reload does not restore an older one', () => {
   const storage = storageOf(new Map([['trimast-drafts-v1/anna', '{']]), 50);
   const store = new DraftStore(storage, 'anna');
   store.set('web', 'short');

@@ -40,7 +40,7 @@ const web = (image: string, more: object = {}) => ({
   },
 });
 
-test('two people change different fields: both changes are there, also within one list', () => {
+test('merge keeps concurrent changes to different fields, also within one list', () => {
   const theirs = web('shop:1', { replicas: 5 });
   theirs.spec.template.containers.unshift({ name: 'new', image: 'proxy:1' });
   const { value, conflicts } = merge(web('shop:1'), web('shop:2'), theirs);
@@ -50,7 +50,7 @@ test('two people change different fields: both changes are there, also within on
   expect(value).toEqual(expected);
 });
 
-test('both change the same field: mine is taken, and told', () => {
+test('merge keeps my value if both change the same field, and reports the conflict', () => {
   const { value, conflicts } = merge(web('shop:1'), web('shop:2'), web('shop:3'));
   expect(value).toEqual(web('shop:2'));
   const field = 'spec.template.containers.main.image';
@@ -59,13 +59,13 @@ test('both change the same field: mine is taken, and told', () => {
   expect(merge({}, { l: { a: 1 } }, { l: { b: 2 } })).toEqual({ value: { l: { a: 1, b: 2 } }, conflicts: [] });
 });
 
-test('a list in another order is a change; what they add comes after it', () => {
+test("merge keeps a reordering of a list, and appends the other side's new items", () => {
   const list = (names: string) => [...names].map((name) => ({ name }));
   expect(merge(list('abc'), list('cab'), list('abcd')).value).toEqual(list('cabd'));
   expect(merge(list('abc'), list('ac'), list('cba')).value).toEqual(list('ca'));
 });
 
-test('a patch touches only what has changed, and fits only there', () => {
+test('a patch touches only the changed fields, and fails if they have changed or moved since', () => {
   const patch = patchBetween(web('shop:1'), web('shop:2'));
   expect(patch.at(-1)).toEqual({ op: 'replace', path: '/spec/template/containers/1/image', value: 'shop:2' });
   const moved = web('shop:1');
@@ -85,7 +85,7 @@ const value = fc.letrec((tie) => ({
 })).value;
 const object = fc.dictionary(fc.constantFrom('name', 'spec', 'x/y'), value, { noNullPrototype: true });
 
-test('whatever was and is: the patch makes one of the other, and who changed nothing changes nothing', () => {
+test('for any two objects, the patch turns one into the other, and merging with an unchanged side keeps the changed one', () => {
   fc.assert(
     fc.property(object, object, (from, to) => {
       expect(apply(from, patchBetween(from, to))).toEqual(to);
@@ -95,7 +95,7 @@ test('whatever was and is: the patch makes one of the other, and who changed not
   );
 });
 
-test('a difference has three lines around it', () => {
+test('a diff has three lines of context', () => {
   const text = (changed: string) => [...'abcdefgh', changed, ...'ijklmnop'].join('\n');
   const lines = diffLines(text('old'), text('new')).map(({ type, text }) => `${type[0]} ${text}`.trim());
   expect(lines).toEqual(['g', 's f', 's g', 's h', 'r old', 'a new', 's i', 's j', 's k', 'g']);
@@ -103,13 +103,13 @@ test('a difference has three lines around it', () => {
   expect(diffLines('a\nb\nc', 'b\nc\nd').map(({ type }) => type)).toEqual(['removed', 'same', 'same', 'added']);
 });
 
-test('fields by their names, as the server has them', () => {
+test("field paths are parsed and formatted in the server's notation", () => {
   expect(parseFieldPath('spec.containers[0].image')).toEqual(['spec', 'containers', '0', 'image']);
   expect(parseFieldPath('metadata.labels[a.b/c]')).toEqual(['metadata', 'labels', 'a.b/c']);
   expect(fieldPath(['metadata', 'labels', 'a.b/c'])).toBe('metadata.labels[a.b/c]');
 });
 
-test('an old resourceVersion in what somebody has written is no change, and is not sent', () => {
+test('an old resourceVersion in the edited text is not a change, and is not sent', () => {
   const at = (resourceVersion: string, image: string) => {
     const { metadata, spec } = web(image);
     return { metadata: { ...metadata, resourceVersion, generation: Number(resourceVersion) }, spec };

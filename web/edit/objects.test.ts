@@ -15,7 +15,7 @@ import { placeAt } from './yaml-place.ts';
 const base64 = (text: string) => toBase64(new TextEncoder().encode(text));
 const owner = (kind: string) => ({ apiVersion: 'v1', kind, name: 'o', uid: 'o', controller: true });
 
-test('values that nobody touches stay byte for byte, and line ends stay what they were', () => {
+test('unedited values are kept byte for byte, and edited values keep their line endings', () => {
   const data = { plain: base64('a\r\nb\r\n'), binary: toBase64(Uint8Array.of(0, 255, 13)), odd: 'YQ==' };
   const secret = { metadata: { name: 's' }, data } as KubernetesObject;
   expect(entriesOf(secret, true).map(({ key, text, bytes }) => [key, text, bytes])).toEqual([
@@ -34,7 +34,7 @@ test('values that nobody touches stay byte for byte, and line ends stay what the
   expect(next).toEqual({ ...secret, data: { plain: base64('a\r\nc\r\n'), binary: data.binary } });
 });
 
-test('a ConfigMap keeps texts and bytes apart', () => {
+test('binary values of a ConfigMap go to binaryData', () => {
   const map = { metadata: { name: 'm' }, data: { a: 'x' } } as KubernetesObject;
   expect(withEdits(map, false, new Map([['b', { bytes: Uint8Array.of(255) }]]))).toEqual({
     ...map,
@@ -42,7 +42,7 @@ test('a ConfigMap keeps texts and bytes apart', () => {
   });
 });
 
-test('the difference of two Secrets says which values are others, and none of them', () => {
+test('a diff of two Secrets shows which values changed, but not the values', () => {
   const secret = (data: object) => {
     const annotations = { 'kubectl.kubernetes.io/last-applied-configuration': JSON.stringify(data) };
     return { metadata: { name: 's', annotations }, data } as KubernetesObject;
@@ -52,7 +52,7 @@ test('the difference of two Secrets says which values are others, and none of th
   expect(shown[1]).toMatchObject({ data: { a: '(hidden, changed)', b: '(hidden)' } });
 });
 
-test('who leaves a drained node, and who does not', () => {
+test('a drain evicts managed and finished pods, skips DaemonSet and static pods, and flags unmanaged pods', () => {
   const pod = (name: string, more: object, rest: object = {}) => ({ metadata: { name, ...more }, ...rest }) as Pod;
   const fates = planDrain([
     pod('web', { ownerReferences: [owner('ReplicaSet')] }),
@@ -64,7 +64,7 @@ test('who leaves a drained node, and who does not', () => {
   expect(fates.map(({ type }) => type)).toEqual(['goes', 'stays', 'stays', 'lost', 'goes']);
 });
 
-test('revisions of a Deployment are its own ReplicaSets, without what marks them', () => {
+test("a Deployment's revisions are its own ReplicaSets, without the pod-template-hash label", () => {
   const replicaSet = (revision: string, uid: string) => {
     const labels = { app: 'a', 'pod-template-hash': revision };
     const annotations = { 'deployment.kubernetes.io/revision': revision };
@@ -77,7 +77,7 @@ test('revisions of a Deployment are its own ReplicaSets, without what marks them
   expect(revisions[0]?.template).toEqual({ metadata: { labels: { app: 'a' } }, spec: {} });
 });
 
-test('of all versions, the changes are those that somebody meant', () => {
+test('earlier changes exclude versions that only controllers wrote', () => {
   const version = (resourceVersion: string, replicas: number, revision: string, status: object) => {
     const annotations = { 'deployment.kubernetes.io/revision': revision };
     const managedFields = [{ manager: 'kubectl', time: '2026-01-01T00:00:00Z' }];
@@ -90,7 +90,7 @@ test('of all versions, the changes are those that somebody meant', () => {
   expect(changes[0]?.from.metadata).toEqual({ name: 'd', annotations: {} });
 });
 
-test('problems are shown at their line, or where what is missing should be', () => {
+test("a field error is shown at the field's line, or at its parent if the field is missing", () => {
   const text = 'kind: Pod\nspec:\n  containers:\n  - name: a\n  - name: b\n    image: "x y"\n';
   const [document] = readDocuments(text);
   const lineOf = (field: string) => problemOfField(text, document!, { field }).line;
@@ -105,7 +105,7 @@ test('problems are shown at their line, or where what is missing should be', () 
   }
 });
 
-test('new objects: a Service where there is a port, lists as what they hold', () => {
+test('the form adds a Service if a port is given, and lists are flattened into their items', () => {
   const form = { name: 'web', image: 'x', replicas: 1 };
   expect(deploymentOf({ ...form, port: undefined }).map(({ kind }) => kind)).toEqual(['Deployment']);
   const both = deploymentOf({ ...form, port: 80 });
@@ -114,7 +114,7 @@ test('new objects: a Service where there is a port, lists as what they hold', ()
   expect(() => objectsOf([{ apiVersion: 'v1', kind: 'Pod', metadata: {} }])).toThrow('name');
 });
 
-test('what can be written at the caret is told from the margins', () => {
+test('the field path at the caret is derived from the indentation', () => {
   const text = `apiVersion: apps/v1
 kind: Deployment
 spec:
@@ -142,7 +142,7 @@ spec:
   expect(at('kind: Po|')).toBeUndefined();
 });
 
-test('the server says which fields there are', () => {
+test("field suggestions come from the server's OpenAPI schema", () => {
   const gvk = { 'x-kubernetes-group-version-kind': [{ group: 'apps', version: 'v1', kind: 'Boat' }] };
   const schemas = {
     Boat: { ...gvk, properties: { spec: { allOf: [{ $ref: '#/components/schemas/Spec' }], description: 'What.' } } },
@@ -155,7 +155,7 @@ test('the server says which fields there are', () => {
   expect(fieldsAt(schemas, 'v1', 'Boat', [])).toEqual([]);
 });
 
-test('what was deleted is made as it was, without what the server gives to each object anew', () => {
+test('a deleted object is restored without its server-assigned fields', () => {
   const given = { uid: 'u', resourceVersion: '7', creationTimestamp: 'then', deletionTimestamp: 'now' };
   const deleted = (kind: string, spec: object) =>
     ({ apiVersion: 'v1', kind, metadata: { name: 'a', labels: { app: 'a' }, ...given }, spec, status: {} }) as never;

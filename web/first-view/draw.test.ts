@@ -46,14 +46,14 @@ function drawFor(user: string, mayList: readonly string[], address = 'https://ho
   }
 }
 
-test('the first view shows what the server told, as text', () => {
+test("the first view shows the server's data with HTML escaped", () => {
   const markup = drawFor('anna', ['*'])!;
   expect(markup).toContain('<h2>Problems</h2>');
   expect(markup).toContain('&lt;img src=x onerror=&quot;hurt()&quot;&gt;&lt;/script&gt;');
   expect(markup).not.toMatch(/<img|<script/);
 });
 
-test('nothing of one user is in the view of the next', () => {
+test("one user's data does not leak into the next user's view", () => {
   drawFor('anna', ['*']);
   const markup = drawFor('bert', ['namespaces'])!;
   expect(markup).toContain('place-of-bert');
@@ -61,7 +61,7 @@ test('nothing of one user is in the view of the next', () => {
   expect(markup).not.toContain('href="/ui/list/nodes"');
 });
 
-test('who may see some namespaces only, and other pages, begin without it', () => {
+test('there is no first view for users who cannot list namespaces, or for other pages than the overview', () => {
   expect(drawFor('carl', ['pods'])).toBeUndefined();
   expect(drawFor('anna', ['*'], 'https://host/ui/list/pods')).toBeUndefined();
 });

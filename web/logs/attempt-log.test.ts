@@ -39,7 +39,7 @@ async function read(now: () => Attempt | undefined): Promise<string[]> {
   return texts;
 }
 
-test('a connection that breaks in the middle of a line costs and doubles nothing', async () => {
+test('a connection that breaks in the middle of a line neither loses nor duplicates lines', async () => {
   let isRunning = true;
   const asked = answer(
     streamed(line(1) + line(2) + line(3).slice(0, 26), false),
@@ -60,7 +60,7 @@ test('a connection that breaks in the middle of a line costs and doubles nothing
   ]);
 });
 
-test('when the container was started again meanwhile, the rest is in the log before', async () => {
+test('if the container has restarted meanwhile, the rest is read from the previous log', async () => {
   const asked = answer(streamed(line(1), false), streamed(line(1) + line(2)));
   expect(await read(() => (asked.length === 0 ? attempt : undefined))).toEqual(['line 1', 'line 2']);
   expect(asked.map((query) => [query.get('previous'), query.get('follow')])).toEqual([
@@ -88,7 +88,7 @@ test('when the pod was deleted, its log comes from the node that still has it', 
   await expect(read(() => attempt)).rejects.toThrow('no such pod');
 });
 
-test('a refusal is told', async () => {
+test("a rejected request fails with the server's message", async () => {
   answer(new Response('{"message":"not for you"}', { status: 403 }));
   await expect(read(() => attempt)).rejects.toThrow('not for you');
 });

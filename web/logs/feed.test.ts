@@ -13,7 +13,7 @@ const podOf = (name: string): Pod => ({
 const deletedPod = (name: string): Pod =>
   podOfDeleted({ node: 'node-1', id: name, namespace: 'n', name, uid: name, containers: ['c'], removedAtMs: 1 });
 
-test('logs of deleted pods are read, too, but none a second time', async () => {
+test('the logs of deleted pods are read, but no log is read twice', async () => {
   const asked: string[] = [];
   vi.stubGlobal('fetch', async (path: string) => {
     asked.push(path.split('?')[0]!);

@@ -10,7 +10,7 @@ import { Overlap } from './overlap.ts';
 const at = (fraction: string, text = 'x') => `2026-01-02T03:04:05.${fraction}Z ${text}`;
 const origin = { pod: 'p', container: 'c' };
 
-test('times are finer than milliseconds, and never go back within a log', () => {
+test('timestamps keep sub-millisecond precision, and never decrease within a log', () => {
   expect(timeOf('2026-01-02T03:04:05.123750000Z') - timeOf('2026-01-02T03:04:05.123Z')).toBeCloseTo(0.75, 3);
   expect(timeOf('2026-01-02T05:04:05.1+02:00')).toBe(timeOf('2026-01-02T03:04:05.100Z'));
   const first = readLine(origin, at('5', 'a'), 0);
@@ -18,7 +18,7 @@ test('times are finer than milliseconds, and never go back within a log', () => 
   expect(readLine(origin, 'no stamp', 7)).toMatchObject({ timeMs: 7, stamp: '', text: 'no stamp' });
 });
 
-test('colours are ranges; nothing else is hidden or done', () => {
+test('colors become styled ranges, and other control characters are made visible', () => {
   const { text, styles } = readStyles('\x1b[1;31mERROR\x1b[0m <b>no\x1b[2J markup\x07\r');
   expect(text).toBe('ERROR <b>no^[[2J markup^G');
   expect(styles).toEqual([{ from: 0, until: 5, className: 'ansi-red bold' }]);
@@ -32,7 +32,7 @@ test('colours are ranges; nothing else is hidden or done', () => {
   ]);
 });
 
-test('a log that is read again goes on without a double line, also where many have the same moment', () => {
+test('a resumed log has no duplicate lines, even if many have the same timestamp', () => {
   const overlap = new Overlap();
   expect(overlap.since).toBeUndefined();
   overlap.begin();
@@ -54,7 +54,7 @@ test('a log that is read again goes on without a double line, also where many ha
   }
 });
 
-test('what was rotated away is a gap, but not what had come before', () => {
+test('a gap is reported only if unread lines may have been rotated away', () => {
   const overlap = new Overlap();
   overlap.take([at('2', 'a'), at('2', 'b'), at('2', 'c')]);
   overlap.begin();
@@ -65,7 +65,7 @@ test('what was rotated away is a gap, but not what had come before', () => {
   expect(overlap.take([at('9'), at('95')])).toEqual({ fresh: [at('95')], isGap: false });
 });
 
-test('lines of several logs stand in the order of time, and only the newest are kept', () => {
+test('lines of several logs are ordered by time, and only the newest are kept', () => {
   const store = new LineStore({ lines: 4, characters: 1_000 });
   const add = (pod: string, ...seconds: string[]) =>
     store.add(seconds.map((second) => readLine({ ...origin, pod }, at(second, `${pod}${second}`), 0)));
@@ -77,7 +77,7 @@ test('lines of several logs stand in the order of time, and only the newest are 
   expect([store.lines.length, store.dropped]).toEqual([1, 6]);
 });
 
-test('hits are found in any case, and marked inside colours', () => {
+test('search ignores case, and highlights matches across color boundaries', () => {
   const lines = ['an Error', 'none', 'error, ERROR'].map((text) => readLine(origin, at('1', text), 0));
   expect(findHits(lines, 'error')).toEqual([0, 2]);
   expect(findHits(lines, '.*')).toEqual([]);
@@ -90,14 +90,14 @@ test('hits are found in any case, and marked inside colours', () => {
   ]);
 });
 
-test('wrapped lines are as high as their text is long', () => {
+test('the height of a wrapped line depends on its length', () => {
   const plain = lineLayout([5, 25, 0], undefined, 10);
   expect([plain.heightPx, plain.topOf(2), plain.lineAt(19)]).toEqual([30, 20, 1]);
   const wrapped = lineLayout([5, 25, 0], 10, 10);
   expect([wrapped.heightPx, wrapped.topOf(2), wrapped.lineAt(39), wrapped.lineAt(40)]).toEqual([50, 40, 1, 2]);
 });
 
-test('a container has a log once it was started, and says why it is still', () => {
+test('a container has a log once it has started, and explains why it has no output', () => {
   const state = { waiting: { reason: 'CrashLoopBackOff' } };
   const pod: Pod = {
     metadata: { name: 'p', uid: 'u', annotations: { 'kubectl.kubernetes.io/default-container': 'b' } },

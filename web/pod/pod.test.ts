@@ -57,7 +57,7 @@ test('settings quote commands and name the sources of variables', () => {
   ]);
 });
 
-test('a row gets the sum of its containers; a namesake in another namespace gets nothing', () => {
+test('a row shows the total usage of its containers, and a pod with the same name in another namespace gets none', () => {
   const container = (name: string) => ({ name, usage: { cpu: '6000000n', memory: '2048Ki' } });
   const usage = readUsage([{ metadata: { namespace: 'a', name: 'web' }, containers: ['x', 'y'].map(container) }]);
   const row = (namespace: string) => ({ key: `${namespace}/web`, namespace, name: 'web', cells: ['web'], text: '' });

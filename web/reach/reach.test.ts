@@ -12,7 +12,7 @@ const endpoint = (name: string, ready: boolean) => ({
   targetRef: { kind: 'Pod', name },
 });
 
-test('what is not ready comes first, with the reason', () => {
+test('endpoints that are not ready come first, each with its reason', () => {
   const containerStatuses = [{ name: 'main', ready: false, state: { running: {} } }];
   const crashed = [{ name: 'main', ready: false, state: { waiting: { reason: 'CrashLoopBackOff' } } }];
   const unscheduled = [{ type: 'PodScheduled', status: 'False', message: '0/3 nodes are available' }];

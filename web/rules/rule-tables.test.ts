@@ -48,7 +48,7 @@ test('a binding links its role and service accounts', () => {
   ]);
 });
 
-test('a NetworkPolicy tells an empty rule, which allows all, from no rule', () => {
+test('a NetworkPolicy distinguishes an empty rule, which allows all traffic, from having no rules', () => {
   const from = [{ podSelector: { matchLabels: { app: 'web' } } }, { namespaceSelector: {} }];
   const spec = { policyTypes: ['Ingress', 'Egress'], ingress: [{}, { from, ports: [{ port: 80, endPort: 90 }] }] };
   expect(linesOf('networkpolicies.networking.k8s.io', { spec })).toEqual([

@@ -11,7 +11,7 @@ const exited = (code: number) => {
   return readStatus({ status: 'Failure', reason: 'NonZeroExitCode', message: 'non-zero', details }, 'tar: none');
 };
 
-test('a command that ended is told from one that never began', () => {
+test('a command that exited is distinguished from one that never started', () => {
   expect(readStatus({ status: 'Success' })).toMatchObject({ exitCode: 0, message: '' });
   expect(exited(2)).toMatchObject({ exitCode: 2, message: 'tar: none' });
   expect(isMissing(failure('exec: "bash": executable file not found in $PATH'))).toBe(true);
@@ -19,14 +19,14 @@ test('a command that ended is told from one that never began', () => {
   expect(isMissing({ ...exited(1), message: 'no such file or directory' })).toBe(false);
 });
 
-test('the end of a terminal is one line', () => {
+test('endText explains each way in which a shell can end', () => {
   expect(endText(exited(0))).toBe('The shell exited.');
   expect(endText(exited(3))).toContain('exit code 3');
   expect(endText({ exitCode: undefined, message: '', isCutOff: true })).toContain('connection was lost');
   expect(endText(failure('it is not running'))).toContain('it is not running');
 });
 
-test('a path is a folder and what is in it', () => {
+test('splitPath separates the directory from the name', () => {
   const split = (path: string) => Object.values(splitPath(path));
   expect(['/var/log/', 'a.txt', '/', '/etc', ' ../-x/y '].map(split)).toEqual([
     ['/var/', 'log'],
@@ -37,7 +37,7 @@ test('a path is a folder and what is in it', () => {
   ]);
 });
 
-test('ports are those of TCP', () => {
+test('portsOf returns only TCP ports', () => {
   const metadata = { name: 'x' };
   const ports = [
     { port: 80, name: 'web' },

@@ -6,13 +6,13 @@ import { formatBytes, parseQuantity } from './quantity.ts';
 import { formatSelector, relatedTo } from './related.ts';
 import { toneOf } from './tone.ts';
 
-test('durations are read and written as kubectl has them', () => {
+test('durations are parsed and formatted as in kubectl', () => {
   expect(['5m12s', '3d4h', '<unknown>', '7'].map(parseDuration)).toEqual([312_000, 273_600_000, undefined, undefined]);
   const written = [400, 45_000, 312_000, 12_000_000, 43_200_000, 187_200_000, 40 * 86_400_000];
   expect(written.map(formatDuration)).toEqual(['0s', '45s', '5m12s', '3h20m', '12h', '2d4h', '40d']);
 });
 
-test('kinds have their own names, of many', () => {
+test('kind names are split into words and pluralized', () => {
   expect(words('HTTPRoute')).toBe('HTTP route');
   const kinds = ['Pod', 'Ingress', 'NetworkPolicy', 'Endpoints', 'PersistentVolumeClaim', 'StorageClass', 'Gateway'];
   expect(kinds.map(plural)).toEqual([
@@ -26,7 +26,7 @@ test('kinds have their own names, of many', () => {
   ]);
 });
 
-test('the menu has the usual kinds first, custom resources by themselves, and nothing twice', () => {
+test('the menu lists common kinds first, has a section for custom resources, and has no duplicates', () => {
   const kind = (id: string) => {
     const [resource = '', ...group] = id.split('.');
     const common = { version: 'v1', kind: resource, namespaced: true, shortNames: [], subresources: [] };
@@ -42,7 +42,7 @@ test('the menu has the usual kinds first, custom resources by themselves, and no
   ]);
 });
 
-test('conditions say what they mean, and whether that is good', () => {
+test('each condition gets a readable text and is classified as good or bad', () => {
   const say = (kind: string, type: string, status: string) => {
     const { text, isGood } = describeCondition(kind, { type, status });
     return `${isGood ? '+' : '-'} ${text}`;
@@ -54,7 +54,7 @@ test('conditions say what they mean, and whether that is good', () => {
   expect(say('Boat', 'EngineRunning', 'True')).toBe('+ Engine running: yes');
 });
 
-test('what belongs to an object is found by its selector', () => {
+test('related objects are found by label or field selector', () => {
   const selector = {
     matchLabels: { app: 'web' },
     matchExpressions: [
@@ -71,13 +71,13 @@ test('what belongs to an object is found by its selector', () => {
   expect(relatedTo('services', { metadata })).toEqual([]);
 });
 
-test('amounts', () => {
+test('quantities are parsed, and bytes are formatted', () => {
   expect(['1500m', '8Gi', '1e3', '250'].map(parseQuantity)).toEqual([1.5, 8 * 2 ** 30, 1000, 250]);
   expect(parseQuantity('much')).toBeNaN();
   expect([0, 900, 1.5 * 2 ** 30, 32 * 2 ** 30].map(formatBytes)).toEqual(['0 B', '900 B', '1.5 GiB', '32 GiB']);
 });
 
-test('only words of a status have a tone', () => {
+test('only cells in status columns get a tone', () => {
   const cells = [
     ['Status', 'CrashLoopBackOff'],
     ['Ready', '1/2'],

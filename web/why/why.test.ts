@@ -80,7 +80,7 @@ test('a healthy or starting pod has no reason, unless its setup fails', () => {
   ]);
 });
 
-test('a workload without any pod says why they are rejected', () => {
+test('a workload without pods reports why their creation is rejected', () => {
   const workload = (status: object) =>
     ({ metadata: { name: 'web' }, spec: { replicas: 2 }, status }) as KubernetesObject;
   const refused = workload({ conditions: [{ type: 'ReplicaFailure', status: 'True', message: 'exceeded quota' }] });
