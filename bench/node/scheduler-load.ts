@@ -1,4 +1,4 @@
-/** Nodes and pods as the benchmarks of the scheduler have them. */
+/** The nodes and pods that the scheduler benchmarks use. */
 import type { Node, Pod, PodSpec } from '../../src/api/generated/types/core-v1.ts';
 import { resources } from '../../src/api/types.ts';
 import type { ApiClient } from '../../src/client/types.ts';
@@ -25,7 +25,10 @@ export function podOf(workload: string, index: number, cpu: string, spec: Partia
   };
 }
 
-/** The third workload of three has spread constraints, the second one of four kinds of affinity. */
+/**
+ * Returns a workload's scheduling constraints. A third of the workloads have none, a third have one of four kinds of
+ * affinity, and a third have spread constraints.
+ */
 export function wishes(workload: number, app: string): Partial<PodSpec> {
   const labelSelector = { matchLabels: { app } };
   if (workload % 3 === 0) return {};
@@ -67,11 +70,11 @@ async function makeAll(count: number, make: (index: number) => Promise<unknown>)
 
 export interface Load {
   readonly nodes: number;
-  /** Pods on the nodes, `old-…`. */
+  /** The number of bound pods, named `old-…`. */
   readonly there: number;
-  /** Pods that wait, `new-…`. */
+  /** The number of pending pods, named `new-…`. */
   readonly waiting: number;
-  /** Pods that fit nowhere, `hopeless-…`. */
+  /** The number of unschedulable pods, named `hopeless-…`. */
   readonly hopeless?: number;
   /** The old pods fill the nodes, and each new one has to preempt one of them. */
   readonly isFull?: boolean;
@@ -80,7 +83,7 @@ export interface Load {
 const milliCpuOfNode = 4_000;
 const priorityClasses = { group: 'scheduling.k8s.io', version: 'v1', resource: 'priorityclasses' };
 
-/** Ready nodes in ten zones, and pods: a third each plain, with affinity, with spread constraints. */
+/** Creates untainted nodes in ten zones, and the pods of the load. */
 export async function fillCluster(client: ApiClient, load: Load): Promise<void> {
   const { nodes, there, waiting, hopeless = 0, isFull = false } = load;
   await makeAll(nodes, async (index) => {
@@ -92,7 +95,7 @@ export async function fillCluster(client: ApiClient, load: Load): Promise<void> 
       metadata: { name, labels: { [hostname]: name, [zone]: `zone-${index % 10}` } },
       status: { allocatable: amounts, capacity: amounts },
     });
-    // New nodes are tainted until somebody says that they are ready.
+    // Remove the not-ready taint that new nodes get.
     await client.update<Node>(resources.nodes, { ...made, spec: { ...made.spec, taints: [] } });
   });
   const urgent = {
@@ -110,7 +113,7 @@ export async function fillCluster(client: ApiClient, load: Load): Promise<void> 
     const { uid: _, ownerReferences: __, ...own } = metadata!;
     return client.create<Pod>(resources.pods, { ...rest, metadata: own });
   };
-  // Nobody plays the nodes, so nobody would end a victim that has time.
+  // The nodes have no agents, so a preempted pod with a grace period would never terminate.
   await makeAll(there, (index) =>
     create('old', index, { nodeName: `node-${index % nodes}`, terminationGracePeriodSeconds: 0 }),
   );

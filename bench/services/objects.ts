@@ -1,4 +1,4 @@
-/** Services without selectors and their endpoints, as many as are asked for. */
+/** Generates Services without selectors, and their endpoints. */
 import type { Service } from '../../src/api/generated/types/core-v1.ts';
 import type { Endpoint, EndpointSlice } from '../../src/api/generated/types/discovery-v1.ts';
 
@@ -29,7 +29,7 @@ export function slice(number: number, endpoints: Endpoint[]): EndpointSlice {
   };
 }
 
-/** `count` endpoints, of which no other Service has one. */
+/** Returns `count` endpoints whose addresses no other Service uses. */
 export function endpointsOf(number: number, count: number): Endpoint[] {
   return Array.from({ length: count }, (_, i) => {
     const address = number * count * 2 + i;
