@@ -1,6 +1,6 @@
 import type { Prng } from '../../src/lib/prng.ts';
 
-/** Feeds one generated case to a parser and names the outcome. Whatever it throws is a finding. */
+/** Feeds one generated case to a parser and returns a label for the outcome. Any exception is a finding. */
 export type Target = (prng: Prng) => string | Promise<string>;
 
 export const parserNames = ['http2', 'spdy', 'msgpack', 'bgp', 'protobuf'] as const;
@@ -9,15 +9,15 @@ export type ParserName = (typeof parserNames)[number];
 export interface Job {
   /** URL of a module that exports a {@link Target} as `target`. */
   readonly module: string;
-  /** Of the first case. Each further case has the next one. */
+  /** The seed of the first case. It is incremented for each further case. */
   readonly seed: number;
   readonly maxCases: number;
   readonly durationMs: number;
-  /** Of the JavaScript heap. The whole process may take twice as much. */
+  /** The limit of the JavaScript heap. The whole process may use twice as much. */
   readonly maxMemoryMib: number;
-  /** How much more memory may stay in use after garbage collection than after the first case. */
+  /** The most that memory in use after garbage collection may grow, compared with after the first case. */
   readonly maxGrowthMib: number;
-  /** A case that takes longer hangs. */
+  /** A case that takes longer counts as a hang. */
   readonly hangMs: number;
 }
 

@@ -1,10 +1,12 @@
 /**
- * Compares what we make of generated cases with the official Go libraries:
+ * Compares Trimast's results on generated cases with those of the official Go libraries:
  *
- *   TRIMAST_GO=go node fuzz/second-opinion/main.ts [--cases 5000] [--seed 1] [--program FILE] [--show 3] [--out FILE] [TOPIC...]
+ *   TRIMAST_GO=go node fuzz/second-opinion/main.ts [--cases 5000] [--seed 1] [--show 3]
+ *     [--program FILE] [--out FILE] [TOPIC...]
  *   TRIMAST_GO=go node fuzz/second-opinion/main.ts --cases 300 --record
  *
- * `--program`: built already. `--out`: differences as JSON lines. `--record`: writes down the answers for `recorded.test.ts`.
+ * `--program` uses a Go program that is already built. `--out` writes the differences as JSON lines. `--record` saves
+ * the Go results for `recorded.test.ts`.
  */
 import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
