@@ -21,7 +21,9 @@ const startingReasons = new Set(['ContainerCreating', 'PodInitializing']);
 export const waiting = (message: string): Problem => ({ message: oneLine(message), isFailure: false });
 export const failure = (message: string): Problem => ({ message: oneLine(message), isFailure: true });
 
-/** Messages come from containers and other controllers, and end up in a terminal. */
+/**
+ * Truncates a message and removes control characters, because it may come from a container and end up in a terminal.
+ */
 export function oneLine(text: string): string {
   return text
     .slice(0, maxMessageLength)
@@ -63,7 +65,7 @@ export function objectProblem(
   if (object.metadata?.deletionTimestamp) return waiting('it is being deleted');
   const { status } = object as { status?: { observedGeneration?: number } };
   const reportsGeneration = kind === 'HelmChart' || status?.observedGeneration !== undefined;
-  // Its conditions describe an older spec.
+  // The object's conditions still describe an older spec.
   if (isCustom && reportsGeneration && !isObserved(object))
     return waiting('its controller has not seen the change yet');
   const failed = findCondition(object, 'Failed', 'True');

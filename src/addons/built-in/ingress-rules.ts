@@ -1,4 +1,4 @@
-/** What Traefik may read and write. */
+/** Traefik's RBAC rules. */
 import type { PolicyRule } from '../../api/generated/types/rbac-v1.ts';
 
 const read = (group: string, resources: string[]): PolicyRule => ({
