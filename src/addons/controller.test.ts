@@ -118,7 +118,7 @@ describe('add-ons', { timeout: 60_000 }, () => {
     await until('mine', /^Failed: Job default\/seed: it failed, and has been deleted/);
   });
 
-  it('lets a Job expire that ends after its manifest has changed', async () => {
+  it('sets the TTL on a running Job whose manifest has changed, so that it can expire', async () => {
     const { client, enable } = await setUp();
     const key = { namespace: 'default', name: 'seed' };
     const seed = (image: string) => {
@@ -130,7 +130,7 @@ describe('add-ons', { timeout: 60_000 }, () => {
     expect((await client.get<Job>(resources.jobs, key)).spec?.ttlSecondsAfterFinished).toBe(5);
   });
 
-  it('goes back to the image before an upgrade if the new one cannot be pulled, and says so', async () => {
+  it('falls back to the previous image if the new one cannot be pulled after an upgrade, and reports it', async () => {
     const version = (revision: number): BuiltInAddon => ({
       name: 'web',
       description: '',
@@ -201,7 +201,7 @@ describe('add-ons', { timeout: 60_000 }, () => {
     expect(await names(resources.namespaces)).toEqual(expect.arrayContaining(['data', 'used']));
   });
 
-  it('takes over an existing object only when told to, and prunes only what it owns', async () => {
+  it('takes over an existing object only with adopt, and prunes only its own objects', async () => {
     const { client, enable, value } = await setUp();
     for (const name of ['a', 'b']) await client.create(resources.configMaps, config(`default/${name}`, 'theirs'));
     await enable([config('a')], /^Failed: ConfigMap default\/a: it exists already; pass --adopt/);
@@ -230,7 +230,7 @@ describe('add-ons', { timeout: 60_000 }, () => {
     expect(await value('a')).toBe('1');
   });
 
-  it('says that an image cannot be pulled', async () => {
+  it('reports an image that cannot be pulled', async () => {
     const { client, enable, until } = await setUp();
     await enable(
       [object('apps/v1', 'Deployment', 'web', { spec: { selector: { matchLabels: labels }, template } })],
@@ -252,7 +252,7 @@ describe('add-ons', { timeout: 60_000 }, () => {
     expect((await enable([object('apps/v1', 'Deployment', 'web', { spec })], /./)).phase).toBe('Progressing');
   });
 
-  it('follows the revision of a built-in add-on upwards only', async () => {
+  it('applies a higher revision of a built-in add-on, but never a lower one', async () => {
     const at = (revision: number): BuiltInAddon[] => [
       { name: 'own', description: '', revision, options: {}, render: () => [config('a', String(revision))] },
     ];

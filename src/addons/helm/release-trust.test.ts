@@ -87,7 +87,7 @@ describe("a release's revisions", { timeout: 120_000 }, () => {
     await vi.waitFor(() => team.create(secrets, revision()), patience);
   });
 
-  it('start no Job if they were stored before the chart and reach beyond the release', async () => {
+  it('block the Job if they predate the chart and list objects outside the release', async () => {
     const { client, jobs, says } = await setUp();
     const foreign = listing('foreign');
     const list = `{apiVersion: v1, kind: List, items: [{apiVersion: v1, kind: List, items: [{apiVersion: v1, kind: ConfigMap, metadata: {name: foreign, namespace: kube-public}}]}]}`;
@@ -134,7 +134,7 @@ describe("a release's revisions", { timeout: 120_000 }, () => {
       .toBe('uninstall');
   });
 
-  it('do not hold up an uninstall if a newer one follows, even a failed one', async () => {
+  it('do not block an uninstall if a newer verified one exists, even a failed one', async () => {
     const text = (version: number) => json({ version, manifest: '', hooks: [{ events: ['pre-delete'] }] });
     const revisions = [revision(text(2), 2, 'failed'), revision(text(1))];
     const metadata = { ...key, deletionTimestamp: new Date(0).toISOString() };
@@ -144,7 +144,7 @@ describe("a release's revisions", { timeout: 120_000 }, () => {
     await expect(verify(2)).rejects.toThrow(/hooks that run on uninstall/);
   });
 
-  it("need no check if nobody has written them since the chart's last Job succeeded", () => {
+  it("need no verification if they are unchanged since the chart's last Job succeeded", () => {
     const chart = { ...chartOf(), metadata: { ...key, uid: 'u' } };
     const stored = (resourceVersion: string, uid = 'u') => ({
       metadata: { resourceVersion, labels: { version: '3', [chartLabel]: uid } },
@@ -176,7 +176,7 @@ describe('a chart that is marked for adoption', { timeout: 60_000 }, () => {
       .toEqual([jobNameOf(chart, 1)]);
   });
 
-  it('keeps the deployed version when its values change, if it names none', async () => {
+  it('keeps the deployed version when its values change, if it specifies no version', async () => {
     const { client, jobs, says } = await setUp();
     await client.create(resources.secrets, revision(json({ chart: { metadata: { name: 'shop', version: '1.0.0' } } })));
     await client.create(helmResources.charts, chartOf({ [adoptAnnotation]: 'true' }));
