@@ -11,7 +11,7 @@ import { retrying } from './retry.ts';
 
 const pageSize = 250;
 const maxParallelLists = 4;
-/** Of one cluster. All are held in memory. */
+/** The most objects per cluster, because all are held in memory. */
 const maxObjects = 300_000;
 /** The plan is unsafe without these: it would miss a writer or a volume. */
 const essentialTypes = [
@@ -53,8 +53,8 @@ export async function readClusters(from: Reader, to: Reader): Promise<{ source: 
 }
 
 /**
- * One version of each type: one that the other cluster serves. Among those, a CRD's storage version needs no conversion
- * webhook, which does not run yet when the objects are created.
+ * Chooses one version of each type, preferably one that the other cluster serves. Among those it prefers a CRD's
+ * storage version, which needs no conversion webhook; that webhook is not running yet when the objects are created.
  */
 export function chooseVersions(
   own: readonly DiscoveredResource[],

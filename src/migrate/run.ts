@@ -15,7 +15,7 @@ import { waitFor } from './wait-for.ts';
 
 const maxParallelWrites = 16;
 const maxListedFailures = 20;
-/** A stage is abandoned after this many, as when the target is down. */
+/** A stage is abandoned after this many failures, as when the target is down. */
 const maxFailures = 64;
 const progressEveryObjects = 500;
 const backendTimeoutMs = 3 * 60_000;
@@ -25,11 +25,11 @@ export interface RunOptions extends Pick<MigrationOptions, 'namespaces' | 'copyL
   readonly signal: AbortSignal;
   readonly tell: (text: string) => void;
   readonly warn: (text: string) => void;
-  /** Receives the IDs of the claims whose copy lacks writes of the source. */
+  /** Receives the IDs of the claims whose copy lacks later writes in the source. */
   readonly onStale?: (claims: readonly string[]) => void;
 }
 
-/** @returns IDs of the webhooks and aggregated APIs that wait for their servers */
+/** @returns the IDs of the webhooks and aggregated APIs that were postponed because their servers are not ready */
 export async function runMigration(
   plan: Plan,
   source: HttpClient,
@@ -79,7 +79,10 @@ export async function runMigration(
   return postponed;
 }
 
-/** Layers in which no object is owned by one of a later layer. Cycles are cut, and linked afterwards. */
+/**
+ * Sorts the objects into layers, so that owners come before their dependents. Objects in a cycle share a layer, and are
+ * linked afterwards.
+ */
 export function ownersFirst(copies: readonly Copy[], source: Inventory): Copy[][] {
   const layers: Copy[][] = [];
   let rest = [...copies];
@@ -122,7 +125,7 @@ async function forEach(
   );
 }
 
-/** A webhook that is registered before its server runs would reject the very pods that it needs. */
+/** Returns the webhooks whose servers do not become ready. Registering one would reject the very pods that it needs. */
 async function findUnserved(
   copies: readonly Copy[],
   target: HttpClient,

@@ -1,4 +1,4 @@
-/** What will be copied, but will not work as it did. */
+/** Warns about objects that will be copied but will behave differently in the target. */
 import type { Node, PodSpec } from '../../api/generated/types/core-v1.ts';
 import type { KubernetesObject } from '../../api/types.ts';
 import { annotationOf, cronJobType, type Item, idOf, labelOf, marks } from '../model.ts';

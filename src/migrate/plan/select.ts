@@ -1,4 +1,4 @@
-/** Decides which objects of the source are to be in the target. */
+/** Selects the source objects to copy. */
 import type { CustomResourceDefinition } from '../../api/generated/types/apiextensions-v1.ts';
 import type { Job } from '../../api/generated/types/batch-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
@@ -10,14 +10,14 @@ import { isSystemObject, systemNamespaces } from './system-objects.ts';
 import { checkTraefikConfig, traefikConfigId } from './traefik-config.ts';
 import { isJobFinished, isPodFinished } from './workloads.ts';
 
-/** What k3s has built in is an add-on here. */
+/** The Trimast add-on that provides each API group that is built into k3s. */
 const addonOfGroup = new Map([
   ['helm.cattle.io', 'helm'],
   ['traefik.io', 'ingress'],
   ['gateway.networking.k8s.io', 'ingress'],
 ]);
 
-/** `*` stands for any text. A pattern also matches all that is below it: `secrets`, `secrets/shop`. */
+/** `*` matches any text. A pattern also matches every ID below it: `secrets`, `secrets/shop`. */
 export function matcherOf(pattern: string): (id: string) => boolean {
   const literal = (text: string) => text.replace(/[\\^$.+?()[\]{}|]/g, '\\$&');
   const expression = new RegExp(`^${pattern.split(/\*+/).map(literal).join('.*')}(/|$)`);
@@ -30,7 +30,7 @@ function anyOf(patterns: readonly string[]): (item: Item) => boolean {
     matchers.some((matches) => matches(id) || (namespace && matches(`namespaces/${namespace}`)));
 }
 
-/** What a workload keeps of its past: old ReplicaSets, revisions, and a CronJob's Jobs. */
+/** Whether the object is part of a workload's history: a ReplicaSet, a ControllerRevision, or a CronJob's Job. */
 export function isHistory(item: Item, source: Inventory): boolean {
   const owner = source.controllerOf(item);
   const isKept = ['replicasets.apps', 'controllerrevisions.apps', jobType].includes(item.type);
@@ -76,7 +76,7 @@ export function selectItems(context: PlanContext): Item[] {
   });
 }
 
-/** A misspelt name must not look like an empty selection. */
+/** Reports options that match nothing, so that a misspelled name does not silently select nothing. */
 function checkSelection({ source, target, options, findings }: PlanContext): void {
   for (const name of options.namespaces)
     if (!source.get(`namespaces/${name}`))
@@ -109,7 +109,7 @@ function checkSelection({ source, target, options, findings }: PlanContext): voi
   }
 }
 
-/** Objects that are ending, that their controller makes again, or that mean nothing in another cluster. */
+/** Whether the object is terminating, is recreated by its controller, or is meaningless in another cluster. */
 function isTransient(item: Item, { source, findings }: PlanContext): boolean {
   const { id, type, resource, object } = item;
   const warn = (text: string) => findings.add('warning', text, id);
@@ -139,15 +139,15 @@ function isTransient(item: Item, { source, findings }: PlanContext): boolean {
   return controller?.kind === 'Pod' && controller.apiVersion === 'v1';
 }
 
-/** History goes only into a workload that the migration is still to create. */
+/** A workload's history is copied only together with the workload, not into one that already exists. */
 function belongsToCopy(item: Item, selected: ReadonlySet<string>, { source, target }: PlanContext): boolean {
   const owner = source.controllerOf(item)!;
-  // A CronJob's current run ends in the source. A suspended copy could block its next ones.
+  // A CronJob's running Job finishes in the source. A suspended copy could block later runs in the target.
   if (item.type === jobType && !isJobFinished(item.object as Job)) return false;
   return selected.has(owner.id) && (!target.get(owner.id) || isOurs(target.get(item.id)?.object, source));
 }
 
-/** `TYPE VERSION` of all that the target serves now or once the CRDs are copied. */
+/** Returns `TYPE VERSION` for every type that the target serves now or will serve once the CRDs are copied. */
 function servedVersions({ source, target }: PlanContext, candidates: readonly Item[]): Set<string> {
   const served = new Set(target.resources.map((one) => `${qualifiedResource(one)} ${one.version}`));
   for (const { id, type, name, object } of candidates) {

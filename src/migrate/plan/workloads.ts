@@ -10,7 +10,7 @@ export const scalableTypes = ['deployments.apps', 'statefulsets.apps', 'replicas
 export const workloadTypes = [...scalableTypes, 'daemonsets.apps', jobType, cronJobType, 'pods'];
 const hostnameLabel = 'kubernetes.io/hostname';
 
-/** The fields that the workload kinds have in common, or that only some have. */
+/** The spec fields of all workload kinds together. Each kind has only some of them. */
 export interface WorkloadSpec {
   replicas?: number;
   suspend?: boolean;
@@ -31,7 +31,7 @@ export function podSpecOf(type: string, object: KubernetesObject): PodSpec | und
   return (spec.jobTemplate?.spec ?? spec).template?.spec;
 }
 
-/** The claims that a StatefulSet has made from its templates, by ordinal. */
+/** Returns the claims that a StatefulSet has created from its templates, grouped by ordinal. */
 export function claimsOfSet(set: Item, { source }: { readonly source: Inventory }): string[][] {
   const prefixes = (specOf(set.object).volumeClaimTemplates ?? []).map(({ metadata }) =>
     idOf(claimType, set.namespace, `${metadata?.name}-${set.name}-`),
@@ -55,7 +55,7 @@ export function isJobFinished({ status }: Job): boolean {
   );
 }
 
-/** Changes `spec` in place. */
+/** Replaces source node names with target node names in `spec`, in place. */
 export function renameNodes(spec: PodSpec, names: ReadonlyMap<string, string>): void {
   const rename = (name: string) => names.get(name) ?? name;
   if (spec.nodeName) spec.nodeName = rename(spec.nodeName);
@@ -70,7 +70,10 @@ export function renameNodes(spec: PodSpec, names: ReadonlyMap<string, string>): 
       requirement.values &&= requirement.values.map(rename);
 }
 
-/** By name, selector, required node affinity and taints. Resources and other pods are the scheduler's business. */
+/**
+ * Checks the node name, selector, required node affinity and taints. Resources and other pods are left to the
+ * scheduler.
+ */
 export function mayRunOn(spec: PodSpec, node: Node): boolean {
   const { name = '', labels = {} } = node.metadata ?? {};
   const required = spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;

@@ -1,4 +1,4 @@
-/** Finds what may write to a claim, and says how to stop it. */
+/** Finds the pods and CronJobs that may write to a claim, and explains how to stop them. */
 import type { Pod, PodSpec } from '../../api/generated/types/core-v1.ts';
 import { claimType, cronJobType, type Inventory, type Item, idOf, jobType, labelOf, marks } from '../model.ts';
 import { isPodFinished, podSpecOf, scalableTypes, specOf } from './workloads.ts';
