@@ -21,7 +21,7 @@ const upstream: Upstream = {
   messages: { [spec]: { 1: ['kept', 'string', ''], 3: ['added', 'string', ''] } },
 };
 
-test('the listing names what is new, changed and gone', () => {
+test('the comparison lists what was added, changed and removed', () => {
   const resource = (groupVersion: string) => ({
     groupVersion,
     name: 'as',
