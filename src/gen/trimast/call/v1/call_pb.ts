@@ -2,11 +2,12 @@
 // @generated from file trimast/call/v1/call.proto (package trimast.call.v1, syntax proto3)
 /* eslint-disable */
 
-// What the calls of all kinds have in common. Each group-version has a service of its own in `proto/trimast/api`, such as
-// `trimast.api.apps.v1.AppsService`, whose messages are Kubernetes' objects in Kubernetes' own wire format.
+// The messages that the calls of all kinds share. Each group-version has its own service in `proto/trimast/api`, such
+// as `trimast.api.apps.v1.AppsService`, whose messages are Kubernetes objects in Kubernetes' wire format.
 //
-// They are calls to the API server's address, the one that kubectl uses, through load balancers too. Who calls is told as there: by a client
-// certificate, or by the header `authorization: Bearer TOKEN`. Writes take the headers `field-manager`, `dry-run: true`, and to apply `force: true`.
+// Calls go to the API server's address, the one that kubectl uses, and work through load balancers. Clients
+// authenticate in the same way: with a client certificate, or with the header `authorization: Bearer TOKEN`. Writes
+// accept the headers `field-manager` and `dry-run: true`; an apply also accepts `force: true`.
 //
 // A failure carries the Kubernetes Status as JSON in the trailing metadata `kubernetes-status-bin`.
 
@@ -25,7 +26,7 @@ export const file_trimast_call_v1_call: GenFile = /*@__PURE__*/
  */
 export type GetRequest = Message<"trimast.call.v1.GetRequest"> & {
   /**
-   * Empty for what is in no namespace.
+   * Empty for a cluster-scoped object.
    *
    * @generated from field: string namespace = 1;
    */
@@ -37,7 +38,7 @@ export type GetRequest = Message<"trimast.call.v1.GetRequest"> & {
   name: string;
 
   /**
-   * Empty: the newest state. "0": what this master has in memory, at once.
+   * Empty reads the latest state. "0" reads from this master's memory, which may be stale.
    *
    * @generated from field: string resource_version = 3;
    */
@@ -78,7 +79,7 @@ export type ListRequest = Message<"trimast.call.v1.ListRequest"> & {
   resourceVersion: string;
 
   /**
-   * Objects in a message; 0: 500, which is also the most. A message ends early at 3 MiB.
+   * The number of objects per message. 0 means 500, which is also the maximum. A message ends early at 3 MiB.
    *
    * @generated from field: int32 page_size = 5;
    */
@@ -112,14 +113,16 @@ export type WatchRequest = Message<"trimast.call.v1.WatchRequest"> & {
   fieldSelector: string;
 
   /**
-   * That of a list, or of the last change that was seen: it goes on from there. Empty: begins with all objects, as ADDED, and a BOOKMARK.
+   * Resumes after this version, taken from a list or from the last event. If empty, the watch starts with an ADDED
+   * event for every object, followed by a BOOKMARK.
    *
    * @generated from field: string resource_version = 4;
    */
   resourceVersion: string;
 
   /**
-   * Changes may wait this long for others to go out with them, which costs much less than one by one. At most 1000; 0: none waits.
+   * How long the server may delay events to send them in batches, which is much cheaper. At most 1000. With 0, events
+   * are not delayed.
    *
    * @generated from field: int32 max_delay_ms = 5;
    */
@@ -134,13 +137,13 @@ export const WatchRequestSchema: GenMessage<WatchRequest> = /*@__PURE__*/
   messageDesc(file_trimast_call_v1_call, 2);
 
 /**
- * The answer to one object of a `CreateMany` call.
+ * The result for one object of a `CreateMany` call.
  *
  * @generated from message trimast.call.v1.Created
  */
 export type Created = Message<"trimast.call.v1.Created"> & {
   /**
-   * Also where it was made of `generate_name`.
+   * The object's name, also if it was generated from `generate_name`.
    *
    * @generated from field: string name = 1;
    */
@@ -167,7 +170,7 @@ export type Created = Message<"trimast.call.v1.Created"> & {
   warnings: string[];
 
   /**
-   * Set: it was not created, and nothing else is said of it.
+   * If set, the object was not created and the other fields are empty.
    *
    * @generated from field: trimast.call.v1.Failure failure = 6;
    */
@@ -182,13 +185,13 @@ export const CreatedSchema: GenMessage<Created> = /*@__PURE__*/
   messageDesc(file_trimast_call_v1_call, 3);
 
 /**
- * What a call of its own would have failed with.
+ * The error that a separate call for this object would have returned.
  *
  * @generated from message trimast.call.v1.Failure
  */
 export type Failure = Message<"trimast.call.v1.Failure"> & {
   /**
-   * As gRPC numbers them: 6 is ALREADY_EXISTS.
+   * The gRPC status code, such as 6 for ALREADY_EXISTS.
    *
    * @generated from field: int32 code = 1;
    */
@@ -234,7 +237,7 @@ export type PatchRequest = Message<"trimast.call.v1.PatchRequest"> & {
   type: PatchType;
 
   /**
-   * As JSON, whose names are Kubernetes': `{"spec": {"replicas": 3}}`.
+   * JSON with Kubernetes' field names: `{"spec": {"replicas": 3}}`.
    *
    * @generated from field: string patch = 4;
    */
@@ -280,7 +283,7 @@ export type DeleteRequest = Message<"trimast.call.v1.DeleteRequest"> & {
   propagationPolicy: PropagationPolicy;
 
   /**
-   * It is deleted only if it has these; empty: whatever it has.
+   * Preconditions: the object is deleted only if it has this UID and resource version. An empty value matches any.
    *
    * @generated from field: string uid = 5;
    */
@@ -340,21 +343,21 @@ export type LogRequest = Message<"trimast.call.v1.LogRequest"> & {
   name: string;
 
   /**
-   * May be empty if there is only one.
+   * May be empty if the pod has only one container.
    *
    * @generated from field: string container = 3;
    */
   container: string;
 
   /**
-   * Goes on with what is written from now on.
+   * Keeps streaming new output.
    *
    * @generated from field: bool follow = 4;
    */
   follow: boolean;
 
   /**
-   * Of the container before its last restart.
+   * Returns the log from before the container's last restart.
    *
    * @generated from field: bool previous = 5;
    */
@@ -388,7 +391,7 @@ export const LogRequestSchema: GenMessage<LogRequest> = /*@__PURE__*/
  */
 export type LogChunk = Message<"trimast.call.v1.LogChunk"> & {
   /**
-   * Pieces of the log as they come: a line may be in two of them.
+   * The next bytes of the log. A line may be split across chunks.
    *
    * @generated from field: bytes data = 1;
    */
@@ -411,7 +414,7 @@ export type ProcessInput = Message<"trimast.call.v1.ProcessInput"> & {
    */
   input: {
     /**
-     * First, and once.
+     * Must be the first message, and is sent only once.
      *
      * @generated from field: trimast.call.v1.ProcessStart start = 1;
      */
@@ -419,7 +422,7 @@ export type ProcessInput = Message<"trimast.call.v1.ProcessInput"> & {
     case: "start";
   } | {
     /**
-     * What the command reads. Its input is over when the caller has no more to send.
+     * Data for the command's standard input, which is closed when the client closes its side of the stream.
      *
      * @generated from field: bytes stdin = 2;
      */
@@ -456,28 +459,28 @@ export type ProcessStart = Message<"trimast.call.v1.ProcessStart"> & {
   name: string;
 
   /**
-   * May be empty if there is only one.
+   * May be empty if the pod has only one container.
    *
    * @generated from field: string container = 3;
    */
   container: string;
 
   /**
-   * Program and arguments. Not for attach.
+   * The program and its arguments. Not used for attach.
    *
    * @generated from field: repeated string command = 4;
    */
   command: string[];
 
   /**
-   * There will be input.
+   * Whether the client will send input.
    *
    * @generated from field: bool stdin = 5;
    */
   stdin: boolean;
 
   /**
-   * A terminal, which has one output.
+   * Allocates a terminal, which merges standard error into standard output.
    *
    * @generated from field: bool tty = 6;
    */
@@ -534,7 +537,7 @@ export type ProcessOutput = Message<"trimast.call.v1.ProcessOutput"> & {
     case: "stderr";
   } | {
     /**
-     * Last.
+     * The last message of the stream.
      *
      * @generated from field: int32 exit_code = 3;
      */
@@ -559,7 +562,7 @@ export type PortInput = Message<"trimast.call.v1.PortInput"> & {
    */
   input: {
     /**
-     * First, and once.
+     * Must be the first message, and is sent only once.
      *
      * @generated from field: trimast.call.v1.PortStart start = 1;
      */
@@ -567,7 +570,8 @@ export type PortInput = Message<"trimast.call.v1.PortInput"> & {
     case: "start";
   } | {
     /**
-     * The caller has no more to send: so it is for the port, which may go on answering.
+     * Data for the port. When the client closes its side of the stream, the connection is half-closed, so the pod can
+     * still respond.
      *
      * @generated from field: bytes data = 2;
      */
@@ -598,7 +602,7 @@ export type PortStart = Message<"trimast.call.v1.PortStart"> & {
   name: string;
 
   /**
-   * Of the pod's own network; also what listens on localhost there.
+   * A port in the pod's network namespace, including ports that listen only on localhost.
    *
    * @generated from field: uint32 port = 3;
    */
@@ -654,7 +658,7 @@ export const ChangeType = {
   DELETED: 3,
 
   /**
-   * No change. Of the object only `metadata.resource_version` is set: everything up to there was sent.
+   * Reports that all changes up to the object's `metadata.resource_version` have been sent. No other field is set.
    *
    * @generated from enum value: CHANGE_TYPE_BOOKMARK = 4;
    */
@@ -696,7 +700,7 @@ export const PatchType = {
   MERGE: 2,
 
   /**
-   * Kubernetes' own: lists are merged by their keys.
+   * A strategic merge patch, which merges lists by their keys.
    *
    * @generated from enum value: PATCH_TYPE_STRATEGIC = 3;
    */
@@ -726,7 +730,7 @@ export const PatchTypeSchema: GenEnum<PatchType> = /*@__PURE__*/
  */
 export const PropagationPolicy = {
   /**
-   * That of the kind.
+   * The kind's default.
    *
    * @generated from enum value: PROPAGATION_POLICY_UNSPECIFIED = 0;
    */

@@ -2,15 +2,17 @@
 // @generated from file trimast/cloud/v1/cloud.proto (package trimast.cloud.v1, syntax proto3)
 /* eslint-disable */
 
-// What a cloud does for a cluster. You write this service, in any language; the leading master calls it (docs/integrate/clouds.md).
+// The interface of a cloud provider. You implement this service in any language, and the leader calls it
+// (docs/integrate/clouds.md).
 //
 // For all calls:
 //
-//   - The same call may come again, also after it was carried out: then the answer is the same, and nothing is made twice.
-//   - Calls come at a limited rate and end after a time limit; both are set at the masters. What has timed out comes again.
-//   - UNAVAILABLE, RESOURCE_EXHAUSTED, DEADLINE_EXCEEDED and ABORTED mean "later": the master waits before it asks again.
-//     The text of any other error goes to the user, as an event.
-//   - A field that is not set says nothing. Nothing is ever deleted because an answer is empty.
+// - Calls must be idempotent: a call may be repeated even after it succeeded, and must then return the same response
+//   and create nothing twice.
+// - Calls have a rate limit and a timeout, both configured on the masters. A call that times out is retried.
+// - After UNAVAILABLE, RESOURCE_EXHAUSTED, DEADLINE_EXCEEDED or ABORTED, the master backs off and retries. The message
+//   of any other error is shown to the user as an event.
+// - An unset field means unknown. Nothing is ever deleted because a response is empty.
 
 import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
@@ -40,21 +42,21 @@ export const DescribeRequestSchema: GenMessage<DescribeRequest> = /*@__PURE__*/
  */
 export type DescribeResponse = Message<"trimast.cloud.v1.DescribeResponse"> & {
   /**
-   * Of the cloud, for logs and events.
+   * The name of the cloud, for logs and events.
    *
    * @generated from field: string name = 1;
    */
   name: string;
 
   /**
-   * What this provider does. Calls of other parts never come.
+   * The parts that this provider implements. The calls of other parts are never made.
    *
    * @generated from field: repeated trimast.cloud.v1.Part parts = 2;
    */
   parts: Part[];
 
   /**
-   * Services with this `spec.loadBalancerClass` are this provider's, beside those without a class.
+   * The provider handles Services with this `spec.loadBalancerClass`, and Services without a class.
    *
    * @generated from field: string load_balancer_class = 3;
    */
@@ -90,21 +92,21 @@ export const GetMachinesRequestSchema: GenMessage<GetMachinesRequest> = /*@__PUR
  */
 export type NodeIdentity = Message<"trimast.cloud.v1.NodeIdentity"> & {
   /**
-   * Of the Node object; usually the machine's host name.
+   * The name of the Node object, usually the machine's host name.
    *
    * @generated from field: string name = 1;
    */
   name: string;
 
   /**
-   * As this provider has once named the machine. Empty: it has not yet.
+   * The ID that this provider has assigned to the machine. Empty if it has not assigned one yet.
    *
    * @generated from field: string provider_id = 2;
    */
   providerId: string;
 
   /**
-   * Which the node has told of itself.
+   * The addresses that the node has reported.
    *
    * @generated from field: repeated trimast.cloud.v1.Address addresses = 3;
    */
@@ -123,7 +125,7 @@ export const NodeIdentitySchema: GenMessage<NodeIdentity> = /*@__PURE__*/
  */
 export type GetMachinesResponse = Message<"trimast.cloud.v1.GetMachinesResponse"> & {
   /**
-   * In any order. A node that is left out is asked about again later.
+   * The machines, in any order. A node that is omitted is queried again later.
    *
    * @generated from field: repeated trimast.cloud.v1.Machine machines = 1;
    */
@@ -142,7 +144,7 @@ export const GetMachinesResponseSchema: GenMessage<GetMachinesResponse> = /*@__P
  */
 export type Machine = Message<"trimast.cloud.v1.Machine"> & {
   /**
-   * `name` of the NodeIdentity.
+   * The `name` of the NodeIdentity.
    *
    * @generated from field: string node = 1;
    */
@@ -154,21 +156,21 @@ export type Machine = Message<"trimast.cloud.v1.Machine"> & {
   state: Machine_State;
 
   /**
-   * `CLOUD://ID`, the same for as long as the machine exists. Required of machines that do.
+   * `CLOUD://ID`, which must not change while the machine exists. Required for every existing machine.
    *
    * @generated from field: string provider_id = 3;
    */
   providerId: string;
 
   /**
-   * All that the machine has, with that at which its agent listens.
+   * All addresses of the machine, including the one on which its agent listens.
    *
    * @generated from field: repeated trimast.cloud.v1.Address addresses = 4;
    */
   addresses: Address[];
 
   /**
-   * Where it is; they become the labels topology.kubernetes.io/zone and /region.
+   * The zone and region become the labels topology.kubernetes.io/zone and topology.kubernetes.io/region.
    *
    * @generated from field: string zone = 5;
    */
@@ -187,7 +189,7 @@ export type Machine = Message<"trimast.cloud.v1.Machine"> & {
   type: string;
 
   /**
-   * More labels of the Node. Labels that it has already stay, and those of kubernetes.io and k8s.io cannot be set.
+   * Additional labels for the Node. Existing labels are kept, and labels under kubernetes.io and k8s.io cannot be set.
    *
    * @generated from field: map<string, string> labels = 8;
    */
@@ -206,7 +208,7 @@ export const MachineSchema: GenMessage<Machine> = /*@__PURE__*/
  */
 export const Machine_State = {
   /**
-   * Nothing is known, and nothing is done.
+   * The state is unknown, and the master takes no action.
    *
    * @generated from enum value: STATE_UNSPECIFIED = 0;
    */
@@ -218,14 +220,14 @@ export const Machine_State = {
   RUNNING: 1,
 
   /**
-   * It exists and is switched off: its Node stays, and gets a taint.
+   * The machine exists but is powered off. Its Node is kept and gets a taint.
    *
    * @generated from enum value: STATE_OFF = 2;
    */
   OFF: 2,
 
   /**
-   * There is no such machine any more: its Node goes, unless its agent is heard.
+   * The machine no longer exists. Its Node is deleted, unless its agent still sends heartbeats.
    *
    * @generated from enum value: STATE_GONE = 3;
    */
@@ -314,7 +316,7 @@ export const Address_TypeSchema: GenEnum<Address_Type> = /*@__PURE__*/
   enumDesc(file_trimast_cloud_v1_cloud, 6, 0);
 
 /**
- * Packets to the pods of a node go to that node.
+ * A route that sends packets for a node's pods to that node.
  *
  * @generated from message trimast.cloud.v1.Route
  */
@@ -337,21 +339,22 @@ export type Route = Message<"trimast.cloud.v1.Route"> & {
   providerId: string;
 
   /**
-   * Pods' addresses, such as `10.244.3.0/24`.
+   * The node's pod address range, such as `10.244.3.0/24`.
    *
    * @generated from field: string cidr = 4;
    */
   cidr: string;
 
   /**
-   * Of the node. A provider whose routes lead to addresses lists them: when the node's change, the route is made anew.
+   * The node's addresses. A provider whose routes point at addresses must list them, so that the route is recreated
+   * when they change.
    *
    * @generated from field: repeated trimast.cloud.v1.Address addresses = 5;
    */
   addresses: Address[];
 
   /**
-   * It leads nowhere, because its machine has gone.
+   * The route leads nowhere, because its machine no longer exists.
    *
    * @generated from field: bool blackhole = 6;
    */
@@ -370,7 +373,7 @@ export const RouteSchema: GenMessage<Route> = /*@__PURE__*/
  */
 export type ListRoutesRequest = Message<"trimast.cloud.v1.ListRoutesRequest"> & {
   /**
-   * `next_page` of the last answer; at first empty.
+   * The `next_page` of the previous response, or empty for the first page.
    *
    * @generated from field: string page = 1;
    */
@@ -394,7 +397,7 @@ export type ListRoutesResponse = Message<"trimast.cloud.v1.ListRoutesResponse"> 
   routes: Route[];
 
   /**
-   * Empty: these were the last.
+   * Empty on the last page.
    *
    * @generated from field: string next_page = 2;
    */
@@ -443,7 +446,7 @@ export const CreateRouteResponseSchema: GenMessage<CreateRouteResponse> = /*@__P
  */
 export type DeleteRouteRequest = Message<"trimast.cloud.v1.DeleteRouteRequest"> & {
   /**
-   * As it was listed.
+   * The route as ListRoutes returned it.
    *
    * @generated from field: trimast.cloud.v1.Route route = 1;
    */
@@ -471,13 +474,13 @@ export const DeleteRouteResponseSchema: GenMessage<DeleteRouteResponse> = /*@__P
   messageDesc(file_trimast_cloud_v1_cloud, 13);
 
 /**
- * Who a Service is, whatever becomes of it.
+ * Identifies a Service, regardless of changes to it.
  *
  * @generated from message trimast.cloud.v1.ServiceIdentity
  */
 export type ServiceIdentity = Message<"trimast.cloud.v1.ServiceIdentity"> & {
   /**
-   * Never used again for another Service: name the load balancer by it.
+   * Never reused for another Service, so use it to name the load balancer.
    *
    * @generated from field: string uid = 1;
    */
@@ -528,35 +531,36 @@ export type EnsureLoadBalancerRequest = Message<"trimast.cloud.v1.EnsureLoadBala
   ipFamilies: string[];
 
   /**
-   * Which the user asks for. Empty: any.
+   * The address that the user requests. Empty means any.
    *
    * @generated from field: string wanted_ip = 5;
    */
   wantedIp: string;
 
   /**
-   * Whom to let in, as CIDRs. Empty: everybody.
+   * The CIDRs of the allowed clients. Empty allows all.
    *
    * @generated from field: repeated string source_ranges = 6;
    */
   sourceRanges: string[];
 
   /**
-   * Connections of one client go to one pod.
+   * Session affinity: all connections of one client go to the same pod.
    *
    * @generated from field: bool sticky = 7;
    */
   sticky: boolean;
 
   /**
-   * Only nodes with a pod of the Service take its traffic: `GET /healthz` at this port of a node says whether it does. 0: all do.
+   * If set, only nodes with a pod of the Service accept its traffic, and `GET /healthz` on this port of a node reports
+   * whether it does. With 0, all nodes accept it.
    *
    * @generated from field: uint32 health_check_port = 8;
    */
   healthCheckPort: number;
 
   /**
-   * Where the traffic goes, to `node_port` of each port.
+   * The nodes to send traffic to, on the `node_port` of each port.
    *
    * @generated from field: repeated trimast.cloud.v1.NodeIdentity nodes = 9;
    */
@@ -587,14 +591,14 @@ export type Port = Message<"trimast.cloud.v1.Port"> & {
   protocol: string;
 
   /**
-   * Of the load balancer.
+   * The port of the load balancer.
    *
    * @generated from field: uint32 port = 3;
    */
   port: number;
 
   /**
-   * Of each node. 0: the Service has none, and the traffic goes to the pods in another way.
+   * The port on each node. With 0, the Service has no node port, and traffic must reach the pods in another way.
    *
    * @generated from field: uint32 node_port = 4;
    */
@@ -613,7 +617,7 @@ export const PortSchema: GenMessage<Port> = /*@__PURE__*/
  */
 export type EnsureLoadBalancerResponse = Message<"trimast.cloud.v1.EnsureLoadBalancerResponse"> & {
   /**
-   * Where it is reached. Empty: it is in the making, and this call comes again in a moment.
+   * The load balancer's addresses. If empty, it is still being created, and the call is repeated shortly.
    *
    * @generated from field: repeated trimast.cloud.v1.Ingress ingress = 1;
    */
@@ -632,7 +636,7 @@ export const EnsureLoadBalancerResponseSchema: GenMessage<EnsureLoadBalancerResp
  */
 export type Ingress = Message<"trimast.cloud.v1.Ingress"> & {
   /**
-   * One of the two.
+   * Set either `ip` or `hostname`.
    *
    * @generated from field: string ip = 1;
    */
@@ -644,7 +648,7 @@ export type Ingress = Message<"trimast.cloud.v1.Ingress"> & {
   hostname: string;
 
   /**
-   * Packets come to the nodes with the address of a node as their destination, not with this IP.
+   * Whether packets reach the nodes with a node's address as their destination, instead of this IP.
    *
    * @generated from field: bool proxy = 3;
    */
@@ -693,7 +697,7 @@ export const DeleteLoadBalancerResponseSchema: GenMessage<DeleteLoadBalancerResp
  */
 export type ListNodeGroupsRequest = Message<"trimast.cloud.v1.ListNodeGroupsRequest"> & {
   /**
-   * `next_page` of the last answer; at first empty.
+   * The `next_page` of the previous response, or empty for the first page.
    *
    * @generated from field: string page = 1;
    */
@@ -717,7 +721,7 @@ export type ListNodeGroupsResponse = Message<"trimast.cloud.v1.ListNodeGroupsRes
   groups: NodeGroup[];
 
   /**
-   * Empty: these were the last.
+   * Empty on the last page.
    *
    * @generated from field: string next_page = 2;
    */
@@ -741,7 +745,7 @@ export type NodeGroup = Message<"trimast.cloud.v1.NodeGroup"> & {
   id: string;
 
   /**
-   * Limits of its size.
+   * The limits of the group's size.
    *
    * @generated from field: uint32 min_size = 2;
    */
@@ -753,21 +757,22 @@ export type NodeGroup = Message<"trimast.cloud.v1.NodeGroup"> & {
   maxSize: number;
 
   /**
-   * How many machines it is to have, with those in the making.
+   * The desired number of machines, including those that are still being created.
    *
    * @generated from field: uint32 size = 4;
    */
   size: number;
 
   /**
-   * Those that it has.
+   * The machines that the group currently has.
    *
    * @generated from field: repeated string provider_ids = 5;
    */
   providerIds: string[];
 
   /**
-   * What the Node of a new machine is like: labels, taints, and what it has for pods, such as `cpu: 3900m`, `memory: 15Gi`, `pods: 110`.
+   * The template for a new machine's Node: its labels, its taints, and its allocatable resources, such as `cpu: 3900m`,
+   * `memory: 15Gi` and `pods: 110`.
    *
    * @generated from field: map<string, string> labels = 6;
    */
@@ -936,7 +941,7 @@ export const PartSchema: GenEnum<Part> = /*@__PURE__*/
  */
 export const CloudService: GenService<{
   /**
-   * Asked first, whenever another master begins to lead.
+   * The first call of every new leader.
    *
    * @generated from rpc trimast.cloud.v1.CloudService.Describe
    */
@@ -946,7 +951,7 @@ export const CloudService: GenService<{
     output: typeof DescribeResponseSchema;
   },
   /**
-   * PART_MACHINES: what the machines of up to 100 nodes are, and whether they still exist.
+   * PART_MACHINES: describes the machines of up to 100 nodes, and whether they still exist.
    *
    * @generated from rpc trimast.cloud.v1.CloudService.GetMachines
    */
@@ -956,7 +961,7 @@ export const CloudService: GenService<{
     output: typeof GetMachinesResponseSchema;
   },
   /**
-   * PART_ROUTES: all routes that were made for this cluster.
+   * PART_ROUTES: lists all routes that were created for this cluster.
    *
    * @generated from rpc trimast.cloud.v1.CloudService.ListRoutes
    */
@@ -974,7 +979,7 @@ export const CloudService: GenService<{
     output: typeof CreateRouteResponseSchema;
   },
   /**
-   * A route that is not there any more counts as deleted.
+   * Must succeed if the route no longer exists.
    *
    * @generated from rpc trimast.cloud.v1.CloudService.DeleteRoute
    */
@@ -984,8 +989,8 @@ export const CloudService: GenService<{
     output: typeof DeleteRouteResponseSchema;
   },
   /**
-   * PART_LOAD_BALANCERS: makes the load balancer of a Service, or brings it in line with what the Service and its nodes are now.
-   * Calls for different Services may come at the same time.
+   * PART_LOAD_BALANCERS: creates the load balancer of a Service, or updates it to match the Service and its nodes.
+   * Calls for different Services may be concurrent.
    *
    * @generated from rpc trimast.cloud.v1.CloudService.EnsureLoadBalancer
    */
@@ -995,7 +1000,8 @@ export const CloudService: GenService<{
     output: typeof EnsureLoadBalancerResponseSchema;
   },
   /**
-   * Comes for each Service that may have one, until it succeeds; only then the Service can go. One that is not there counts as deleted.
+   * Called for each Service that may have a load balancer, and retried until it succeeds. Only then can the Service be
+   * removed. Must succeed if the load balancer does not exist.
    *
    * @generated from rpc trimast.cloud.v1.CloudService.DeleteLoadBalancer
    */
@@ -1005,7 +1011,8 @@ export const CloudService: GenService<{
     output: typeof DeleteLoadBalancerResponseSchema;
   },
   /**
-   * PART_NODE_GROUPS: groups of like machines that grow when pods wait for room, and shrink when nodes are empty. Needs PART_MACHINES.
+   * PART_NODE_GROUPS: lists groups of identical machines, which grow when pods lack capacity and shrink when nodes are
+   * empty. Requires PART_MACHINES.
    *
    * @generated from rpc trimast.cloud.v1.CloudService.ListNodeGroups
    */
@@ -1015,7 +1022,8 @@ export const CloudService: GenService<{
     output: typeof ListNodeGroupsResponseSchema;
   },
   /**
-   * More machines, which join the cluster by themselves. Never fewer: a size that the group has, or has passed, changes nothing.
+   * Adds machines, which must join the cluster on their own. It never shrinks a group: if the group already has at
+   * least this size, nothing changes.
    *
    * @generated from rpc trimast.cloud.v1.CloudService.GrowNodeGroup
    */
@@ -1025,7 +1033,7 @@ export const CloudService: GenService<{
     output: typeof GrowNodeGroupResponseSchema;
   },
   /**
-   * Ends this machine, and makes the group smaller by one. One that is not there any more counts as removed.
+   * Terminates the machine and reduces the group's size by one. Must succeed if the machine no longer exists.
    *
    * @generated from rpc trimast.cloud.v1.CloudService.RemoveMachine
    */

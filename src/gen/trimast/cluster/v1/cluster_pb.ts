@@ -13,7 +13,7 @@ export const file_trimast_cluster_v1_cluster: GenFile = /*@__PURE__*/
   fileDesc("CiB0cmltYXN0L2NsdXN0ZXIvdjEvY2x1c3Rlci5wcm90bxISdHJpbWFzdC5jbHVzdGVyLnYxIrgBCgxNZW1iZXJSZWNvcmQSCgoCaWQYASABKAQSDAoEbmFtZRgCIAEoCRITCgthcGlfYWRkcmVzcxgDIAEoCRIUCgxncnBjX2FkZHJlc3MYBCABKAkSFAoMcmFmdF9hZGRyZXNzGAUgASgJEhIKCnB1YmxpY19rZXkYBiABKAwSEAoIc2VxdWVuY2UYByABKAQSEQoJc2lnbmF0dXJlGAggASgMEhQKDGV0Y2RfYWRkcmVzcxgJIAEoCSLgAQoGTWVtYmVyEjAKBnJlY29yZBgBIAEoCzIgLnRyaW1hc3QuY2x1c3Rlci52MS5NZW1iZXJSZWNvcmQSLQoEcm9sZRgCIAEoDjIfLnRyaW1hc3QuY2x1c3Rlci52MS5NZW1iZXIuUm9sZRITCgttYXRjaF9pbmRleBgDIAEoBBIOCgZhY3RpdmUYBCABKAgSEAoIaXNvbGF0ZWQYBSABKAkiPgoEUm9sZRIUChBST0xFX1VOU1BFQ0lGSUVEEAASDgoKUk9MRV9WT1RFUhABEhAKDFJPTEVfTEVBUk5FUhACIhMKEUdldENsdXN0ZXJSZXF1ZXN0IuABChJHZXRDbHVzdGVyUmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRINCgVlcG9jaBgCIAEoDRIMCgR0ZXJtGAMgASgEEhEKCWxlYWRlcl9pZBgEIAEoBBIQCghyZXZpc2lvbhgFIAEoBBISCgpsYXN0X2luZGV4GAYgASgEEisKB21lbWJlcnMYByADKAsyGi50cmltYXN0LmNsdXN0ZXIudjEuTWVtYmVyEg8KB3ZlcnNpb24YCCABKAkSEwoLa25vd25fbGV2ZWwYCSABKA0SDQoFbGV2ZWwYCiABKA0iEQoPU25hcHNob3RSZXF1ZXN0IogDChBTbmFwc2hvdFJlc3BvbnNlEj0KBmhlYWRlchgBIAEoCzIrLnRyaW1hc3QuY2x1c3Rlci52MS5TbmFwc2hvdFJlc3BvbnNlLkhlYWRlckgAEjsKBWNodW5rGAIgASgLMioudHJpbWFzdC5jbHVzdGVyLnYxLlNuYXBzaG90UmVzcG9uc2UuQ2h1bmtIABI3CgNlbmQYAyABKAsyKC50cmltYXN0LmNsdXN0ZXIudjEuU25hcHNob3RSZXNwb25zZS5FbmRIABplCgZIZWFkZXISEgoKY2x1c3Rlcl9pZBgBIAEoCRINCgVlcG9jaBgCIAEoDRIQCghyZXZpc2lvbhgDIAEoBBIVCg1hcHBsaWVkX2luZGV4GAQgASgEEg8KB3ZlcnNpb24YBSABKAkaJwoFQ2h1bmsSDAoEZGF0YRgBIAEoDBIQCghjaGVja3N1bRgCIAEoBxokCgNFbmQSDgoGY2h1bmtzGAEgASgEEg0KBWJ5dGVzGAIgASgEQgkKB21lc3NhZ2UijgIKF0NoYW5nZU1lbWJlcnNoaXBSZXF1ZXN0EjcKC2FkZF9sZWFybmVyGAEgASgLMiAudHJpbWFzdC5jbHVzdGVyLnYxLk1lbWJlclJlY29yZEgAEhEKB3Byb21vdGUYAiABKARIABIQCgZyZW1vdmUYAyABKARIABJGCgdyZXBsYWNlGAQgASgLMjMudHJpbWFzdC5jbHVzdGVyLnYxLkNoYW5nZU1lbWJlcnNoaXBSZXF1ZXN0LlJlcGxhY2VIABpDCgdSZXBsYWNlEgoKAmlkGAEgASgEEiwKAmJ5GAIgASgLMiAudHJpbWFzdC5jbHVzdGVyLnYxLk1lbWJlclJlY29yZEIICgZjaGFuZ2UiRwoYQ2hhbmdlTWVtYmVyc2hpcFJlc3BvbnNlEisKB21lbWJlcnMYASADKAsyGi50cmltYXN0LmNsdXN0ZXIudjEuTWVtYmVyImoKD0Fubm91bmNlUmVxdWVzdBIwCgZyZWNvcmQYASABKAsyIC50cmltYXN0LmNsdXN0ZXIudjEuTWVtYmVyUmVjb3JkEhIKCmxhc3RfaW5kZXgYAiABKAQSEQoJbGFzdF90ZXJtGAMgASgEIhIKEEFubm91bmNlUmVzcG9uc2UiawoNUmVqb2luUmVxdWVzdBIKCgJpZBgBIAEoBBIOCgZyZWFzb24YAiABKAkSDAoEZGlzaxgDIAEoCRIwCgZyZWNvcmQYBCABKAsyIC50cmltYXN0LmNsdXN0ZXIudjEuTWVtYmVyUmVjb3JkIhAKDlJlam9pblJlc3BvbnNlIioKDlJlc3RhcnRSZXF1ZXN0EhgKEG9ubHlfaWZfb3V0ZGF0ZWQYASABKAgiTwoPUmVzdGFydFJlc3BvbnNlEhAKCHJlc3RhcnRzGAEgASgIEg8KB3ZlcnNpb24YAiABKAkSGQoRaW5zdGFsbGVkX3ZlcnNpb24YAyABKAkiEgoQR2V0SGFzaGVzUmVxdWVzdCKjAQoRR2V0SGFzaGVzUmVzcG9uc2USCgoCaWQYASABKAQSOQoFbWFya3MYAiADKAsyKi50cmltYXN0LmNsdXN0ZXIudjEuR2V0SGFzaGVzUmVzcG9uc2UuTWFyaxIQCghpc29sYXRlZBgDIAEoCRo1CgRNYXJrEg0KBWluZGV4GAEgASgEEhAKCHJldmlzaW9uGAIgASgEEgwKBGhhc2gYAyABKAkyiwUKDkNsdXN0ZXJTZXJ2aWNlElsKCkdldENsdXN0ZXISJS50cmltYXN0LmNsdXN0ZXIudjEuR2V0Q2x1c3RlclJlcXVlc3QaJi50cmltYXN0LmNsdXN0ZXIudjEuR2V0Q2x1c3RlclJlc3BvbnNlElcKCFNuYXBzaG90EiMudHJpbWFzdC5jbHVzdGVyLnYxLlNuYXBzaG90UmVxdWVzdBokLnRyaW1hc3QuY2x1c3Rlci52MS5TbmFwc2hvdFJlc3BvbnNlMAESbQoQQ2hhbmdlTWVtYmVyc2hpcBIrLnRyaW1hc3QuY2x1c3Rlci52MS5DaGFuZ2VNZW1iZXJzaGlwUmVxdWVzdBosLnRyaW1hc3QuY2x1c3Rlci52MS5DaGFuZ2VNZW1iZXJzaGlwUmVzcG9uc2USVQoIQW5ub3VuY2USIy50cmltYXN0LmNsdXN0ZXIudjEuQW5ub3VuY2VSZXF1ZXN0GiQudHJpbWFzdC5jbHVzdGVyLnYxLkFubm91bmNlUmVzcG9uc2USTwoGUmVqb2luEiEudHJpbWFzdC5jbHVzdGVyLnYxLlJlam9pblJlcXVlc3QaIi50cmltYXN0LmNsdXN0ZXIudjEuUmVqb2luUmVzcG9uc2USWAoJR2V0SGFzaGVzEiQudHJpbWFzdC5jbHVzdGVyLnYxLkdldEhhc2hlc1JlcXVlc3QaJS50cmltYXN0LmNsdXN0ZXIudjEuR2V0SGFzaGVzUmVzcG9uc2USUgoHUmVzdGFydBIiLnRyaW1hc3QuY2x1c3Rlci52MS5SZXN0YXJ0UmVxdWVzdBojLnRyaW1hc3QuY2x1c3Rlci52MS5SZXN0YXJ0UmVzcG9uc2ViBnByb3RvMw");
 
 /**
- * A master's addresses, as it signed them.
+ * A master's addresses, signed by that master.
  *
  * @generated from message trimast.cluster.v1.MemberRecord
  */
@@ -29,7 +29,7 @@ export type MemberRecord = Message<"trimast.cluster.v1.MemberRecord"> & {
   name: string;
 
   /**
-   * host:port as other machines reach it.
+   * host:port, as other machines reach the master.
    *
    * @generated from field: string api_address = 3;
    */
@@ -46,28 +46,29 @@ export type MemberRecord = Message<"trimast.cluster.v1.MemberRecord"> & {
   raftAddress: string;
 
   /**
-   * Ed25519, SubjectPublicKeyInfo in DER. The first one that is known of a member stays.
+   * An Ed25519 key as SubjectPublicKeyInfo in DER. The first key recorded for a member is never replaced.
    *
    * @generated from field: bytes public_key = 6;
    */
   publicKey: Uint8Array;
 
   /**
-   * Milliseconds since 1970 at the announcing machine, or more.
+   * Orders a member's records. It is at least the announcing machine's Unix time in milliseconds.
    *
    * @generated from field: uint64 sequence = 7;
    */
   sequence: bigint;
 
   /**
-   * Over "trimast-member-1\n" and the other fields as text, each on a line of its own; see src/server/members/member-record.ts.
+   * Signs "trimast-member-1" and the other fields as text, each on its own line. See
+   * src/server/members/member-record.ts.
    *
    * @generated from field: bytes signature = 8;
    */
   signature: Uint8Array;
 
   /**
-   * Empty when it has no listener for etcd clients.
+   * Empty if the master has no listener for etcd clients.
    *
    * @generated from field: string etcd_address = 9;
    */
@@ -96,21 +97,21 @@ export type Member = Message<"trimast.cluster.v1.Member"> & {
   role: Member_Role;
 
   /**
-   * On the leader: the last index that this member is known to have.
+   * Set by the leader: the last log index that this member is known to have.
    *
    * @generated from field: uint64 match_index = 3;
    */
   matchIndex: bigint;
 
   /**
-   * On the leader: heard of lately.
+   * Set by the leader: whether it has heard from this member recently.
    *
    * @generated from field: bool active = 4;
    */
   active: boolean;
 
   /**
-   * Not empty: why this replica does not serve, as far as the asked master knows.
+   * Why this replica does not serve, as far as the responding master knows. Empty if it serves.
    *
    * @generated from field: string isolated = 5;
    */
@@ -178,7 +179,7 @@ export type GetClusterResponse = Message<"trimast.cluster.v1.GetClusterResponse"
   clusterId: string;
 
   /**
-   * Goes up by one when a cluster is recovered or restored: members of an earlier epoch are refused.
+   * Incremented when a cluster is recovered or restored. Members of an earlier epoch are rejected.
    *
    * @generated from field: uint32 epoch = 2;
    */
@@ -190,7 +191,7 @@ export type GetClusterResponse = Message<"trimast.cluster.v1.GetClusterResponse"
   term: bigint;
 
   /**
-   * 0: unknown.
+   * 0 if the leader is unknown.
    *
    * @generated from field: uint64 leader_id = 4;
    */
@@ -212,14 +213,14 @@ export type GetClusterResponse = Message<"trimast.cluster.v1.GetClusterResponse"
   members: Member[];
 
   /**
-   * Of the program that answers.
+   * The version of the responding master.
    *
    * @generated from field: string version = 8;
    */
   version: string;
 
   /**
-   * The highest level that it knows; see src/server/cluster-version/levels.ts.
+   * The highest level that this master supports; see src/server/cluster-version/levels.ts.
    *
    * @generated from field: uint32 known_level = 9;
    */
@@ -313,7 +314,7 @@ export type SnapshotResponse_Header = Message<"trimast.cluster.v1.SnapshotRespon
   appliedIndex: bigint;
 
   /**
-   * Of the program.
+   * The version of the master that took the snapshot.
    *
    * @generated from field: string version = 5;
    */
@@ -352,7 +353,7 @@ export const SnapshotResponse_ChunkSchema: GenMessage<SnapshotResponse_Chunk> = 
   messageDesc(file_trimast_cluster_v1_cluster, 5, 1);
 
 /**
- * Without it the stream was cut short.
+ * The last message. A stream without it is truncated.
  *
  * @generated from message trimast.cluster.v1.SnapshotResponse.End
  */
@@ -390,7 +391,7 @@ export type ChangeMembershipRequest = Message<"trimast.cluster.v1.ChangeMembersh
     case: "addLearner";
   } | {
     /**
-     * A member's id. Refused until it has caught up.
+     * The ID of the learner to promote. The request is rejected until the learner has caught up.
      *
      * @generated from field: uint64 promote = 2;
      */
@@ -398,7 +399,7 @@ export type ChangeMembershipRequest = Message<"trimast.cluster.v1.ChangeMembersh
     case: "promote";
   } | {
     /**
-     * A member's id.
+     * The ID of the member to remove.
      *
      * @generated from field: uint64 remove = 3;
      */
@@ -421,7 +422,7 @@ export const ChangeMembershipRequestSchema: GenMessage<ChangeMembershipRequest> 
   messageDesc(file_trimast_cluster_v1_cluster, 6);
 
 /**
- * A dead voter by a member that joins in the same step.
+ * Replaces a dead voter with a new member in a single step.
  *
  * @generated from message trimast.cluster.v1.ChangeMembershipRequest.Replace
  */
@@ -471,7 +472,8 @@ export type AnnounceRequest = Message<"trimast.cluster.v1.AnnounceRequest"> & {
   record?: MemberRecord | undefined;
 
   /**
-   * Up to where its log goes; 0: not said. A member that has moved brings all that it has acknowledged.
+   * The last index of the member's log, or 0 if not reported. A member that has moved must still have every entry that
+   * it acknowledged.
    *
    * @generated from field: uint64 last_index = 2;
    */
@@ -515,21 +517,21 @@ export type RejoinRequest = Message<"trimast.cluster.v1.RejoinRequest"> & {
   id: bigint;
 
   /**
-   * Why it put its data aside; for the leader's log and the cluster's events.
+   * Why the master set its data aside, for the leader's log and the cluster's events.
    *
    * @generated from field: string reason = 2;
    */
   reason: string;
 
   /**
-   * Marks its new data folder; asked for again with the same one, nothing changes.
+   * Identifies the master's new data directory. Repeating the request with the same value has no effect.
    *
    * @generated from field: string disk = 3;
    */
   disk: string;
 
   /**
-   * Where it is now, as it says: needed for one that was entered by its address only.
+   * The master's current record. It is needed for a member that was added by its address only.
    *
    * @generated from field: trimast.cluster.v1.MemberRecord record = 4;
    */
@@ -561,7 +563,7 @@ export const RejoinResponseSchema: GenMessage<RejoinResponse> = /*@__PURE__*/
  */
 export type RestartRequest = Message<"trimast.cluster.v1.RestartRequest"> & {
   /**
-   * Only when something was installed since it began.
+   * Restarts only if another build has been installed since the master started.
    *
    * @generated from field: bool only_if_outdated = 1;
    */
@@ -580,14 +582,14 @@ export const RestartRequestSchema: GenMessage<RestartRequest> = /*@__PURE__*/
  */
 export type RestartResponse = Message<"trimast.cluster.v1.RestartResponse"> & {
   /**
-   * It begins again right after this answer.
+   * Whether the master restarts right after this response.
    *
    * @generated from field: bool restarts = 1;
    */
   restarts: boolean;
 
   /**
-   * Of the program that answers, and of the one that is installed.
+   * The running version and the installed version.
    *
    * @generated from field: string version = 2;
    */
@@ -636,7 +638,7 @@ export type GetHashesResponse = Message<"trimast.cluster.v1.GetHashesResponse"> 
   marks: GetHashesResponse_Mark[];
 
   /**
-   * Not empty: why this replica does not serve.
+   * Why this replica does not serve. Empty if it serves.
    *
    * @generated from field: string isolated = 3;
    */
@@ -651,7 +653,7 @@ export const GetHashesResponseSchema: GenMessage<GetHashesResponse> = /*@__PURE_
   messageDesc(file_trimast_cluster_v1_cluster, 15);
 
 /**
- * The state right behind one entry of the log.
+ * The state immediately after one log entry was applied.
  *
  * @generated from message trimast.cluster.v1.GetHashesResponse.Mark
  */
@@ -680,14 +682,15 @@ export const GetHashesResponse_MarkSchema: GenMessage<GetHashesResponse_Mark> = 
   messageDesc(file_trimast_cluster_v1_cluster, 15, 0);
 
 /**
- * For whoever runs a cluster: its members, its state as a whole, and how replicas are compared and repaired. On the gRPC port of every
- * master. Callers are administrators (`system:masters`) or masters (`trimast:masters`); what the leader must do is passed on to it.
+ * Cluster administration: membership, snapshots, and the comparison and repair of replicas. Every master serves it on
+ * its gRPC port. Callers must be administrators (`system:masters`) or masters (`trimast:masters`). Requests that need
+ * the leader are forwarded to it.
  *
  * @generated from service trimast.cluster.v1.ClusterService
  */
 export const ClusterService: GenService<{
   /**
-   * What this master knows: who is a member, who leads, which replicas differ.
+   * Returns this master's view of the members, the leader, and any diverged replicas.
    *
    * @generated from rpc trimast.cluster.v1.ClusterService.GetCluster
    */
@@ -697,7 +700,7 @@ export const ClusterService: GenService<{
     output: typeof GetClusterResponseSchema;
   },
   /**
-   * The whole state at one revision, linearizable: it has everything that was acknowledged before the call.
+   * Streams the whole state at one revision. It is linearizable: it includes every write acknowledged before the call.
    *
    * @generated from rpc trimast.cluster.v1.ClusterService.Snapshot
    */
@@ -707,7 +710,7 @@ export const ClusterService: GenService<{
     output: typeof SnapshotResponseSchema;
   },
   /**
-   * Changes who is a member. FAILED_PRECONDITION with the reason when the step would not be safe.
+   * Changes the membership. Fails with FAILED_PRECONDITION and a reason if the change would be unsafe.
    *
    * @generated from rpc trimast.cluster.v1.ClusterService.ChangeMembership
    */
@@ -717,7 +720,8 @@ export const ClusterService: GenService<{
     output: typeof ChangeMembershipResponseSchema;
   },
   /**
-   * A master says where it is reached. Signed with its identity key; counts only with a higher sequence than before.
+   * Publishes a master's addresses. The record must be signed with its identity key, and is accepted only with a higher
+   * sequence than the previous one.
    *
    * @generated from rpc trimast.cluster.v1.ClusterService.Announce
    */
@@ -727,7 +731,7 @@ export const ClusterService: GenService<{
     output: typeof AnnounceResponseSchema;
   },
   /**
-   * A master that has put its data aside asks to be a member again, empty.
+   * Readmits a master that has set its data aside, as an empty member.
    *
    * @generated from rpc trimast.cluster.v1.ClusterService.Rejoin
    */
@@ -737,7 +741,7 @@ export const ClusterService: GenService<{
     output: typeof RejoinResponseSchema;
   },
   /**
-   * Hashes of this replica's state at recent marks in the log.
+   * Returns the hashes of this replica's state at recent marks in the log.
    *
    * @generated from rpc trimast.cluster.v1.ClusterService.GetHashes
    */
@@ -747,7 +751,7 @@ export const ClusterService: GenService<{
     output: typeof GetHashesResponseSchema;
   },
   /**
-   * This master ends as when it is told to stop, and begins again as the program that is installed now.
+   * Stops this master gracefully, and restarts it with the currently installed version.
    *
    * @generated from rpc trimast.cluster.v1.ClusterService.Restart
    */

@@ -68,7 +68,7 @@ export type SessionResponse = Message<"trimast.dispatcher.v1.SessionResponse"> &
     case: "ack";
   } | {
     /**
-     * After Welcome, and whenever it changes.
+     * Sent after Welcome, and whenever the list changes.
      *
      * @generated from field: trimast.dispatcher.v1.Masters masters = 4;
      */
@@ -76,7 +76,7 @@ export type SessionResponse = Message<"trimast.dispatcher.v1.SessionResponse"> &
     case: "masters";
   } | {
     /**
-     * After Welcome, and whenever it changes.
+     * Sent after Welcome, and whenever the list changes.
      *
      * @generated from field: trimast.dispatcher.v1.Revocations revocations = 5;
      */
@@ -93,7 +93,7 @@ export const SessionResponseSchema: GenMessage<SessionResponse> = /*@__PURE__*/
   messageDesc(file_trimast_dispatcher_v1_dispatcher, 1);
 
 /**
- * All identities that the agent's port refuses. Replaces the last list.
+ * All identities that the agent's port must reject. It replaces the previous list.
  *
  * @generated from message trimast.dispatcher.v1.Revocations
  */
@@ -123,7 +123,7 @@ export type Revocation = Message<"trimast.dispatcher.v1.Revocation"> & {
   name: string;
 
   /**
-   * Those issued until then are refused, in milliseconds since 1970.
+   * Certificates issued up to this Unix time in milliseconds are rejected.
    *
    * @generated from field: int64 cutoff_ms = 2;
    */
@@ -138,7 +138,7 @@ export const RevocationSchema: GenMessage<Revocation> = /*@__PURE__*/
   messageDesc(file_trimast_dispatcher_v1_dispatcher, 3);
 
 /**
- * Where agents reach the masters of today: host:port of each one's gRPC listener.
+ * The current masters, as the host:port of each one's gRPC listener.
  *
  * @generated from message trimast.dispatcher.v1.Masters
  */
@@ -161,28 +161,29 @@ export const MastersSchema: GenMessage<Masters> = /*@__PURE__*/
  */
 export type Hello = Message<"trimast.dispatcher.v1.Hello"> & {
   /**
-   * Random, new at every start of the agent.
+   * A random ID that changes at every start of the agent.
    *
    * @generated from field: string incarnation = 1;
    */
   incarnation: string;
 
   /**
-   * The Node object as JSON: labels, addresses, capacity, system info. Created or brought up to date by the master.
+   * The Node object as JSON, with labels, addresses, capacity and system info. The master creates or updates it.
    *
    * @generated from field: bytes node = 2;
    */
   node: Uint8Array;
 
   /**
-   * Revision up to which this agent knows its assignments; 0 = send the full set.
+   * The revision up to which the agent knows its assignments. 0 requests the full set.
    *
    * @generated from field: int64 resume_revision = 3;
    */
   resumeRevision: bigint;
 
   /**
-   * The agent writes clusterTrustBundle and podCertificate sources. Otherwise the master keeps such pods from starting.
+   * Whether the agent supports clusterTrustBundle and podCertificate sources. If not, the master keeps such pods from
+   * starting.
    *
    * @generated from field: bool projects_certificates = 4;
    */
@@ -211,14 +212,14 @@ export type Welcome = Message<"trimast.dispatcher.v1.Welcome"> & {
   heartbeatIntervalMs: bigint;
 
   /**
-   * Assignments that follow are the full set: what is not in it is gone.
+   * Whether the following assignments are the full set. If so, the agent must drop any others.
    *
    * @generated from field: bool full = 3;
    */
   full: boolean;
 
   /**
-   * This master answers VolumeLeaseAsk.
+   * Whether this master responds to VolumeLeaseAsk.
    *
    * @generated from field: bool grants_volume_leases = 4;
    */
@@ -242,7 +243,8 @@ export type Assignments = Message<"trimast.dispatcher.v1.Assignments"> & {
   changes: Assignment[];
 
   /**
-   * The agent is up to date with this revision once it has taken in this message; 0 while a full set goes on in the next message.
+   * The agent is up to date with this revision once it has applied this message. 0 if a full set continues in the next
+   * message.
    *
    * @generated from field: int64 revision = 2;
    */
@@ -266,8 +268,9 @@ export type Assignment = Message<"trimast.dispatcher.v1.Assignment"> & {
   action: Assignment_Action;
 
   /**
-   * Plural resource: pods, secrets, configmaps, runtimeclasses, nodes (its own), persistentvolumeclaims, and persistentvolumes by namespace and name of
-   * the claim that they are bound to. trustanchors and podcertificates hold the content of projected volumes.
+   * The plural resource name: pods, secrets, configmaps, runtimeclasses, nodes (only the agent's own),
+   * persistentvolumeclaims or persistentvolumes. A volume is identified by the namespace and name of its claim.
+   * trustanchors and podcertificates hold the content of projected volumes.
    *
    * @generated from field: string resource = 2;
    */
@@ -315,7 +318,7 @@ export const Assignment_Action = {
   SET: 1,
 
   /**
-   * Not wanted on this node any more; `object` is empty.
+   * The object is no longer assigned to this node; `object` is empty.
    *
    * @generated from enum value: ACTION_REMOVE = 2;
    */
@@ -338,7 +341,7 @@ export const Assignment_ActionSchema: GenEnum<Assignment_Action> = /*@__PURE__*/
  */
 export type StatusBatch = Message<"trimast.dispatcher.v1.StatusBatch"> & {
   /**
-   * Chosen by the agent, growing.
+   * An increasing number that the agent chooses.
    *
    * @generated from field: int64 sequence = 1;
    */
@@ -416,7 +419,8 @@ export const StatusUpdate_Kind = {
   NODE_STATUS: 2,
 
   /**
-   * The pod has stopped for good on this node: remove the object (grace period 0, uid as precondition).
+   * The pod has stopped permanently on this node. The master deletes it with grace period 0 and its UID as a
+   * precondition.
    *
    * @generated from enum value: KIND_POD_GONE = 3;
    */
@@ -430,7 +434,8 @@ export const StatusUpdate_Kind = {
   EVENT: 4,
 
   /**
-   * `object` is the pod that stands for a static one (kubernetes.io/config.mirror): create it, owned by the node. `uid` is the static pod's own.
+   * `object` is the mirror pod (kubernetes.io/config.mirror) of a static pod. The master creates it with the node as
+   * its owner. `uid` is the static pod's UID.
    *
    * @generated from enum value: KIND_MIRROR_POD = 5;
    */
@@ -449,7 +454,7 @@ export const StatusUpdate_KindSchema: GenEnum<StatusUpdate_Kind> = /*@__PURE__*/
   enumDesc(file_trimast_dispatcher_v1_dispatcher, 10, 0);
 
 /**
- * Sent after everything in the batch is committed or refused for good.
+ * Sent once every update in the batch is committed or permanently rejected.
  *
  * @generated from message trimast.dispatcher.v1.StatusAck
  */
@@ -465,7 +470,8 @@ export type StatusAck = Message<"trimast.dispatcher.v1.StatusAck"> & {
   refusals: StatusRefusal[];
 
   /**
-   * The master has much to do: what can wait, such as normal events, is to wait until nothing was reported for so long. 0: as the agent likes.
+   * Set by a busy master: the agent should delay non-urgent updates, such as normal events, until it has reported
+   * nothing for this long. With 0, the agent decides.
    *
    * @generated from field: int64 rest_ms = 3;
    */
@@ -484,7 +490,7 @@ export const StatusAckSchema: GenMessage<StatusAck> = /*@__PURE__*/
  */
 export type StatusRefusal = Message<"trimast.dispatcher.v1.StatusRefusal"> & {
   /**
-   * Position in the batch.
+   * The position of the update in the batch.
    *
    * @generated from field: int32 index = 1;
    */
@@ -518,36 +524,39 @@ export type HeartbeatRequest = Message<"trimast.dispatcher.v1.HeartbeatRequest">
   incarnation: string;
 
   /**
-   * Nodes whose hosts this one cannot reach just now, of the few that it watches. All of them in every heartbeat; a change is told at once.
-   * Its own name among them: a link on which it answers for addresses of load balancers is down.
+   * The nodes whose hosts this node cannot currently reach, among the few that it monitors. Every heartbeat has the
+   * full list, and a change is sent at once. The node's own name means that a link on which it serves load balancer
+   * addresses is down.
    *
    * @generated from field: repeated string unreachable_nodes = 2;
    */
   unreachableNodes: string[];
 
   /**
-   * Of nodes with volumes that may move when the node is lost.
+   * Sent by nodes with volumes that may move to another node if this one is lost.
    *
    * @generated from field: trimast.dispatcher.v1.VolumeLeaseAsk volume_lease = 3;
    */
   volumeLease?: VolumeLeaseAsk | undefined;
 
   /**
-   * Of images, for other nodes: in the first messages of a stream all of it, then what changes.
+   * The image blobs that this node can serve to others. The first messages of a stream list all of them, and later ones
+   * only changes.
    *
    * @generated from field: trimast.dispatcher.v1.ContentReport content = 4;
    */
   content?: ContentReport | undefined;
 
   /**
-   * What registries have answered to this node: in the first messages of a stream all of it, then what is new.
+   * The images that this node has resolved at their registries. The first messages of a stream list all of them, and
+   * later ones only new results.
    *
    * @generated from field: repeated trimast.dispatcher.v1.KnownImage images = 5;
    */
   images: KnownImage[];
 
   /**
-   * The next heartbeat follows within this time. 0: within the interval of Welcome.
+   * The next heartbeat follows within this time. 0 means the interval in Welcome.
    *
    * @generated from field: uint32 next_ms = 6;
    */
@@ -566,7 +575,7 @@ export const HeartbeatRequestSchema: GenMessage<HeartbeatRequest> = /*@__PURE__*
  */
 export type KnownImage = Message<"trimast.dispatcher.v1.KnownImage"> & {
   /**
-   * In full, with registry and tag or digest.
+   * The full reference, with registry and tag or digest.
    *
    * @generated from field: string name = 1;
    */
@@ -580,14 +589,15 @@ export type KnownImage = Message<"trimast.dispatcher.v1.KnownImage"> & {
   digest: Uint8Array;
 
   /**
-   * When the registry said so, milliseconds since 1970.
+   * When the registry returned this result, as Unix time in milliseconds.
    *
    * @generated from field: int64 at_ms = 3;
    */
   atMs: bigint;
 
   /**
-   * The registry gives it to every pod of the node, or else to those with one of these secrets.
+   * Whether the registry allows every pod on the node to pull the image. Otherwise, only pods with one of `secrets`
+   * may.
    *
    * @generated from field: bool every_pod = 4;
    */
@@ -655,7 +665,7 @@ export const FindImageRequestSchema: GenMessage<FindImageRequest> = /*@__PURE__*
  */
 export type FindImageResponse = Message<"trimast.dispatcher.v1.FindImageResponse"> & {
   /**
-   * Absent: no node has had it from its registry.
+   * Absent if no node has resolved the image at its registry.
    *
    * @generated from field: trimast.dispatcher.v1.KnownImage image = 1;
    */
@@ -674,14 +684,14 @@ export const FindImageResponseSchema: GenMessage<FindImageResponse> = /*@__PURE_
  */
 export type ContentReport = Message<"trimast.dispatcher.v1.ContentReport"> & {
   /**
-   * What this node has told before counts no more.
+   * Whether this report replaces all earlier reports of the node.
    *
    * @generated from field: bool first = 1;
    */
   first: boolean;
 
   /**
-   * SHA-256 digests of blobs, 32 bytes each, one after the other.
+   * Concatenated SHA-256 digests of blobs, 32 bytes each.
    *
    * @generated from field: bytes added = 2;
    */
@@ -712,7 +722,7 @@ export type FindContentRequest = Message<"trimast.dispatcher.v1.FindContentReque
   digest: Uint8Array;
 
   /**
-   * Nodes that were tried in vain.
+   * The nodes that have already been tried without success.
    *
    * @generated from field: repeated string failed = 2;
    */
@@ -731,7 +741,7 @@ export const FindContentRequestSchema: GenMessage<FindContentRequest> = /*@__PUR
  */
 export type FindContentResponse = Message<"trimast.dispatcher.v1.FindContentResponse"> & {
   /**
-   * Whom to ask; none: nobody has it.
+   * The nodes to fetch the blob from. Empty if no node has it.
    *
    * @generated from field: repeated trimast.dispatcher.v1.ContentSource sources = 1;
    */
@@ -755,7 +765,7 @@ export type ContentSource = Message<"trimast.dispatcher.v1.ContentSource"> & {
   node: string;
 
   /**
-   * Of the node's agent.
+   * The address of the node's agent.
    *
    * @generated from field: string host = 2;
    */
@@ -779,21 +789,23 @@ export const ContentSourceSchema: GenMessage<ContentSource> = /*@__PURE__*/
  */
 export type HeartbeatResponse = Message<"trimast.dispatcher.v1.HeartbeatResponse"> & {
   /**
-   * Comes in a response of its own, once the newest state has been read.
+   * Sent in a separate response, after the master has read the latest state.
    *
    * @generated from field: trimast.dispatcher.v1.VolumeLeaseAnswer volume_lease = 1;
    */
   volumeLease?: VolumeLeaseAnswer | undefined;
 
   /**
-   * The master has a quorum, but more work than it can do at once, so Welcome and StatusAck may be late. Not set with volume_lease.
+   * The master has a quorum but is overloaded, so Welcome and StatusAck may be late. Not set together with
+   * volume_lease.
    *
    * @generated from field: bool overloaded = 2;
    */
   overloaded: boolean;
 
   /**
-   * A node with nothing to report or to ask may wait this long between heartbeats. 0: the interval of Welcome. Not set with volume_lease.
+   * A node with nothing to report or request may wait this long between heartbeats. 0 means the interval in Welcome.
+   * Not set together with volume_lease.
    *
    * @generated from field: uint32 idle_interval_ms = 3;
    */
@@ -812,14 +824,14 @@ export const HeartbeatResponseSchema: GenMessage<HeartbeatResponse> = /*@__PURE_
  */
 export type VolumeLeaseAsk = Message<"trimast.dispatcher.v1.VolumeLeaseAsk"> & {
   /**
-   * When the heartbeat was sent, by a clock of the agent's own; comes back with the answer.
+   * When the heartbeat was sent, on the agent's own clock. The response echoes it.
    *
    * @generated from field: int64 asked_ms = 1;
    */
   askedMs: bigint;
 
   /**
-   * Under which the node has such volumes; empty: it has none.
+   * The epoch under which the node holds movable volumes. Empty if it holds none.
    *
    * @generated from field: string epoch = 2;
    */
@@ -843,14 +855,14 @@ export type VolumeLeaseAnswer = Message<"trimast.dispatcher.v1.VolumeLeaseAnswer
   askedMs: bigint;
 
   /**
-   * Of today. Whoever has volumes under another one has to let go of them.
+   * The current epoch. A node that holds volumes under another epoch must release them.
    *
    * @generated from field: string epoch = 2;
    */
   epoch: string;
 
   /**
-   * For 20 s from the moment at which the heartbeat was sent.
+   * Whether the lease is granted. It lasts for 20 s from when the heartbeat was sent.
    *
    * @generated from field: bool granted = 3;
    */
@@ -886,7 +898,7 @@ export const LastSeenRequestSchema: GenMessage<LastSeenRequest> = /*@__PURE__*/
  */
 export type LastSeenResponse = Message<"trimast.dispatcher.v1.LastSeenResponse"> & {
   /**
-   * In the order of the question: milliseconds since the last heartbeat, -1 for never.
+   * For each requested node, in order: the milliseconds since its last heartbeat, or -1 if there was none.
    *
    * @generated from field: repeated int64 age_ms = 1;
    */
@@ -925,7 +937,7 @@ export type IssueTokenRequest = Message<"trimast.dispatcher.v1.IssueTokenRequest
   podUid: string;
 
   /**
-   * Empty: this cluster's API.
+   * Empty means this cluster's API server.
    *
    * @generated from field: string audience = 5;
    */
@@ -954,7 +966,7 @@ export type IssueTokenResponse = Message<"trimast.dispatcher.v1.IssueTokenRespon
   token: string;
 
   /**
-   * Wall clock, milliseconds since 1970.
+   * Unix time in milliseconds.
    *
    * @generated from field: int64 expires_at_ms = 2;
    */
@@ -969,15 +981,16 @@ export const IssueTokenResponseSchema: GenMessage<IssueTokenResponse> = /*@__PUR
   messageDesc(file_trimast_dispatcher_v1_dispatcher, 28);
 
 /**
- * Between a worker's agent and any master. The caller is a node by its client certificate (system:node:NAME).
+ * The protocol between a worker's agent and any master. The client certificate (system:node:NAME) identifies the node.
  *
  * @generated from service trimast.dispatcher.v1.DispatcherService
  */
 export const DispatcherService: GenService<{
   /**
-   * The one stream over which a node gets its work and reports. The agent sends Hello first; the master answers Welcome,
-   * then the full set of assignments in chunks (or, when the resume revision can still be read, only what changed since),
-   * then changes as they happen. A stream that breaks is resumed at any master.
+   * The stream over which a node receives its assignments and reports status. The agent sends Hello first. The master
+   * responds with Welcome, then the full set of assignments in chunks, and then changes as they happen. If the resume
+   * revision can still be read, only the changes since then replace the full set. A broken stream can be resumed on any
+   * master.
    *
    * @generated from rpc trimast.dispatcher.v1.DispatcherService.Session
    */
@@ -987,7 +1000,8 @@ export const DispatcherService: GenService<{
     output: typeof SessionResponseSchema;
   },
   /**
-   * Liveness only; an agent holds one such stream to every master. Nothing of it is written to the log.
+   * Reports that the node is alive. An agent holds one such stream to every master. Heartbeats are not written to the
+   * log.
    *
    * @generated from rpc trimast.dispatcher.v1.DispatcherService.Heartbeat
    */
@@ -997,7 +1011,8 @@ export const DispatcherService: GenService<{
     output: typeof HeartbeatResponseSchema;
   },
   /**
-   * A service-account token for a pod that is bound to the calling node, for its projected volume. Asked again before it expires.
+   * Issues a service account token for the projected volume of a pod on the calling node. The agent requests a new one
+   * before it expires.
    *
    * @generated from rpc trimast.dispatcher.v1.DispatcherService.IssueToken
    */
@@ -1007,7 +1022,7 @@ export const DispatcherService: GenService<{
     output: typeof IssueTokenResponseSchema;
   },
   /**
-   * Asked by the leading master of the others (peer certificate required) before it judges a node dead.
+   * The leader calls this on the other masters before it declares a node dead. It requires a peer certificate.
    *
    * @generated from rpc trimast.dispatcher.v1.DispatcherService.LastSeen
    */
@@ -1017,7 +1032,8 @@ export const DispatcherService: GenService<{
     output: typeof LastSeenResponseSchema;
   },
   /**
-   * Where a node may get a blob of an image from. All nodes ask the same master about the same blob, so that it can spread them.
+   * Returns the nodes from which a blob of an image can be fetched. All nodes query the same master for a given blob,
+   * so that it can spread the load.
    *
    * @generated from rpc trimast.dispatcher.v1.DispatcherService.FindContent
    */
@@ -1027,7 +1043,7 @@ export const DispatcherService: GenService<{
     output: typeof FindContentResponseSchema;
   },
   /**
-   * What an image's registry said of it last, for when it does not answer.
+   * Returns the last result that a registry gave for an image, for use while that registry is unreachable.
    *
    * @generated from rpc trimast.dispatcher.v1.DispatcherService.FindImage
    */

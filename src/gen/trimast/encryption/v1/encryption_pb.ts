@@ -30,7 +30,7 @@ export const GetStatusRequestSchema: GenMessage<GetStatusRequest> = /*@__PURE__*
  */
 export type GetStatusResponse = Message<"trimast.encryption.v1.GetStatusResponse"> & {
   /**
-   * False while a master of an earlier version keeps objects from being encrypted.
+   * False while a master of an earlier version prevents encryption.
    *
    * @generated from field: bool enabled = 1;
    */
@@ -66,7 +66,7 @@ export const GetStatusResponseSchema: GenMessage<GetStatusResponse> = /*@__PURE_
  */
 export type GetStatusResponse_Kind = Message<"trimast.encryption.v1.GetStatusResponse.Kind"> & {
   /**
-   * As in `secrets`, `deployments.apps`.
+   * The qualified resource name, such as `secrets` or `deployments.apps`.
    *
    * @generated from field: string name = 1;
    */
@@ -78,14 +78,14 @@ export type GetStatusResponse_Kind = Message<"trimast.encryption.v1.GetStatusRes
   objects: bigint;
 
   /**
-   * How many lie in which form: `k8s:enc:aescbc:v1:key1:`, `no encryption`.
+   * The number of objects in each stored form, such as `k8s:enc:aescbc:v1:key1:` or `no encryption`.
    *
    * @generated from field: map<string, uint64> forms = 3;
    */
   forms: { [key: string]: bigint };
 
   /**
-   * Those that are still to be written anew.
+   * The number of objects that still have to be rewritten.
    *
    * @generated from field: uint64 stale = 4;
    */
@@ -116,7 +116,7 @@ export type GetStatusResponse_DataKey = Message<"trimast.encryption.v1.GetStatus
   madeAt: string;
 
   /**
-   * It writes; the others are there until nothing needs them any more.
+   * Whether new writes use this key. Other keys are kept until no object needs them.
    *
    * @generated from field: bool active = 3;
    */
@@ -153,7 +153,7 @@ export type RotateDataKeyResponse = Message<"trimast.encryption.v1.RotateDataKey
   id: string;
 
   /**
-   * Why an older key still opens the new data key, or that the exported keys do not.
+   * Explains why an older key still decrypts the new data key, or warns that the exported keys do not.
    *
    * @generated from field: repeated string warnings = 2;
    */
@@ -198,13 +198,13 @@ export const RecordKeysExportResponseSchema: GenMessage<RecordKeysExportResponse
   messageDesc(file_trimast_encryption_v1_encryption, 5);
 
 /**
- * How objects are encrypted where they are stored. On the gRPC port of every master, for administrators (`system:masters`).
+ * Manages encryption at rest. Every master serves it on its gRPC port, for administrators (`system:masters`).
  *
  * @generated from service trimast.encryption.v1.EncryptionService
  */
 export const EncryptionService: GenService<{
   /**
-   * As this replica has them.
+   * Returns the encryption status as this replica sees it.
    *
    * @generated from rpc trimast.encryption.v1.EncryptionService.GetStatus
    */
@@ -214,7 +214,7 @@ export const EncryptionService: GenService<{
     output: typeof GetStatusResponseSchema;
   },
   /**
-   * Makes a new data key, with which everything is written anew.
+   * Creates a new data key, with which all objects are then rewritten.
    *
    * @generated from rpc trimast.encryption.v1.EncryptionService.RotateDataKey
    */
@@ -224,7 +224,7 @@ export const EncryptionService: GenService<{
     output: typeof RotateDataKeyResponseSchema;
   },
   /**
-   * Records which wrapping keys were exported, so that the cluster can warn when they no longer open its backups.
+   * Records which wrapping keys were exported, so that the cluster can warn when they no longer decrypt its backups.
    *
    * @generated from rpc trimast.encryption.v1.EncryptionService.RecordKeysExport
    */

@@ -2,7 +2,7 @@
 // @generated from file trimast/kv/v1/kv.proto (package trimast.kv.v1, syntax proto3)
 /* eslint-disable */
 
-// The store's own streaming interface: many operations in flight on one stream, and a definite answer for each.
+// The store's native streaming API. Many operations are in flight on one stream, and each gets an explicit result.
 
 import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
@@ -92,7 +92,7 @@ export type Put = Message<"trimast.kv.v1.Put"> & {
   value: Uint8Array;
 
   /**
-   * 0: none.
+   * 0 means no lease.
    *
    * @generated from field: int64 lease = 3;
    */
@@ -107,7 +107,8 @@ export const PutSchema: GenMessage<Put> = /*@__PURE__*/
   messageDesc(file_trimast_kv_v1_kv, 2);
 
 /**
- * The keys from `key` on and before `end`. `end` empty: only `key`. `end` one zero byte: everything from `key` on.
+ * Deletes the keys from `key` up to but excluding `end`. An empty `end` selects only `key`. A single zero byte selects
+ * all keys from `key` on.
  *
  * @generated from message trimast.kv.v1.Delete
  */
@@ -152,14 +153,14 @@ export type Range = Message<"trimast.kv.v1.Range"> & {
   limit: bigint;
 
   /**
-   * 0: the newest.
+   * 0 means the latest revision.
    *
    * @generated from field: uint64 revision = 4;
    */
   revision: bigint;
 
   /**
-   * Answered from this replica's memory, which may be behind what others have acknowledged.
+   * Reads from this replica's memory, which may lack writes that other replicas have acknowledged.
    *
    * @generated from field: bool serializable = 5;
    */
@@ -179,7 +180,7 @@ export const RangeSchema: GenMessage<Range> = /*@__PURE__*/
   messageDesc(file_trimast_kv_v1_kv, 4);
 
 /**
- * Decided where it stands in the log: when every comparison holds, `success` is carried out, else `failure`.
+ * Evaluated at its position in the log. If every comparison holds, `success` is executed, and otherwise `failure`.
  *
  * @generated from message trimast.kv.v1.Transaction
  */
@@ -324,14 +325,14 @@ export const StreamResponseSchema: GenMessage<StreamResponse> = /*@__PURE__*/
  */
 export type Limits = Message<"trimast.kv.v1.Limits"> & {
   /**
-   * Unanswered at a time.
+   * The most outstanding calls per stream.
    *
    * @generated from field: uint32 calls = 1;
    */
   calls: number;
 
   /**
-   * Of one request message.
+   * The maximum size of one request message.
    *
    * @generated from field: uint32 request_bytes = 2;
    */
@@ -350,7 +351,7 @@ export const LimitsSchema: GenMessage<Limits> = /*@__PURE__*/
  */
 export type Result = Message<"trimast.kv.v1.Result"> & {
   /**
-   * Of the call.
+   * The number of the call.
    *
    * @generated from field: uint64 number = 1;
    */
@@ -388,7 +389,7 @@ export const ResultSchema: GenMessage<Result> = /*@__PURE__*/
   messageDesc(file_trimast_kv_v1_kv, 10);
 
 /**
- * The call was carried out: its writes are durable, its reads saw `revision`.
+ * The call was executed. Its writes are durable, and its reads saw `revision`.
  *
  * @generated from message trimast.kv.v1.Committed
  */
@@ -399,7 +400,7 @@ export type Committed = Message<"trimast.kv.v1.Committed"> & {
   revision: bigint;
 
   /**
-   * Transactions: whether the comparisons held.
+   * For a transaction, whether the comparisons held.
    *
    * @generated from field: bool succeeded = 2;
    */
@@ -533,7 +534,7 @@ export const KeyValueSchema: GenMessage<KeyValue> = /*@__PURE__*/
   messageDesc(file_trimast_kv_v1_kv, 15);
 
 /**
- * Nothing was changed, and nothing will be.
+ * The call was rejected, and will never take effect.
  *
  * @generated from message trimast.kv.v1.Refused
  */
@@ -557,7 +558,7 @@ export const RefusedSchema: GenMessage<Refused> = /*@__PURE__*/
   messageDesc(file_trimast_kv_v1_kv, 16);
 
 /**
- * It may or may not have been carried out: read before trying again.
+ * The call may or may not have been executed. Read the keys before retrying.
  *
  * @generated from message trimast.kv.v1.Unknown
  */
@@ -626,7 +627,7 @@ export const Reason = {
   UNSPECIFIED: 0,
 
   /**
-   * The request itself is wrong.
+   * The request is malformed.
    *
    * @generated from enum value: REASON_INVALID = 1;
    */
@@ -645,7 +646,7 @@ export const Reason = {
   PROTECTED: 3,
 
   /**
-   * The revision asked for is no longer, or not yet, there.
+   * The requested revision is compacted or in the future.
    *
    * @generated from enum value: REASON_REVISION = 4;
    */
@@ -657,14 +658,14 @@ export const Reason = {
   LEASE_NOT_FOUND: 5,
 
   /**
-   * The quota is used up.
+   * The storage quota is exhausted.
    *
    * @generated from enum value: REASON_NO_SPACE = 6;
    */
   NO_SPACE: 6,
 
   /**
-   * No leader, or too much to do: try again.
+   * There is no leader, or the server is overloaded. Retry later.
    *
    * @generated from enum value: REASON_UNAVAILABLE = 7;
    */
@@ -687,16 +688,17 @@ export const ReasonSchema: GenEnum<Reason> = /*@__PURE__*/
  */
 export const KvService: GenService<{
   /**
-   * One stream per client. A request carries any number of calls, each with a number that the client chose; every call is answered
-   * exactly once, by a result with its number. Results come as they are decided, many in one response, not in the order of the calls.
+   * A client opens one stream. A request carries any number of calls, each with a number that the client chooses. Every
+   * call gets exactly one result with that number. Results are sent as they become available, in batches and in any
+   * order.
    *
-   * Calls of one stream may be decided in any order: a call that depends on another one is sent after that one's result, or both go into one
-   * transaction. A write that is answered with `committed` is on the disks of a majority.
+   * Calls on one stream may execute in any order. To order two calls, send the second after the result of the first, or
+   * put both in one transaction. A write with the result `committed` is on the disks of a quorum.
    *
-   * Back-pressure: at most `Limits.calls` calls may be unanswered. Limits come as the first response. A client that sends more is not
-   * refused: the server stops reading from its stream until calls were answered.
+   * Backpressure: at most `Limits.calls` calls may be outstanding. The first response carries the limits. If a client
+   * sends more, the server stops reading its stream until calls complete.
    *
-   * When the stream ends without a result for a call, that call may or may not have been carried out.
+   * If the stream ends before a call's result arrives, that call may or may not have been executed.
    *
    * @generated from rpc trimast.kv.v1.KvService.Stream
    */

@@ -19,7 +19,7 @@ export const file_trimast_network_v1_network: GenFile = /*@__PURE__*/
  */
 export type WatchNetworkRequest = Message<"trimast.network.v1.WatchNetworkRequest"> & {
   /**
-   * Revision up to which the caller knows everything; 0 = send the full set.
+   * The revision up to which the caller is up to date. 0 requests the full set.
    *
    * @generated from field: int64 resume_revision = 1;
    */
@@ -45,7 +45,8 @@ export const WatchNetworkRequestSchema: GenMessage<WatchNetworkRequest> = /*@__P
  */
 export type WatchNetworkResponse = Message<"trimast.network.v1.WatchNetworkResponse"> & {
   /**
-   * In the first message: what follows, up to and with the first message that has a revision, is the full set: what is not in it is gone.
+   * Set in the first message if the full set follows. The set ends with the first message that has a revision, and the
+   * caller must drop any object that is not in it.
    *
    * @generated from field: bool full = 1;
    */
@@ -59,21 +60,23 @@ export type WatchNetworkResponse = Message<"trimast.network.v1.WatchNetworkRespo
   changes: Assignment[];
 
   /**
-   * Everything up to here has been told; 0 while more of the same follows. A message without changes only tells this.
+   * All changes up to this revision have been sent. 0 if the batch continues in the next message. A message without
+   * changes only reports progress.
    *
    * @generated from field: int64 revision = 3;
    */
   revision: bigint;
 
   /**
-   * In the first message, and whenever it changes: all of them. Absent in a later message: as before.
+   * The full list, sent in the first message and whenever it changes. If absent in a later message, it is unchanged.
    *
    * @generated from field: trimast.network.v1.Suspects suspects = 4;
    */
   suspects?: Suspects | undefined;
 
   /**
-   * In the first message: to which routers nodes announce addresses of load balancers, as `network.bgp` of the masters' configuration has it, in JSON. Empty: to none.
+   * In the first message: the masters' `network.bgp` setting as JSON, which names the routers to which nodes announce
+   * load balancer addresses. Empty if there are none.
    *
    * @generated from field: string bgp = 5;
    */
@@ -95,7 +98,8 @@ export type WatchNetworkResponse = Message<"trimast.network.v1.WatchNetworkRespo
 
   /**
    * In the first message with a revision of a resumed, scoped stream: the checksum of the pods that the caller should
-   * hold now. If its own differs, its scope changed while it was away, and it must ask for the full set.
+   * now hold. If the caller's checksum differs, its scope changed while it was disconnected, and it must request the
+   * full set.
    *
    * @generated from field: optional fixed32 pod_digest = 8;
    */
@@ -121,7 +125,7 @@ export type Encryption = Message<"trimast.network.v1.Encryption"> & {
   mode: string;
 
   /**
-   * The cluster's pod and Service ranges. Packets to them never leave a node in clear.
+   * The cluster's pod and Service ranges. Packets to them never leave a node unencrypted.
    *
    * @generated from field: repeated string cluster_ranges = 2;
    */
@@ -136,8 +140,8 @@ export const EncryptionSchema: GenMessage<Encryption> = /*@__PURE__*/
   messageDesc(file_trimast_network_v1_network, 2);
 
 /**
- * Nodes that neighbours and this master cannot reach just now, though they may still count as ready: new connections should go elsewhere.
- * Never more than a hint, and forgotten a few seconds after the stream that told it.
+ * Nodes that their neighbors and this master cannot currently reach, although they may still be Ready. New connections
+ * should avoid them. The list is only a hint, and expires a few seconds after its stream ends.
  *
  * @generated from message trimast.network.v1.Suspects
  */
@@ -156,14 +160,15 @@ export const SuspectsSchema: GenMessage<Suspects> = /*@__PURE__*/
   messageDesc(file_trimast_network_v1_network, 3);
 
 /**
- * What every node has to know of the cluster's network. The caller is a node by its client certificate (system:node:NAME).
+ * Streams the cluster's network state to nodes. The client certificate (system:node:NAME) identifies the node.
  *
  * @generated from service trimast.network.v1.NetworkService
  */
 export const NetworkService: GenService<{
   /**
-   * Services, EndpointSlices, NetworkPolicies, and of namespaces, nodes and pods with an address what policies and names need. First the
-   * full set in chunks (or, when the resume revision can still be read, only what changed since), then changes as they happen.
+   * Streams Services, EndpointSlices and NetworkPolicies. It also streams the fields that policies and DNS need of
+   * namespaces, nodes, and pods with an address. The full set comes first, in chunks, followed by changes as they
+   * happen. If the resume revision can still be read, only the changes since then replace the full set.
    *
    * @generated from rpc trimast.network.v1.NetworkService.WatchNetwork
    */

@@ -50,7 +50,7 @@ export type ExchangeResponse = Message<"trimast.raft.v1.ExchangeResponse"> & {
    */
   answer: {
     /**
-     * The answer to Hello.
+     * The response to Hello.
      *
      * @generated from field: trimast.raft.v1.Hello welcome = 1;
      */
@@ -58,7 +58,7 @@ export type ExchangeResponse = Message<"trimast.raft.v1.ExchangeResponse"> & {
     case: "welcome";
   } | {
     /**
-     * Instead of it; the stream ends.
+     * Sent instead of the welcome. The stream then ends.
      *
      * @generated from field: trimast.raft.v1.Removed removed = 2;
      */
@@ -75,7 +75,7 @@ export const ExchangeResponseSchema: GenMessage<ExchangeResponse> = /*@__PURE__*
   messageDesc(file_trimast_raft_v1_raft, 1);
 
 /**
- * The caller is not a member any more, says a configuration newer than any that it knows.
+ * The caller is no longer a member, according to a configuration that is newer than any that it knows.
  *
  * @generated from message trimast.raft.v1.Removed
  */
@@ -88,7 +88,8 @@ export type Removed = Message<"trimast.raft.v1.Removed"> & {
   configurationIndex: bigint;
 
   /**
-   * The member is in it, with another disk: that of the caller was lost or copied, and does not count any more.
+   * The configuration has this member, but with another disk. The caller's disk was lost or copied, and is no longer
+   * valid.
    *
    * @generated from field: bool replaced = 2;
    */
@@ -103,7 +104,7 @@ export const RemovedSchema: GenMessage<Removed> = /*@__PURE__*/
   messageDesc(file_trimast_raft_v1_raft, 2);
 
 /**
- * Who speaks, and whom the speaker means to reach.
+ * Identifies the sender and the intended receiver.
  *
  * @generated from message trimast.raft.v1.Hello
  */
@@ -124,14 +125,14 @@ export type Hello = Message<"trimast.raft.v1.Hello"> & {
   to: bigint;
 
   /**
-   * Of this protocol: a member that speaks another one is refused with FAILED_PRECONDITION.
+   * A member with a different protocol version is rejected with FAILED_PRECONDITION.
    *
    * @generated from field: uint32 protocol_version = 4;
    */
   protocolVersion: number;
 
   /**
-   * Of the speaker; where to answer one whom the listener does not know yet.
+   * The sender's name and address, so that a receiver that does not know the sender yet can respond.
    *
    * @generated from field: string name = 5;
    */
@@ -143,36 +144,38 @@ export type Hello = Message<"trimast.raft.v1.Hello"> & {
   address: string;
 
   /**
-   * Log index of the newest configuration that the speaker knows as committed.
+   * The log index of the newest configuration that the sender knows to be committed.
    *
    * @generated from field: uint64 configuration_index = 7;
    */
   configurationIndex: bigint;
 
   /**
-   * At the speaker's host; a connection there breaks as soon as the speaker's process ends (src/lib/cluster-protocol/lifeline.ts). 0: there is none.
+   * A port on the sender's host. A connection to it breaks as soon as the sender's process exits
+   * (src/lib/cluster-protocol/lifeline.ts). 0 if there is none.
    *
    * @generated from field: uint32 lifeline_port = 8;
    */
   lifelinePort: number;
 
   /**
-   * Marks the speaker's data folder: what comes back with another one is not who voted before. Empty: an earlier version.
+   * Identifies the sender's data directory. A member that returns with a different one is not treated as the member
+   * that voted before. Empty if the sender is an earlier version.
    *
    * @generated from field: string disk = 9;
    */
   disk: string;
 
   /**
-   * By its own configuration the speaker is at another address: it is a copy, or has moved and not said so yet.
+   * The sender's own configuration lists it at another address. It is a copy, or has moved and not announced that yet.
    *
    * @generated from field: bool displaced = 10;
    */
   displaced: boolean;
 
   /**
-   * What the speaker is certain of (src/raft/core/introduction.ts): the newest term that had a leader, and the last committed entry. 0: an earlier version,
-   * or it knows of none.
+   * The newest term that the sender knows to have had a leader, and its last committed entry
+   * (src/raft/core/introduction.ts). 0 if the sender knows of none or is an earlier version.
    *
    * @generated from field: uint64 leader_term = 11;
    */
@@ -197,7 +200,7 @@ export const HelloSchema: GenMessage<Hello> = /*@__PURE__*/
   messageDesc(file_trimast_raft_v1_raft, 3);
 
 /**
- * What accumulated in one turn of the sender's event loop.
+ * The messages that accumulated in one turn of the sender's event loop.
  *
  * @generated from message trimast.raft.v1.Batch
  */
@@ -257,7 +260,8 @@ export type RaftMessage = Message<"trimast.raft.v1.RaftMessage"> & {
   commit: bigint;
 
   /**
-   * A pack as in src/raft/entry-codec.ts: encoded once for disk and wire, each entry with its checksum.
+   * Entries packed as in src/raft/entry-codec.ts. They are encoded once for both disk and network, each with its
+   * checksum.
    *
    * @generated from field: bytes entries = 6;
    */
@@ -294,7 +298,7 @@ export type RaftMessage = Message<"trimast.raft.v1.RaftMessage"> & {
   snapshotTerm: bigint;
 
   /**
-   * As in src/raft/core/configuration.ts; empty: unknown.
+   * Encoded as in src/raft/core/configuration.ts. Empty if unknown.
    *
    * @generated from field: bytes snapshot_configuration = 13;
    */
@@ -395,8 +399,8 @@ export const RaftMessage_TypeSchema: GenEnum<RaftMessage_Type> = /*@__PURE__*/
   enumDesc(file_trimast_raft_v1_raft, 5, 0);
 
 /**
- * Proposals of a follower. The leader takes them only in exactly this term, so that the proposer can tell when one of them can no
- * longer come into the log: as soon as an entry of a later term is committed.
+ * Proposals that a follower forwards. The leader accepts them only in exactly this term. The proposer therefore knows
+ * that they can no longer enter the log once an entry of a later term is committed.
  *
  * @generated from message trimast.raft.v1.Forward
  */
@@ -407,21 +411,21 @@ export type Forward = Message<"trimast.raft.v1.Forward"> & {
   term: bigint;
 
   /**
-   * A pack of entries that have no index and term yet.
+   * Packed entries that have no index and term yet.
    *
    * @generated from field: bytes proposals = 2;
    */
   proposals: Uint8Array;
 
   /**
-   * The proposer's own number of this message; never used twice in one life of its process.
+   * The proposer's number for this message, unique within one run of its process.
    *
    * @generated from field: uint64 attempt = 3;
    */
   attempt: bigint;
 
   /**
-   * Names that life: an answer that comes after a restart must mean nothing to the next one.
+   * Identifies that run, so that a response which arrives after a restart is ignored.
    *
    * @generated from field: uint64 origin = 4;
    */
@@ -436,7 +440,7 @@ export const ForwardSchema: GenMessage<Forward> = /*@__PURE__*/
   messageDesc(file_trimast_raft_v1_raft, 6);
 
 /**
- * The proposals of one Forward certainly did not come into the log.
+ * Reports that the proposals of one Forward were definitely not appended to the log.
  *
  * @generated from message trimast.raft.v1.ForwardRefusal
  */
@@ -447,7 +451,7 @@ export type ForwardRefusal = Message<"trimast.raft.v1.ForwardRefusal"> & {
   reason: ForwardRefusal_Reason;
 
   /**
-   * Of the Forward that is refused as a whole.
+   * The `attempt` and `origin` of the Forward, which is rejected as a whole.
    *
    * @generated from field: uint64 attempt = 2;
    */
@@ -481,7 +485,7 @@ export const ForwardRefusal_Reason = {
   UNSPECIFIED: 0,
 
   /**
-   * Not the leader of that term (any more): try elsewhere.
+   * The receiver is not, or no longer, the leader of that term. Retry with the current leader.
    *
    * @generated from enum value: REASON_NOT_LEADER = 1;
    */
@@ -493,7 +497,7 @@ export const ForwardRefusal_Reason = {
   OVERLOADED: 2,
 
   /**
-   * A membership change that is not allowed; `message` says why. Not to be asked again.
+   * The membership change is not allowed, and `message` explains why. Do not retry.
    *
    * @generated from enum value: REASON_REFUSED = 3;
    */
@@ -556,7 +560,7 @@ export type InstallSnapshotRequest_Header = Message<"trimast.raft.v1.InstallSnap
   hello?: Hello | undefined;
 
   /**
-   * Of type SNAPSHOT; stepped when the file is on disk.
+   * A message of type SNAPSHOT, which is passed to Raft once the file is on disk.
    *
    * @generated from field: trimast.raft.v1.RaftMessage message = 2;
    */
@@ -597,7 +601,7 @@ export const InstallSnapshotRequest_ChunkSchema: GenMessage<InstallSnapshotReque
   messageDesc(file_trimast_raft_v1_raft, 8, 1);
 
 /**
- * Without it the transfer was broken off.
+ * The last message. A transfer without it was interrupted.
  *
  * @generated from message trimast.raft.v1.InstallSnapshotRequest.End
  */
@@ -608,7 +612,7 @@ export type InstallSnapshotRequest_End = Message<"trimast.raft.v1.InstallSnapsho
   fileBytes: bigint;
 
   /**
-   * CRC-32 of the whole file. What does not match is thrown away, and the next attempt begins anew.
+   * CRC-32 of the whole file. On a mismatch the file is discarded, and the next attempt starts from the beginning.
    *
    * @generated from field: fixed32 file_checksum = 2;
    */
@@ -652,7 +656,7 @@ export const InstallSnapshotResponseSchema: GenMessage<InstallSnapshotResponse> 
   messageDesc(file_trimast_raft_v1_raft, 9);
 
 /**
- * So many bytes of the file are here; send what comes after them.
+ * The receiver already has `offset` bytes of the file. The sender continues from there.
  *
  * @generated from message trimast.raft.v1.InstallSnapshotResponse.Have
  */
@@ -684,15 +688,16 @@ export const InstallSnapshotResponse_InstalledSchema: GenMessage<InstallSnapshot
   messageDesc(file_trimast_raft_v1_raft, 9, 1);
 
 /**
- * Between the masters of one cluster. Callers present a certificate whose organization is that of masters.
+ * The Raft transport between the masters of one cluster. Callers must present a certificate with the masters'
+ * organization.
  *
  * @generated from service trimast.raft.v1.RaftService
  */
 export const RaftService: GenService<{
   /**
-   * The caller's way to this member: everything it has to say, many messages at once. Hello comes first and is answered by Welcome or
-   * Removed; nothing else flows back, answers travel on the other member's own streams. A caller has two such streams, each on a
-   * connection of its own: one for entries and proposals, one for everything small and urgent, which no full buffer holds up.
+   * Carries the caller's messages to this member, in batches. Hello comes first, and the only response is a welcome or
+   * Removed. Raft responses travel on the other member's own streams. A caller has two such streams on separate
+   * connections: one for entries and proposals, and one for small, urgent messages, which a full buffer must not delay.
    *
    * @generated from rpc trimast.raft.v1.RaftService.Exchange
    */
@@ -702,8 +707,9 @@ export const RaftService: GenService<{
     output: typeof ExchangeResponseSchema;
   },
   /**
-   * One snapshot file. Header first; the answer says which part of the file is there already from an earlier attempt. Installed means: the
-   * snapshot is whole and on this member's disk. Refused with DATA_LOSS when the file itself is damaged at its sender.
+   * Transfers one snapshot file. Header comes first, and its response reports how much of the file an earlier attempt
+   * has delivered. Installed means that the snapshot is complete and on this member's disk. Fails with DATA_LOSS if the
+   * sender's file is corrupt.
    *
    * @generated from rpc trimast.raft.v1.RaftService.InstallSnapshot
    */

@@ -77,7 +77,7 @@ export type ResourceObject = Message<"trimast.resource.v1.ResourceObject"> & {
    */
   content: {
     /**
-     * The object as JSON in UTF-8: exact, and the cheapest.
+     * The object as UTF-8 JSON. This form is exact, and the cheapest.
      *
      * @generated from field: bytes json = 1;
      */
@@ -85,7 +85,7 @@ export type ResourceObject = Message<"trimast.resource.v1.ResourceObject"> & {
     case: "json";
   } | {
     /**
-     * The same as a structure, for callers without a JSON parser of their own. Numbers are doubles.
+     * The object as a Struct, for callers without a JSON parser. Numbers are doubles.
      *
      * @generated from field: google.protobuf.Struct struct = 2;
      */
@@ -116,7 +116,7 @@ export type GetRequest = Message<"trimast.resource.v1.GetRequest"> & {
   key?: ObjectKey | undefined;
 
   /**
-   * Empty: the newest state (linearizable). "0": from the replica's memory at once.
+   * Empty reads the latest state (linearizable). "0" reads from the replica's memory, which may be stale.
    *
    * @generated from field: string resource_version = 3;
    */
@@ -213,7 +213,7 @@ export type ListResponse = Message<"trimast.resource.v1.ListResponse"> & {
   items: ResourceObject[];
 
   /**
-   * Of the whole list; where a watch goes on from.
+   * The resource version of the whole list, from which a watch can start.
    *
    * @generated from field: string resource_version = 2;
    */
@@ -252,7 +252,8 @@ export type WatchRequest = Message<"trimast.resource.v1.WatchRequest"> & {
   fieldSelector: string;
 
   /**
-   * Where a list ended. Empty: begins with what there is, as ADDED, followed by a BOOKMARK.
+   * Resumes after this version, taken from a list or an event. If empty, the watch starts with an ADDED event for every
+   * object, followed by a BOOKMARK.
    *
    * @generated from field: string resource_version = 5;
    */
@@ -288,7 +289,7 @@ export type WatchResponse = Message<"trimast.resource.v1.WatchResponse"> & {
   object?: ResourceObject | undefined;
 
   /**
-   * Where a new watch goes on after this event.
+   * The version from which a new watch resumes after this event.
    *
    * @generated from field: string resource_version = 3;
    */
@@ -312,7 +313,7 @@ export type CreateRequest = Message<"trimast.resource.v1.CreateRequest"> & {
   resource?: Resource | undefined;
 
   /**
-   * With metadata.namespace where the resource is namespaced.
+   * Must have metadata.namespace if the resource is namespaced.
    *
    * @generated from field: trimast.resource.v1.ResourceObject object = 2;
    */
@@ -436,14 +437,14 @@ export type PatchRequest = Message<"trimast.resource.v1.PatchRequest"> & {
   form: ObjectForm;
 
   /**
-   * Who owns the fields from now on; empty: as the caller's name says, which apply does not accept.
+   * The manager that owns the changed fields. If empty, it is derived from the caller's name. An apply requires it.
    *
    * @generated from field: string field_manager = 7;
    */
   fieldManager: string;
 
   /**
-   * Of an apply: takes over what others own, instead of failing.
+   * For an apply: takes over fields that other managers own, instead of failing.
    *
    * @generated from field: bool force = 8;
    */
@@ -499,7 +500,7 @@ export type DeleteRequest = Message<"trimast.resource.v1.DeleteRequest"> & {
   propagationPolicy: PropagationPolicy;
 
   /**
-   * The deletion happens only while the object has this uid and this version; empty for any.
+   * Preconditions: the object is deleted only if it has this UID and resource version. An empty value matches any.
    *
    * @generated from field: string uid = 5;
    */
@@ -532,7 +533,7 @@ export const DeleteResponseSchema: GenMessage<DeleteResponse> = /*@__PURE__*/
   messageDesc(file_trimast_resource_v1_resource, 16);
 
 /**
- * In which form objects are returned.
+ * The form in which objects are returned.
  *
  * @generated from enum trimast.resource.v1.ObjectForm
  */
@@ -556,7 +557,7 @@ export const ObjectForm = {
 } as const;
 
 /**
- * In which form objects are returned.
+ * The form in which objects are returned.
  *
  * @generated from enum trimast.resource.v1.ObjectForm
  */
@@ -593,7 +594,7 @@ export const EventType = {
   DELETED: 3,
 
   /**
-   * No change: all up to resource_version was sent.
+   * Reports that all changes up to resource_version have been sent.
    *
    * @generated from enum value: EVENT_TYPE_BOOKMARK = 4;
    */
@@ -635,14 +636,14 @@ export const PatchType = {
   MERGE: 2,
 
   /**
-   * Kubernetes' own; for built-in kinds.
+   * A strategic merge patch. Only built-in kinds support it.
    *
    * @generated from enum value: PATCH_TYPE_STRATEGIC = 3;
    */
   STRATEGIC: 3,
 
   /**
-   * Server-side apply: the patch is the configuration, and needs a field manager. Creates what is not there.
+   * Server-side apply: the patch is the configuration, and needs a field manager. Creates the object if it is missing.
    *
    * @generated from enum value: PATCH_TYPE_APPLY = 4;
    */
@@ -699,8 +700,8 @@ export const PropagationPolicySchema: GenEnum<PropagationPolicy> = /*@__PURE__*/
   enumDesc(file_trimast_resource_v1_resource, 3);
 
 /**
- * The Kubernetes API for other services, over the same handlers as REST: every resource, with the rights of the caller, who is known by
- * its client certificate (common name: user, organizations: groups).
+ * The Kubernetes API over gRPC, for every resource and with the same handlers and authorization as REST. The client
+ * certificate identifies the caller: its common name is the user, and its organizations are the groups.
  *
  * A failure carries the Kubernetes Status as JSON in the trailing metadata `kubernetes-status-bin`.
  *
@@ -716,7 +717,7 @@ export const ResourceService: GenService<{
     output: typeof GetResponseSchema;
   },
   /**
-   * All objects that match, of one moment, in as many messages as there are pages.
+   * Streams all matching objects at one revision, one page per message.
    *
    * @generated from rpc trimast.resource.v1.ResourceService.List
    */
@@ -726,7 +727,7 @@ export const ResourceService: GenService<{
     output: typeof ListResponseSchema;
   },
   /**
-   * Changes as they happen, until the caller cancels or its deadline passes. A reader that does not keep up is cut off with OUT_OF_RANGE.
+   * Streams changes until the caller cancels or its deadline passes. A caller that falls behind gets OUT_OF_RANGE.
    *
    * @generated from rpc trimast.resource.v1.ResourceService.Watch
    */
@@ -744,7 +745,7 @@ export const ResourceService: GenService<{
     output: typeof CreateResponseSchema;
   },
   /**
-   * Replaces. ABORTED when metadata.resourceVersion is set and stale.
+   * Replaces the object. Fails with ABORTED if metadata.resourceVersion is set and stale.
    *
    * @generated from rpc trimast.resource.v1.ResourceService.Update
    */
