@@ -37,15 +37,15 @@ type owner struct {
 type applyState struct {
 	Object any     `json:"object,omitempty"`
 	Owners []owner `json:"owners,omitempty"`
-	// Fields of a conflict.
+	// The conflicting fields.
 	Conflicts []string `json:"conflicts,omitempty"`
 	Refused   string   `json:"refused,omitempty"`
 }
 
 var types = applyconfigurations.NewTypeConverter(scheme.Scheme)
 
-// apply plays applies and updates of several managers, and tells the state after each. As in the server the live object is a struct, in which much is there that
-// nobody wrote.
+// apply runs the applies and updates of several managers, and returns the state after each. As in the server, the live
+// object is a struct, so it has zero values for fields that no manager set.
 func apply(input json.RawMessage) (any, error) {
 	var asked applyCase
 	if err := json.Unmarshal(input, &asked); err != nil {
@@ -103,7 +103,7 @@ func take(manager *managedfields.FieldManager, asked applyCase, live runtime.Obj
 	return typed(asked, merged)
 }
 
-// typed makes the struct of the kind out of anything that says the same in JSON.
+// typed converts any JSON-equivalent value into the kind's struct.
 func typed(asked applyCase, from any) (runtime.Object, error) {
 	object, err := newObject(asked.APIVersion, asked.Kind)
 	if err != nil {

@@ -1,5 +1,5 @@
-// What the official Go libraries of Kubernetes make of a case: one JSON line in, one JSON line out. Each topic is a file of its own. A refusal is an answer,
-// too: {"error": "…"}.
+// Evaluates cases with the official Kubernetes Go libraries. It reads one JSON line per case and writes one JSON line
+// per result. Each topic has its own file. An error is also a result: {"error": "…"}.
 package main
 
 import (
@@ -9,7 +9,7 @@ import (
 	"os"
 )
 
-// A topic answers one case; what it returns is written as JSON.
+// A topic evaluates one case. Its result is written as JSON.
 type topic func(input json.RawMessage) (any, error)
 
 var topics = map[string]topic{

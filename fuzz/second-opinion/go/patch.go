@@ -46,7 +46,7 @@ func patch(input json.RawMessage) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	// As the server goes on: an object of its kind, in which directives that were left over have no place.
+	// Decode into the kind's struct, as the server does, which drops any leftover directives.
 	return typed, json.Unmarshal(patched, typed)
 }
 

@@ -12,11 +12,11 @@ import (
 
 type protobufCase struct {
 	Object json.RawMessage `json:"object"`
-	// What somebody else made of the object.
+	// The object as Trimast encoded it.
 	Bytes []byte `json:"bytes"`
 }
 
-// protobuf encodes an object, and reads what another encoder made of it: both as JSON, which must say the same.
+// protobuf encodes an object and decodes Trimast's encoding of it. Both are returned as JSON, and must be equal.
 func protobuf(input json.RawMessage) (any, error) {
 	var asked protobufCase
 	if err := json.Unmarshal(input, &asked); err != nil {

@@ -7,7 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 )
 
-// quantity takes two texts.
+// quantity parses two quantities, and formats, compares, adds and subtracts them.
 func quantity(input json.RawMessage) (any, error) {
 	var texts [2]string
 	if err := json.Unmarshal(input, &texts); err != nil {

@@ -12,7 +12,7 @@ type selection struct {
 	Sets     []map[string]string `json:"sets"`
 }
 
-// labelSelector says which sets of labels a selector matches.
+// labelSelector reports which label sets a selector matches.
 func labelSelector(input json.RawMessage) (any, error) {
 	var asked selection
 	if err := json.Unmarshal(input, &asked); err != nil {
@@ -29,7 +29,7 @@ func labelSelector(input json.RawMessage) (any, error) {
 	return matches, nil
 }
 
-// fieldSelector does the same with fields.
+// fieldSelector reports which field sets a selector matches.
 func fieldSelector(input json.RawMessage) (any, error) {
 	var asked selection
 	if err := json.Unmarshal(input, &asked); err != nil {
