@@ -66,7 +66,7 @@ test('the Debian package brings a master and is upgraded below it; removal keeps
 
   const running = await master();
   expect(running).toContain('ActiveState=active');
-  expect(await apt('install', join(out, 'next.deb'))).toContain('what runs goes on as it is');
+  expect(await apt('install', join(out, 'next.deb'))).toContain('running components were not restarted');
   expect(await machine.must('trimast', 'version')).toContain('trimast 1.1');
   // Whatever an upgrade leaves of the version before: the master needs nothing of it.
   await machine.must('mv', '/usr/lib/trimast', '/root/trimast');
@@ -75,7 +75,7 @@ test('the Debian package brings a master and is upgraded below it; removal keeps
   await machine.must('mv', '/root/trimast', '/usr/lib/trimast');
   expect(await master()).toBe(running);
 
-  expect(await apt('remove', 'trimast')).toContain('ending trimast-master');
+  expect(await apt('remove', 'trimast')).toContain('stopping trimast-master');
   expect(await master()).toContain('ActiveState=inactive');
   expect(await machine.must('ls', '/usr/lib')).not.toContain('trimast');
   expect(await machine.must('ls', '/var/lib/trimast/master')).toContain('log');

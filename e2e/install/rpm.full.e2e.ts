@@ -36,7 +36,7 @@ test('an upgrade leaves the master running, and a removal ends it and keeps its 
   await machine.must('trimast', 'init');
   const running = await master();
   expect(running).toContain('ActiveState=active');
-  expect(await install('1.0')).toContain('what runs goes on as it is');
+  expect(await install('1.0')).toContain('running components were not restarted');
   expect(await master()).toBe(running);
   expect(await machine.must('trimast', 'version')).toMatch(/^trimast 1\.0\s/);
   expect(await machine.must('trimast', 'get', 'namespaces')).toContain('kube-system');
