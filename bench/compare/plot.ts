@@ -1,4 +1,7 @@
-/** A section as an SVG image: one panel per figure, one bar per system from zero to its median, and a line over its range. Pure. */
+/**
+ * A section as an SVG image: one panel per figure, one bar per system from zero to its median, and a line over its
+ * range. Pure.
+ */
 import { type Figure, formatNumber, median, type Section } from './figures.ts';
 import { systemsOf } from './report.ts';
 

@@ -1,4 +1,6 @@
-/** Migrations between two API servers in this process. They have no controllers, so volumes are left to `e2e/migrate`. */
+/**
+ * Migrations between two API servers in this process. They have no controllers, so volumes are left to `e2e/migrate`.
+ */
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { Job } from '../api/generated/types/batch-v1.ts';
 import { type KubernetesObject, resources } from '../api/types.ts';

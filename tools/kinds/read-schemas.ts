@@ -83,7 +83,8 @@ function compact(schema: Schema): Schema {
 
 /** A running API server publishes enumerations, but the documents in the source tree lack them. */
 export function addEnums(schemas: Schemas, goSource: string): void {
-  // Go names its functions by the end of the package path: `schema_k8sio_api_core_v1_Pod`, `schema_pkg_apis_meta_v1_Status`.
+  // Go names its functions by the end of the package path: `schema_k8sio_api_core_v1_Pod`,
+  // `schema_pkg_apis_meta_v1_Status`.
   const suffixOf = (name: string) => name.split(/[._]/).slice(-3).join('.');
   const bySuffix = new Map(Object.entries(schemas).map(([name, schema]) => [suffixOf(name), schema]));
   let definition: Schema | undefined;

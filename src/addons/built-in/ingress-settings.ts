@@ -14,8 +14,8 @@ const finishGraceSeconds = 30;
 export const terminationGraceSeconds = acceptGraceSeconds + finishGraceSeconds + 5;
 
 /**
- * The pods of a node that lost power stay in their Services for about ten seconds, and a request to one fails after this
- * time. It is long enough for TCP to resend a lost SYN twice.
+ * The pods of a node that lost power stay in their Services for about ten seconds, and a request to one fails after
+ * this time. It is long enough for TCP to resend a lost SYN twice.
  */
 const dialTimeout = '4s';
 const idleBackendTimeout = '2s';

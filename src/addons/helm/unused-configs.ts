@@ -1,4 +1,7 @@
-/** Warns about a HelmChartConfig without a HelmChart. Its values may be meant to restrict access, and they have no effect. */
+/**
+ * Warns about a HelmChartConfig without a HelmChart. Its values may be meant to restrict access, and they have no
+ * effect.
+ */
 import { keyOf } from '../../client/object-cache.ts';
 import type { ControllerContext } from '../../controllers/runtime/context.ts';
 import { ControlLoop, type Runnable } from '../../controllers/runtime/control-loop.ts';

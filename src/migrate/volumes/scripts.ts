@@ -61,7 +61,9 @@ export const scripts = {
   removeJournal: `if [ -e ${journal} ]; then ${keepingRootTime(`find ${journal} -delete`)}; sync -f .; fi`,
   clear,
   clearOwn: `${accounted}; is_accounted || { echo 'it has files that this migration did not write' >&2; exit 1; }; ${clear}`,
-  /** tar lists each name before it creates the file. `cat` reads the archive's padding, so the sender is not cut off. */
+  /**
+   * tar lists each name before it creates the file. `cat` reads the archive's padding, so the sender is not cut off.
+   */
   unpack: `${tar} --same-owner --same-permissions --delay-directory-restore --warning=no-timestamp -v --quoting-style=literal --index-file=${journal} -xf - && echo ./ >>${journal} && cat >/dev/null && sync -f .`,
   /**
    * Prints a digest of names, types, modes, owners, times and link targets, and then a digest of the contents. Sockets
