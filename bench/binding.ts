@@ -73,7 +73,7 @@ function now(master: Member): Moment {
 }
 
 /** Waits until every pod has its `Scheduled` event. Bindings do not wait for these events. */
-async function allTold(client: ApiClient, signal: AbortSignal): Promise<void> {
+async function waitForEvents(client: ApiClient, signal: AbortSignal): Promise<void> {
   const selection = { resource: resources.events, namespace: 'default', fieldSelector: 'reason=Scheduled' };
   const informer = new Informer({ client, ...selection, logger: silentLogger });
   void informer.run(signal);
@@ -141,7 +141,7 @@ try {
   if (masters > 1) await giveLead(master);
   const last = await allBound.promise;
   clearInterval(sampling);
-  await allTold(client, abort.signal);
+  await waitForEvents(client, abort.signal);
   const told = now(master);
   abort.abort();
   client.close();

@@ -191,7 +191,7 @@ try {
   const state = await signIn(browser, link);
   const address = link.replace(/#.*/, '');
 
-  const openAnew = async (address: string) => {
+  const measureColdLoads = async (address: string) => {
     const opened: { ms: number; bytes: number }[] = [];
     for (let round = 0; round < rounds; round++) {
       const page = await freshPage(browser, state);
@@ -202,8 +202,8 @@ try {
     }
     return { ms: median(opened.map(({ ms }) => ms)), bytes: median(opened.map(({ bytes }) => bytes)) };
   };
-  const plain = await openAnew(await master.ask('plainPage', undefined));
-  const first = await openAnew(address);
+  const plain = await measureColdLoads(await master.ask('plainPage', undefined));
+  const first = await measureColdLoads(address);
 
   const cpuOver = async (ms: number) => {
     const before = await master.ask('cpu', undefined);

@@ -18,8 +18,8 @@ export async function retrying<T>(step: () => Promise<T>, alsoIf?: (error: ApiEr
     try {
       return await step();
     } catch (error) {
-      const mayPass = error instanceof ApiError && (passing.includes(error.reason) || alsoIf?.(error));
-      if (!mayPass || attempt === maxAttempts) throw error;
+      const isTransient = error instanceof ApiError && (passing.includes(error.reason) || alsoIf?.(error));
+      if (!isTransient || attempt === maxAttempts) throw error;
       await delay(backoffMs(attempt, 50, 4_000));
     }
   }

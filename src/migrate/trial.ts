@@ -16,8 +16,8 @@ export async function withTrial(plan: Plan, target: HttpClient): Promise<Plan> {
   const findings = new Findings();
   const attempt = async ({ id, item, object }: Copy) => {
     // Use `default` if the namespace does not exist yet, because the target would reject every object in it.
-    const isMoved = item.namespace !== undefined && !plan.target.get(`namespaces/${item.namespace}`);
-    const namespace = isMoved ? 'default' : item.namespace;
+    const isNamespaceMissing = item.namespace !== undefined && !plan.target.get(`namespaces/${item.namespace}`);
+    const namespace = isNamespaceMissing ? 'default' : item.namespace;
     const onWarning = (text: string) => {
       if (text.includes('unknown field')) findings.add('warning', `The target drops the ${text} of these`, id);
     };

@@ -50,7 +50,7 @@ async function fromOldest<T>(follow: (from: string) => Promise<T> | T): Promise<
 }
 
 /** How long the watch stays open to replay the history. */
-const tellingSeconds = 3;
+const replaySeconds = 3;
 const maxDeleted = 100;
 
 /**
@@ -66,7 +66,7 @@ export async function findDeleted(
 ): Promise<void> {
   const gone = new Map<string, KubernetesObject>();
   await fromOldest(async (resourceVersion) => {
-    const query = { watch: 'true', resourceVersion, timeoutSeconds: String(tellingSeconds) };
+    const query = { watch: 'true', resourceVersion, timeoutSeconds: String(replaySeconds) };
     const path = `${pathOf(kind, namespace)}?${new URLSearchParams(query)}`;
     for await (const { type, object } of await openWatch<KubernetesObject>(path, 'application/json', signal)) {
       const key = keyOf(object.metadata);

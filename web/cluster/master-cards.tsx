@@ -6,7 +6,7 @@ import { formatBytes } from '../text/quantity.ts';
 /** A smaller lag is not shown, because followers are always a few entries behind during writes. */
 const noticeableEntries = 100;
 /** A disk is flagged when less than this share of it is free. */
-const littleRoom = 0.1;
+const lowDiskShare = 0.1;
 
 interface CardsProps {
   readonly masters: readonly DescribedMaster[];
@@ -70,5 +70,5 @@ function memoryAndDisk(machine: NonNullable<DescribedMaster['machine']>): Fact[]
   };
   if (!disk) return [memory];
   const text = `${formatBytes(disk.freeBytes)} free of ${formatBytes(disk.bytes)}`;
-  return [memory, { name: 'Disk', text, ...(disk.freeBytes < littleRoom * disk.bytes && { tone: 'bad' as const }) }];
+  return [memory, { name: 'Disk', text, ...(disk.freeBytes < lowDiskShare * disk.bytes && { tone: 'bad' as const }) }];
 }

@@ -21,7 +21,7 @@ export function earlierChanges(versions: readonly KubernetesObject[]): EarlierCh
 
 /** Returns undefined if only fields that controllers or the server manage have changed. */
 function changeBetween(earlier: KubernetesObject, later: KubernetesObject): EarlierChange | undefined {
-  const [from, to] = [meant(earlier), meant(later)];
+  const [from, to] = [userFields(earlier), userFields(later)];
   if (sameValue(from, to)) return undefined;
   const { managedFields = [] } = later.metadata as { managedFields?: readonly Entry[] };
   const last = managedFields
@@ -37,9 +37,9 @@ interface Entry {
   readonly subresource?: string;
 }
 
-const ofControllers = /^deployment\.kubernetes\.io\//;
+const controllerAnnotation = /^deployment\.kubernetes\.io\//;
 
-function meant(object: KubernetesObject): KubernetesObject {
+function userFields(object: KubernetesObject): KubernetesObject {
   const { metadata, ...rest } = editable(object);
   const {
     resourceVersion: _,
@@ -49,6 +49,6 @@ function meant(object: KubernetesObject): KubernetesObject {
   } = metadata as typeof metadata & {
     generation?: number;
   };
-  const own = Object.entries(annotations).filter(([name]) => !ofControllers.test(name));
+  const own = Object.entries(annotations).filter(([name]) => !controllerAnnotation.test(name));
   return { ...rest, metadata: { ...kept, annotations: Object.fromEntries(own) } };
 }

@@ -13,7 +13,7 @@ import { go, type ListRoute } from '../route.ts';
 import { countOf, plural } from '../text/kind-names.ts';
 
 /** Kinds without a restore button: users do not restore them, and their history is long. */
-const comingAndGoing = new Set([
+const kindsWithoutRestore = new Set([
   'pods',
   'events',
   'nodes',
@@ -57,7 +57,7 @@ export function ListPage({ kind, route }: { kind: Kind; route: ListRoute }) {
           onInput={(event) => go({ ...route, find: event.currentTarget.value }, true)}
         />
         <LabelFilter labels={labels} onChange={(next) => go({ ...route, labels: next }, true)} />
-        {!comingAndGoing.has(kind.id) && <RestoreButton text="Deleted…" kind={kind} namespace={namespace} />}
+        {!kindsWithoutRestore.has(kind.id) && <RestoreButton text="Deleted…" kind={kind} namespace={namespace} />}
         {isPods && <DeletedLogsButton key={namespace} pods={kind} namespace={namespace} />}
       </div>
       <Rows

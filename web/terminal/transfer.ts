@@ -38,7 +38,7 @@ export async function download(
       onProgress(bytes);
     },
   });
-  mustBeWell(await process.ended, 'tar');
+  throwIfFailed(await process.ended, 'tar');
   return { name: `${name || place.pod}.tar`, archive: new Blob(parts, { type: 'application/x-tar' }) };
 }
 
@@ -72,10 +72,10 @@ export async function upload(
     onProgress(bytes);
   }
   if (!isOver) await process.endInput();
-  mustBeWell(await ended, 'a shell');
+  throwIfFailed(await ended, 'a shell');
 }
 
-function mustBeWell({ exitCode, message }: Outcome, program: string): void {
+function throwIfFailed({ exitCode, message }: Outcome, program: string): void {
   if (exitCode === 0) return;
   const isMissing = exitCode === undefined && /executable file not found|no such file or directory/i.test(message);
   throw new Error(isMissing ? `the container image has no ${program.replace(/^a /, '')}` : message);

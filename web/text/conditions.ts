@@ -28,7 +28,7 @@ const sentences: Readonly<Record<string, readonly [yes: string, no: string]>> = 
 };
 
 /** Condition types for which False is the healthy status. */
-const unwelcome =
+const healthyWhenFalse =
   /(Pressure|Unavailable|Failure|FailureTarget|Failed|Suspended|DisruptionTarget|Remaining|Degraded|Stalled|NonStructuralSchema)$/;
 
 /** Conditions for which both statuses are normal. */
@@ -59,6 +59,6 @@ export function describeCondition(
     : known
       ? known[isTrue ? 0 : 1]
       : `${words(type)}: ${isTrue ? 'yes' : 'no'}`;
-  const isGood = isKnown && (neutral.has(`${kind}.${type}`) || isTrue !== unwelcome.test(type));
+  const isGood = isKnown && (neutral.has(`${kind}.${type}`) || isTrue !== healthyWhenFalse.test(type));
   return { text, isGood, detail: message || reason };
 }

@@ -36,7 +36,7 @@ const sections: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Kinds that are hidden because they serve the same objects as another kind. */
-const doubles = new Set(['events.events.k8s.io']);
+const duplicateKinds = new Set(['events.events.k8s.io']);
 
 export interface Section {
   readonly title: string;
@@ -45,7 +45,7 @@ export interface Section {
 
 /** Returns the menu sections: common kinds, then custom resources, then all others. Empty sections are omitted. */
 export function sectionsOf(kinds: readonly Kind[]): Section[] {
-  const placed = new Set([...Object.values(sections).flat(), ...doubles]);
+  const placed = new Set([...Object.values(sections).flat(), ...duplicateKinds]);
   const rest = kinds.filter(({ id }) => !placed.has(id)).sort((a, b) => (a.kind < b.kind ? -1 : 1));
   const isCustom = ({ group }: Kind) => group.includes('.') && !group.endsWith('.k8s.io');
   const all = [
