@@ -1,8 +1,8 @@
 /**
  * Failover of three real masters on slow disks and links:
  *
- *     ./trimast bench availability [--fsync MS] [--rtt MS] [--faults kill,freeze,power-off] [--rounds N] [--steady
- *     MINUTES]
+ *     ./trimast bench availability [--fsync MS] [--rtt MS] [--faults kill,freeze,power-off] [--rounds N]
+ *       [--steady MINUTES]
  *
  * `--fsync` is added to every sync of every master, and `--rtt` to the round trip between masters. A client writes to a
  * follower, whose responses are delayed by half a round trip. The result is the time from the fault until a write that
