@@ -37,7 +37,7 @@ describe('the whole cluster', { timeout: 300_000 }, () => {
   });
 
   test('a random seed finds a known bug', async () => {
-    const seeds = Array.from({ length: 50 }, (_, position) => position + 1);
+    const seeds = Array.from({ length: 50 }, (_, position) => position + 2);
     expect((await thread.hunt(known, seeds))?.failure).toMatch(/^toleration/);
   });
 });

@@ -17,6 +17,8 @@ export interface Scenario {
   readonly faultEveryMs: number;
   /** The chance that a fault strikes just as a user acts. */
   readonly coincidence: number;
+  /** The chance that the leader learns late of a user's action, or of the objects that depend on it. */
+  readonly lateChance: number;
   readonly workloads: readonly string[];
   readonly actions: readonly string[];
   readonly actionEveryMs: number;
@@ -43,5 +45,6 @@ export function drawScenario(prng: Prng): Scenario {
     actionEveryMs: prng.pick([1_500, 4_000]),
     snapshotEveryEntries: prng.pick([150, 10_000, 10_000]),
     isLean: prng.chance(0.9),
+    lateChance: prng.pick([0, 0.3, 0.7]),
   };
 }

@@ -19,13 +19,10 @@ function stop(world: World, master: Master, how: 'kill' | 'powerOff', durationMs
 }
 
 function lateCaches(world: World): string {
-  const { prng, events, nemesis } = world;
+  const { prng, nemesis } = world;
   const master = victimOf(world);
   const late = new Set(Array.from({ length: prng.pick([1, 3, 6]) }, () => prng.pick(cachedResources)));
-  const durationMs = prng.pick([500, 3_000, 8_000, 15_000]);
-  for (const resource of late) master.lateUntilMs.set(resource, events.nowMs + durationMs);
-  nemesis.lasts(durationMs, []);
-  return `${master.name} has late caches for ${durationMs} ms: ${[...late].join(', ')}`;
+  return nemesis.delayCaches(master, late, prng.pick([500, 3_000, 8_000, 15_000]));
 }
 
 export const masterFaults: Readonly<Record<string, Fault>> = {

@@ -1,7 +1,10 @@
 /** Injects the scenario's faults, and remembers who was impaired when. */
+import type { Master } from '../master/master.ts';
 import type { Host } from '../runtime/host.ts';
 import type { World } from '../world.ts';
 import { faults } from './index.ts';
+
+const dependentResources = ['pods', 'replicasets', 'persistentvolumeclaims', 'configmaps', 'widgets'];
 
 type Link = readonly [Host, Host];
 
@@ -30,6 +33,23 @@ export class Nemesis {
   userActs(): void {
     const { events, prng, scenario } = this.#world;
     if (prng.chance(scenario.coincidence)) events.at(prng.pick([0, 0, 15, 50]), () => this.#strike());
+  }
+
+  /** A user is about to write an object of this resource. Controllers must cope with either side of it being late. */
+  userWrites(resource: string): void {
+    const world = this.#world;
+    const { prng } = world;
+    if (!world.isStormy || !prng.chance(world.scenario.lateChance)) return;
+    const leader = world.masters.find(({ isLeader }) => isLeader);
+    const late = prng.chance(0.5) ? [resource] : dependentResources.filter((other) => other !== resource);
+    if (leader) this.#record(this.delayCaches(leader, late, prng.pick([200, 1_000, 4_000])));
+  }
+
+  /** Returns a line for the trace. */
+  delayCaches(master: Master, resources: Iterable<string>, durationMs: number): string {
+    for (const resource of resources) master.lateUntilMs.set(resource, this.#world.events.nowMs + durationMs);
+    this.lasts(durationMs, []);
+    return `${master.name} has late caches for ${durationMs} ms: ${[...resources].join(', ')}`;
   }
 
   /** Runs `end` when a fault that begins now is over. `victims` are impaired until then. */
@@ -66,8 +86,11 @@ export class Nemesis {
   #strike(): void {
     const world = this.#world;
     const done = world.isStormy ? faults[world.prng.pick(world.scenario.faults)]!(world) : undefined;
-    if (done === undefined) return;
+    if (done !== undefined) this.#record(done);
+  }
+
+  #record(fault: string): void {
     this.strikes++;
-    world.note(() => `FAULT ${done}`);
+    this.#world.note(() => `FAULT ${fault}`);
   }
 }

@@ -28,6 +28,7 @@ function onOne(
       .filter(([, objects]) => objects.length > 0);
     if (groups.length === 0) return create(users);
     const [kind, objects] = prng.pick(groups);
+    users.world.nemesis.userWrites(kind.resource);
     return act(users, [kind, prng.pick(objects)]);
   };
 }

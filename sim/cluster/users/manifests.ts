@@ -108,7 +108,7 @@ export const workloads: Readonly<Record<string, (prng: Prng) => readonly Manifes
   ],
   agent: () => [workload(resources.daemonSets, 'agent', {})],
   batch(prng) {
-    const pod = template('batch', { command: ['sleep', String(prng.pick([2, 12]))] }, { restartPolicy: 'Never' });
+    const pod = template('batch', { command: ['sleep', String(prng.pick([2, 12, 25]))] }, { restartPolicy: 'Never' });
     const spec = { completions: 4, parallelism: 2, backoffLimit: 2, template: pod };
     return [[resources.jobs, { metadata: { name: 'batch' }, spec }]];
   },
