@@ -1,5 +1,5 @@
 /** One readable line for each committed write. */
-import type { KubernetesObject } from '../../src/api/types.ts';
+import type { TypedObject } from '../../src/api/types.ts';
 import type { Change } from './history.ts';
 import { describe, readinessOf, startsDeletion } from './objects.ts';
 
@@ -16,7 +16,7 @@ interface Parts {
   readonly status?: Record<string, unknown>;
 }
 
-function factsOf(object: KubernetesObject | undefined): Record<string, unknown> {
+function factsOf(object: TypedObject | undefined): Record<string, unknown> {
   const { spec, status } = (object ?? {}) as Parts;
   const { ownerReferences, finalizers } = object?.metadata ?? {};
   const { phase, reason, attached, volumesInUse, disruptionsAllowed, disruptedPods } = status ?? {};

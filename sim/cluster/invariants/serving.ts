@@ -9,7 +9,7 @@ import type { World } from '../world.ts';
 
 const maxStaleSeconds = 10;
 const maxDeadSeconds = 8;
-const watched = [resources.pods, resources.leases];
+const watched: readonly GroupVersionResource[] = [resources.pods, resources.leases];
 
 export class Watches {
   readonly #world: World;
