@@ -5,7 +5,7 @@ import { forbidden } from '../errors.ts';
 import { isAbout, objectOf } from './scope.ts';
 import type { AdmissionPlugin, AdmissionRequest } from './types.ts';
 
-/** Every node builds these images itself: there is no registry to pull them from. */
+/** The prefix of images that every node builds locally. No registry serves them. */
 const builtInPrefix = 'trimast.local/';
 
 interface Container {
@@ -29,7 +29,7 @@ export const alwaysPullImages: AdmissionPlugin = {
     for (const container of newContainers(request)) container.imagePullPolicy = 'Always';
     for (const source of newImageVolumes(request)) source.pullPolicy = 'Always';
   },
-  // A webhook may have changed the pod since.
+  // Checks again, because a webhook may have changed the pod after the mutation.
   validate(request) {
     const image =
       newContainers(request).find(({ imagePullPolicy }) => imagePullPolicy !== 'Always')?.image ??
@@ -39,7 +39,10 @@ export const alwaysPullImages: AdmissionPlugin = {
   },
 };
 
-/** An update can change a container's image but not its pull policy, so it must not bring a new image to a lax one. */
+/**
+ * An update can change a container's image but not its pull policy, so a new image is rejected unless the policy is
+ * Always.
+ */
 export const alwaysPullChangedImages: AdmissionPlugin = {
   name: 'AlwaysPullImages',
   handles: (scope) => isAbout(scope, resources.pods) && scope.subresource === undefined && scope.operation === 'UPDATE',

@@ -1,4 +1,7 @@
-/** Who may approve and sign for a signer, and whom no signer of client certificates may name (Kubernetes, "CertificateApproval", "-Signing", "-SubjectRestriction"). */
+/**
+ * Kubernetes' CertificateApproval, CertificateSigning and CertificateSubjectRestriction plugins: they restrict which
+ * users may approve and sign for a signer, and which subjects a request may name.
+ */
 
 import type { CertificateSigningRequest } from '../../api/generated/types/certificates-v1.ts';
 import { forbidden } from '../errors.ts';
@@ -10,9 +13,9 @@ import type { AdmissionPlugin, AdmissionRequest } from './types.ts';
 
 const requests = { group: 'certificates.k8s.io', resource: 'certificatesigningrequests' };
 const clientSigner = 'kubernetes.io/kube-apiserver-client';
-/** Those that sign with the cluster CA. */
+/** The signers that use the cluster CA. */
 const clusterSigners = new Set([clientSigner, `${clientSigner}-kubelet`, 'kubernetes.io/kubelet-serving']);
-/** How pods name the API. */
+/** Matches the DNS names by which pods reach the API server. */
 const apiName = /^(kubernetes|\*)\.default(\.svc(\.|$)|$)/i;
 
 export function certificateApproval(authorizer: Authorizer): AdmissionPlugin {
@@ -48,7 +51,8 @@ export const certificateSubjectRestriction: AdmissionPlugin = {
     const { commonNames, organizations, dnsNames } = await requestedSubject(request);
     if (signerName === clientSigner && organizations.includes(identities.mastersGroup))
       throw refuse(`${identities.mastersGroup} group`);
-    // These open Raft, the etcd API and the agents without RBAC, so an approver must not be able to grant them.
+    // These identities reach Raft, the etcd API and the agents without RBAC, so an approver must not be able to grant
+    // them.
     const group = organizations.find(isTrimastName);
     if (group !== undefined) throw refuse(`${group} group`);
     const name = commonNames.find(isTrimastName) ?? dnsNames.find((one) => apiName.test(one));
@@ -65,7 +69,7 @@ function statusOf(object: AdmissionRequest['object']) {
 }
 
 async function checkSigner(authorizer: Authorizer, request: AdmissionRequest, verb: 'approve' | 'sign'): Promise<void> {
-  // What the requester claims now must not open a way.
+  // Uses the stored signer name, so that a client cannot gain access by changing it in this request.
   const { signerName } = (request.oldObject as unknown as CertificateSigningRequest).spec;
   if (await mayUseSigner(authorizer, request.user, verb, signerName)) return;
   const why = `user not permitted to ${verb} requests with signerName ${JSON.stringify(signerName)}`;

@@ -1,4 +1,4 @@
-/** Runs plugins in order. Which of them a request concerns is found out once per kind, operation and subresource. */
+/** Runs admission plugins in order. The list of applicable plugins is cached per kind, operation and subresource. */
 import type { ResourceDefinition } from '../../api/definition.ts';
 import { admissionDurations } from '../metrics/admission-metrics.ts';
 import type { AdmissionChain, AdmissionPlugin, AdmissionRequest, AdmissionScope, AdmissionStep } from './types.ts';
@@ -53,7 +53,7 @@ function makePlan(plugins: readonly AdmissionPlugin[], scope: AdmissionScope): P
   };
 }
 
-/** One look at the clock after each step: there are a dozen with every write, and most take no time. */
+/** Reads the clock only once per step, because each write runs about a dozen steps and most are very short. */
 function runSteps(steps: readonly TimedStep[], request: AdmissionRequest): void | Promise<void> {
   let sinceMs = performance.now();
   for (let index = 0; index < steps.length; index++) {

@@ -1,4 +1,4 @@
-/** What somebody has made of a request's object, in the version that they saw it in, becomes that object. */
+/** Writes the result of a webhook or mutating policy back into the request, converting it to the request's version. */
 import { isDeepStrictEqual } from 'node:util';
 import { decodeValue } from '../../api/codec/body.ts';
 import type { ResourceDefinition } from '../../api/definition.ts';
@@ -10,7 +10,11 @@ import { converted } from './matching/versions.ts';
 import { replaceContents } from './replace-contents.ts';
 import type { AdmissionRequest } from './types.ts';
 
-/** An object of its kind again. @throws ApiError BadRequest for what is none; `Strict`: also for fields that the kind does not have, which are dropped otherwise */
+/**
+ * Decodes a mutated object against its schema. Unknown fields are dropped, or rejected with `Strict`.
+ *
+ * @throws ApiError BadRequest if the value is not a valid object of the kind
+ */
 export function decodeChanged(
   schemas: SchemaSet,
   { kind }: AdmissionRequest,
@@ -24,7 +28,11 @@ export function decodeChanged(
   return decodeValue(schemas, { ...own, schema }, { value, duplicates: [] }, { fieldValidation });
 }
 
-/** True when that changes anything. @throws ApiError where a conversion fails */
+/**
+ * Replaces the request's object with `changed`, and returns whether they differed.
+ *
+ * @throws ApiError if a conversion fails
+ */
 export async function putBack(
   { object, definition, kind }: AdmissionRequest,
   as: ResourceDefinition,

@@ -31,7 +31,7 @@ async function accessErrors(authorizer: Authorizer, request: AdmissionRequest): 
   const status = objectOf<ResourceClaim>(request).status ?? {};
   const old = (request.oldObject as unknown as ResourceClaim).status ?? {};
   const verb = request.isPatch ? 'patch' : 'update';
-  /** Undefined if one of the verbs is allowed. */
+  /** Returns the denial message, or undefined if any of the verbs is allowed. */
   const refusal = async (verbs: readonly string[], subresource: string, namespace?: string, name?: string) => {
     let first: string | undefined;
     for (const one of verbs) {
@@ -48,7 +48,7 @@ async function accessErrors(authorizer: Authorizer, request: AdmissionRequest): 
     const needs = `changing status.allocation or status.reservedFor requires resource="resourceclaims/binding", verb="${verb}" permission`;
     if (why) errors.push(fieldForbidden('status.allocation', `${needs}: ${why}`));
   }
-  // Deallocation drops the devices' statuses, whoever does it.
+  // Any user who may deallocate may also drop the device statuses.
   if (!status.allocation) return errors;
   const prefixes = runsOnNodeOf(user, status.allocation) ? ['associated-node', 'arbitrary-node'] : ['arbitrary-node'];
   const verbs = prefixes.map((prefix) => `${prefix}:${verb}`);
@@ -66,7 +66,7 @@ function changedDrivers(status: ResourceClaimStatus, old: ResourceClaimStatus): 
   return [...new Set([...onlyIn(status, old), ...onlyIn(old, status)].map(({ driver }) => driver))].sort();
 }
 
-/** The user is a pod's service account, and the allocation selects exactly that pod's node. */
+/** Whether the user is a pod's service account and the allocation selects exactly that pod's node. */
 function runsOnNodeOf({ name, extra }: UserInfo, { nodeSelector }: AllocationResult): boolean {
   const values = extra?.[nodeNameExtra];
   if (!name.startsWith('system:serviceaccount:') || values?.length !== 1) return false;

@@ -78,7 +78,7 @@ export const admissionFields = {
   },
 } satisfies FieldsOf<AdmissionConfig>;
 
-/** The defaults as the labels that a namespace would need for them. */
+/** Returns the namespace labels that are equivalent to the configured defaults. */
 export function defaultLabels(config: PodSecurityConfig): Readonly<Record<string, string>> {
   const labels: Record<string, string> = {};
   for (const mode of ['enforce', 'audit', 'warn'] as const) {
@@ -89,7 +89,11 @@ export function defaultLabels(config: PodSecurityConfig): Readonly<Record<string
   return labels;
 }
 
-/** @throws Error for what the types of the fields cannot express */
+/**
+ * Checks the constraints that the field types cannot express.
+ *
+ * @throws Error
+ */
 export function checkAdmissionConfig({ podSecurity = {} }: AdmissionConfig): void {
   const [error] = policyOf(defaultLabels({ version: podSecurity.version })).errors;
   if (error)

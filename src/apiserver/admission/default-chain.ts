@@ -1,4 +1,4 @@
-/** The admission plugins that are on, in upstream's order. Each says itself whether it completes, judges, or both. */
+/** The enabled admission plugins, in the same order as in Kubernetes. A plugin may mutate, validate, or both. */
 
 import type { OptionalKinds } from '../../api/registry.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -42,13 +42,13 @@ export interface DefaultAdmissionOptions extends WebhookOptions, OptionalKinds {
   readonly clock: Clock;
   readonly config?: AdmissionConfig | undefined;
   readonly upgrade?: UpgradeState | undefined;
-  /** Judge after all built-in ones. */
+  /** Additional plugins. They run after the built-in ones, but before policies, webhooks and quota. */
   readonly others: readonly AdmissionPlugin[];
 }
 
 export function defaultAdmission(options: DefaultAdmissionOptions): readonly AdmissionPlugin[] {
   const { store, others, clock, authorizer, upgrade, config = {} } = options;
-  // An older master ignores the policies unless it serves their v1beta1, and all masters must admit alike.
+  // An older master ignores mutating policies unless it serves their v1beta1, and all masters must admit identically.
   const appliesPolicies = () => options.mutatingAdmissionPolicies === true || upgrade?.isFinished() !== false;
   return [
     namespaceLifecycle,
@@ -81,11 +81,11 @@ export function defaultAdmission(options: DefaultAdmissionOptions): readonly Adm
     ...others,
     mutatingPolicies(options, appliesPolicies),
     mutatingWebhooks(options),
-    // After everything that mutates.
+    // Must run after every mutating plugin.
     ...(upgrade ? [unfinishedUpgrade(upgrade, options)] : []),
     validatingPolicies(options),
     validatingWebhooks(options),
-    // Last: what is refused for another reason must not be charged.
+    // Quota runs last, so that a request that another plugin rejects is not charged.
     resourceQuota(store, clock),
   ];
 }

@@ -1,4 +1,7 @@
-/** The class that claims and Ingresses get when they name none: the one that is marked as default, the newest if there are several. */
+/**
+ * Sets the default class on claims and Ingresses that name none. If several classes are marked as default, the newest
+ * is used.
+ */
 import type { PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
 import type { Ingress } from '../../api/generated/types/networking-v1.ts';
 import { defaultOf, defaultStorageClassOf } from '../../api/meta/default-class.ts';

@@ -1,6 +1,6 @@
 /**
- * Pods stay for five minutes on a node that is not ready or not reachable, unless they say otherwise. On updates too: a client that
- * replaces the whole list does not mean to take these away, and validation would not let it.
+ * Adds default tolerations, so that pods stay for five minutes on a node that is not ready or unreachable. It also runs
+ * on updates, because validation would reject a replaced list that omits them.
  */
 import type { Pod, Toleration } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';

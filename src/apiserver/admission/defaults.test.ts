@@ -1,4 +1,4 @@
-/** The smaller plugins: what they add to new objects, and what they refuse. */
+/** Tests the defaults and rejections of the smaller admission plugins. */
 import { expect, test } from 'vitest';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { type KubernetesObject, resources } from '../../api/types.ts';

@@ -1,4 +1,7 @@
-/** Kubernetes' "DenyServiceExternalIPs": whoever sets `externalIPs` can intercept the cluster's traffic to any address. */
+/**
+ * Kubernetes' "DenyServiceExternalIPs": a user who can set `externalIPs` can intercept the cluster's traffic to any
+ * address.
+ */
 import type { Service } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
 import { forbidden } from '../errors.ts';

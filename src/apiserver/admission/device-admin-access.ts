@@ -14,7 +14,7 @@ const adminLabel = 'resource.kubernetes.io/admin-access';
 export function deviceAdminAccess(store: Pick<Store, 'get'>): AdmissionPlugin {
   return {
     name: 'DeviceAdminAccess',
-    // Specs are immutable.
+    // Specs are immutable, so only creations and status updates need the check.
     handles: (scope) =>
       (isAbout(scope, claims) || isAbout(scope, templates)) &&
       (scope.operation === 'CREATE' || scope.subresource === 'status'),

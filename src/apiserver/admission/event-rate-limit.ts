@@ -9,7 +9,7 @@ import type { AdmissionPlugin, AdmissionRequest } from './types.ts';
 const defaultCacheSize = 4_096;
 const retryAfterSeconds = 1;
 
-/** The fields of both Event APIs that say who reports about what. */
+/** The fields of both Event APIs that identify the reporter and the object. */
 interface EventOrigin {
   readonly source?: object;
   readonly deprecatedSource?: object;
@@ -25,7 +25,8 @@ export function eventRateLimit(limits: readonly EventRateLimit[], clock: Pick<Cl
       resource === 'events' && ['', 'events.k8s.io'].includes(group) && ['CREATE', 'UPDATE'].includes(operation),
     validate(request) {
       if (request.dryRun) return;
-      // The first refusal ends it: one namespace's flood does not use up the budgets that are listed after its own.
+      // Stops at the first rejection, so that a flood in one namespace does not use up the budgets listed after that
+      // limit.
       for (const { type, take } of limiters) {
         const key = keyOf(type, request);
         if (!take(key, clock.nowMs()))
@@ -35,7 +36,7 @@ export function eventRateLimit(limits: readonly EventRateLimit[], clock: Pick<Cl
   };
 }
 
-/** Returns what takes one token from the bucket of a key. The least recently used buckets are forgotten. */
+/** Returns a function that takes one token from a key's bucket. The least recently used buckets are evicted. */
 function buckets({
   qps,
   burst,
@@ -58,7 +59,7 @@ function keyOf(type: EventRateLimit['type'], request: AdmissionRequest): string 
   if (type === 'User') return request.user.name;
   const event = objectOf<EventOrigin>(request);
   const { kind, namespace, name, uid } = event.involvedObject ?? event.regarding ?? {};
-  // The client chooses these texts, and their length.
+  // The key is hashed because the client controls these strings and their length.
   const origin = JSON.stringify([event.source ?? event.deprecatedSource, kind, namespace, name, uid]);
   return createHash('sha256').update(origin).digest('hex').slice(0, 16);
 }

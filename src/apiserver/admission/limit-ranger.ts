@@ -1,6 +1,6 @@
 /**
- * LimitRanges of a namespace (Kubernetes, "LimitRanger"): new pods are given the default requests and limits of their containers, and must
- * keep within the bounds; so must new claims. What this replica knows of LimitRanges decides, which may be a moment behind.
+ * Kubernetes' "LimitRanger": sets default container requests and limits on new pods, and checks pods and claims against
+ * the namespace's bounds. It reads LimitRanges from this replica, which may lag slightly.
  */
 
 import type { Quantity } from '../../api/generated/types/apimachinery.ts';
@@ -65,7 +65,7 @@ function isResize(scope: AdmissionScope): boolean {
   return isAbout(scope, resources.pods) && scope.operation === 'UPDATE' && scope.subresource === 'resize';
 }
 
-/** In place. The annotation tells what was set, as upstream's. */
+/** Sets the defaults in place and lists them in an annotation, as Kubernetes does. */
 function complete(pod: Pod, items: readonly LimitRangeItem[]): void {
   const forContainers = items.filter(({ type }) => type === 'Container');
   const requests: Amounts = Object.assign({}, ...forContainers.map((item) => item.defaultRequest));
@@ -99,7 +99,7 @@ function podViolations(pod: Pod, items: readonly LimitRangeItem[]): string[] {
   });
 }
 
-/** Only what is requested counts: claims have no defaults, and their limits mean nothing. */
+/** Only requests are checked: claims have no defaults, and their limits have no effect. */
 function claimViolations(claim: PersistentVolumeClaim, items: readonly LimitRangeItem[]): string[] {
   const requests = amountsOf(claim.spec?.resources?.requests);
   return items
@@ -114,12 +114,12 @@ function resourcesOf({ resources }: Container): Resources {
   return { requests: amountsOf(resources?.requests), limits: amountsOf(resources?.limits) };
 }
 
-/** Decoding has made every quantity a text, in canonical form. */
+/** Decoding has already converted every quantity to its canonical string. */
 function amountsOf(quantities: Readonly<Record<string, Quantity>> | undefined): Amounts {
   return (quantities ?? {}) as Amounts;
 }
 
-/** Of the containers or the pod as a whole, as quotas count it, but without the overhead. */
+/** Returns the pod's total as quotas count it, but without the overhead. */
 function total({ spec }: Pod, field: keyof Resources): Amounts {
   const { containers = [], initContainers, resources } = spec ?? {};
   return formatAmounts(podAmounts({ spec: { containers, initContainers, resources } }, field));
@@ -139,7 +139,7 @@ function violations(item: LimitRangeItem, { requests, limits }: Resources): stri
   ];
 }
 
-/** `must` has to be given and keep the bound; `other`, if given. */
+/** The amounts in `must` are required and must satisfy the bound. Those in `other` are checked only if present. */
 function bounds(item: LimitRangeItem, bound: 'min' | 'max', other: Amounts, must: [string, Amounts]): string[] {
   const [name, amounts] = must;
   const otherName = name === 'request' ? 'limit' : 'request';

@@ -5,7 +5,10 @@ const annotation = 'kubernetes.io/enforce-mountable-secrets';
 /** What Go's ParseBool reads as true. */
 const truths = new Set(['1', 't', 'T', 'true', 'True', 'TRUE']);
 
-/** Why the account forbids the pod; undefined if it does not. As in Kubernetes, projected volumes are not limited. */
+/**
+ * Returns why the account forbids the pod, or undefined if it allows it. As in Kubernetes, projected volumes are not
+ * checked.
+ */
 export function unlistedSecret(spec: PodSpec, account: ServiceAccount): string | undefined {
   if (!truths.has(account.metadata?.annotations?.[annotation] ?? '')) return undefined;
   const containers = [...(spec.initContainers ?? []), ...spec.containers, ...(spec.ephemeralContainers ?? [])];

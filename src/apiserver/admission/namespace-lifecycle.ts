@@ -1,4 +1,6 @@
-/** Keeps the namespaces that a cluster cannot do without. Existence and termination are checked where an object is created. */
+/**
+ * Prevents deletion of the system namespaces. The create path checks that a namespace exists and is not terminating.
+ */
 
 import { resources } from '../../api/types.ts';
 import { forbidden } from '../errors.ts';

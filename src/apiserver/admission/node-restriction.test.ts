@@ -1,4 +1,4 @@
-/** The rules of Kubernetes' NodeRestriction, and those for our own kinds, as node n1 meets them. */
+/** Tests the rules of Kubernetes' NodeRestriction, and those for Trimast's own kinds, with requests from node n1. */
 import { beforeAll, describe, expect, test } from 'vitest';
 import { logPipelineDefinition } from '../../api/log-pipelines/definition.ts';
 import { logPipelines } from '../../api/log-pipelines/types.ts';
@@ -168,7 +168,7 @@ test('a node reports only on pipelines that it runs, and only for itself', async
   const create = (name: string) =>
     add(logPipelines, 'LogPipeline', { namespace: name, name: 'p' }, { spec: { output: { type: 'stdout' } } });
   await Promise.all(['default', 'other', 'kube-system'].map(create));
-  // Its mirror pod there does not count.
+  // The node's mirror pod in that namespace grants no access.
   await expect(node.get(logPipelines, { namespace: 'other', name: 'p' })).rejects.toThrow('no relationship');
   await node.get(logPipelines, { namespace: 'kube-system', name: 'p' });
   const write = async (as: ApiClient, status: object) =>

@@ -1,6 +1,6 @@
 /**
- * What an agent writes must be its own (Kubernetes, "NodeRestriction"). The authorizer has checked path and verb; the
- * rules in `node-rules/` check the object.
+ * Kubernetes' "NodeRestriction": an agent may write only its own node's objects. The authorizer has checked the path
+ * and verb; the rules in `node-rules/` check the object.
  */
 import { logPipelines } from '../../api/log-pipelines/types.ts';
 import type { Store } from '../../store/types.ts';

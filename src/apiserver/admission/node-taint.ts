@@ -1,4 +1,7 @@
-/** New Nodes are not ready until somebody has seen that they are (Kubernetes, "TaintNodesByCondition"): nothing is scheduled on them too early. */
+/**
+ * Kubernetes' "TaintNodesByCondition": taints each new Node as not ready, so that no pod is scheduled there before the
+ * node reports that it is ready.
+ */
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
 import { concerns, objectOf } from './scope.ts';

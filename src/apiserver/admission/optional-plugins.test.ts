@@ -13,7 +13,7 @@ const within = (name: string, object: KubernetesObject) => ({
 });
 const podWith = (name: string, spec: object) => ({ ...pod(name), spec: { ...(pod(name).spec as object), ...spec } });
 
-/** `before` writes without the plugins, as before they were turned on. */
+/** The client `before` writes without the plugins, to create objects that predate them. */
 async function clients(admissionConfig: AdmissionConfig) {
   const { store, client: before } = await createTestApi();
   const time = { ms: 1_700_000_000_000 };

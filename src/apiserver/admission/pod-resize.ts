@@ -1,6 +1,6 @@
 /**
- * Refuses a resize that the pod's node can never carry out, because it is too small or its agent lacks the feature
- * (Kubernetes, "PodResizeValidator" and "NodeDeclaredFeatureValidator").
+ * Rejects a resize that the pod's node can never perform, because it is too small or its agent lacks the feature
+ * (Kubernetes' "PodResizeValidator" and "NodeDeclaredFeatureValidator").
  */
 import type { Node, Pod, PodSpec } from '../../api/generated/types/core-v1.ts';
 import { compareQuantities, milliValue, parseQuantity, unitValue } from '../../api/meta/quantity.ts';
@@ -13,7 +13,7 @@ import { findStored, same } from './node-rules/rule.ts';
 import { isAbout, objectOf } from './scope.ts';
 import type { AdmissionPlugin } from './types.ts';
 
-/** What each declared feature lets a resize change. */
+/** For each declared node feature, the part of the spec that a resize can change only with that feature. */
 const resizedBy: Readonly<Record<string, (spec: PodSpec) => unknown>> = {
   InPlacePodLevelResourcesVerticalScaling: (spec) => spec.resources,
   InPlacePodVerticalScalingInitContainers: (spec) =>

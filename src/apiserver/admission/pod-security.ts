@@ -1,6 +1,6 @@
 /**
- * The Pod Security Standards that a namespace asks for by its labels (Kubernetes, "PodSecurity"): pods that violate what is enforced are refused; workloads,
- * whose pods would be, only hear of it.
+ * Kubernetes' "PodSecurity": applies the Pod Security Standards that a namespace's labels select. Pods that violate the
+ * enforced level are rejected. Workloads with a violating template only get a warning.
  */
 
 import type { Pod, PodSpec, PodTemplateSpec } from '../../api/generated/types/core-v1.ts';
@@ -25,7 +25,7 @@ import { objectsOf } from './stored-objects.ts';
 import type { AdmissionPlugin, AdmissionRequest, AdmissionScope } from './types.ts';
 
 const annotationDomain = 'pod-security.kubernetes.io';
-/** Of a namespace that becomes stricter. */
+/** The maximum number of existing pods that are checked when a namespace's level is tightened. */
 const maxExistingPods = 3_000;
 const ignoredSubresources = new Set(['exec', 'attach', 'binding', 'eviction', 'log', 'portforward', 'proxy', 'status']);
 const namespaces = resources.namespaces;
@@ -33,7 +33,7 @@ const namespaces = resources.namespaces;
 type Labels = Readonly<Record<string, string>> | undefined;
 type Template = { readonly metadata?: ObjectMeta | undefined; readonly spec?: PodSpec | undefined };
 
-/** Where each kind keeps what its pods are made of. */
+/** Finds the pod template of each workload kind. */
 const templates: Readonly<Record<string, (object: KubernetesObject) => Template | undefined>> = {
   '/replicationcontrollers': inSpec,
   '/podtemplates': (object) => (object as { template?: PodTemplateSpec }).template,
@@ -134,7 +134,7 @@ function judge(request: AdmissionRequest, policy: PodSecurityPolicy, pod: Templa
   }
 }
 
-/** Nothing else that is judged can change in a pod. */
+/** Whether an update changes an image. The other fields that Pod Security checks are immutable. */
 function isSignificant({ spec }: Pod, { spec: old }: Pod): boolean {
   const images = (list: readonly { readonly name: string; readonly image?: string | undefined }[] = []) =>
     list.map(({ image }) => image);
@@ -146,7 +146,10 @@ function isSignificant({ spec }: Pod, { spec: old }: Pod): boolean {
   );
 }
 
-/** Labels must be readable; who makes a namespace stricter hears which of its pods would not be let in any more. */
+/**
+ * Rejects malformed Pod Security labels. If the enforced level is tightened, warns about the existing pods that violate
+ * it.
+ */
 function judgeNamespace(
   store: Pick<Store, 'range'>,
   request: AdmissionRequest,

@@ -1,6 +1,6 @@
 /**
- * Priority of pods (Kubernetes, "Priority" admission): by the PriorityClass that they name, or the one that is the default for all, else 0. What
- * this replica knows of PriorityClasses decides, which may be a moment behind.
+ * Kubernetes' "Priority": sets a pod's priority from its PriorityClass, else from the global default, else to 0. It
+ * reads PriorityClasses from this replica, which may lag slightly.
  */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import type { PriorityClass } from '../../api/generated/types/scheduling-v1.ts';
@@ -13,7 +13,7 @@ import type { AdmissionPlugin } from './types.ts';
 
 const priorityClasses = { group: 'scheduling.k8s.io', resource: 'priorityclasses' };
 
-/** Every cluster has them; until their objects are there, and should somebody delete them, they count all the same. */
+/** The built-in classes. They apply even if their objects have not been created yet or were deleted. */
 export const systemClasses: readonly PriorityClass[] = [
   {
     metadata: { name: 'system-node-critical' },
@@ -68,7 +68,7 @@ export function priority(store: Pick<Store, 'range'>): AdmissionPlugin {
   };
 }
 
-/** Of several defaults the lowest counts, as upstream. */
+/** If several classes are marked as default, the one with the lowest value is used, as in Kubernetes. */
 function choose(classes: readonly PriorityClass[], name: string | undefined): PriorityClass | undefined {
   if (name) return classes.find(({ metadata }) => metadata?.name === name);
   return classes.filter(({ globalDefault }) => globalDefault).sort((a, b) => a.value - b.value)[0];

@@ -1,6 +1,6 @@
 /**
- * Who completes an object may be asked once more: once anything has changed it, those that want that and had been asked before the change. Webhooks and policies
- * keep account of it each for themselves; the chain makes the second round.
+ * Tracks reinvocation. A mutating webhook or policy with `IfNeeded` runs once more if the object changed after its
+ * call. The webhook and policy plugins each keep their own record, and the chain runs the second round.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { KubernetesObject } from '../../api/types.ts';
@@ -9,15 +9,15 @@ import type { AdmissionRequest } from './types.ts';
 interface Account {
   readonly asked: Set<string>;
   readonly again: Set<string>;
-  /** What the last one left behind. */
+  /** The object at the end of this plugin's previous round. */
   output?: KubernetesObject | undefined;
 }
 
-/** Of one plugin. */
+/** The reinvocation state of one plugin. */
 export class Reinvocations {
   readonly #accounts = new WeakMap<AdmissionRequest, Account>();
 
-  /** At the beginning of each round in which somebody may be asked. */
+  /** Called at the start of each round in which the plugin has a webhook or policy to run. */
   enter(request: AdmissionRequest): Round {
     const account = this.#accounts.get(request) ?? { asked: new Set(), again: new Set() };
     this.#accounts.set(request, account);
@@ -28,7 +28,7 @@ export class Reinvocations {
 export class Round {
   readonly #request: AdmissionRequest;
   readonly #account: Account;
-  /** Of the chain, from 0 on. */
+  /** The round of the admission chain, starting at 0. */
   readonly index: 0 | 1;
 
   constructor(request: AdmissionRequest, account: Account) {
@@ -43,7 +43,7 @@ export class Round {
     return this.index === 0 || this.#account.again.has(id);
   }
 
-  /** `wantsMore`: to be asked again when others change the object after it. */
+  /** Records a call. `wantsMore` requests a reinvocation if the object changes afterwards. */
   asked(id: string, { changed, wantsMore }: { readonly changed: boolean; readonly wantsMore: boolean }): void {
     if (changed) {
       this.#askAgain();

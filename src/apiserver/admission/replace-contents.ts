@@ -1,6 +1,6 @@
 import type { KubernetesObject } from '../../api/types.ts';
 
-/** Makes `target` what `source` is, in place; whoever holds it sees the change. */
+/** Replaces the contents of `target` in place, so that every holder of the reference sees the change. */
 export function replaceContents(target: KubernetesObject, source: KubernetesObject): void {
   if (target === source) return;
   for (const field of Object.keys(target)) delete target[field];

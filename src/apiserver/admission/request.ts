@@ -1,4 +1,4 @@
-/** What a request of the generic path tells admission. */
+/** Builds an admission request from the context of an API request. */
 import type { RequestContext } from '../types.ts';
 import type { AdmissionRequest } from './types.ts';
 

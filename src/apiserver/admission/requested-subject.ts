@@ -1,4 +1,4 @@
-/** What a CertificateSigningRequest asks to be named in its certificate. */
+/** The names that a CertificateSigningRequest requests for its certificate. */
 import type { CertificateSigningRequest } from '../../api/generated/types/certificates-v1.ts';
 import { forbidden } from '../errors.ts';
 import { objectOf } from './scope.ts';
@@ -12,7 +12,7 @@ export interface RequestedSubject {
 
 /** @throws ApiError Forbidden if the request cannot be parsed */
 export async function requestedSubject(request: AdmissionRequest): Promise<RequestedSubject> {
-  // Large, and seldom needed.
+  // Imported lazily, because the library is large and rarely needed.
   await import('reflect-metadata');
   const { Pkcs10CertificateRequest, SubjectAlternativeNameExtension } = await import('@peculiar/x509');
   try {

@@ -11,7 +11,7 @@ const quotas = { group: '', version: 'v1', resource: 'resourcequotas' };
 const configMaps = { group: '', version: 'v1', resource: 'configmaps' };
 const key = { name: 'q', namespace: 'default' };
 
-/** With the status that the controller would give it. */
+/** Creates a quota with the status that the controller would set. */
 async function quotaOf(client: ApiClient, spec: ResourceQuotaSpec, used?: Record<string, string>): Promise<void> {
   const object = { apiVersion: 'v1', kind: 'ResourceQuota', metadata: key, spec };
   const made = await client.create<ResourceQuota>(quotas, object);

@@ -1,7 +1,7 @@
 /**
- * ResourceQuotas of a namespace. What a write adds is charged in the write's own transaction, on condition that the quotas are still what they
- * were when it was found to fit: so no quota is ever exceeded, through however many masters, and nothing is charged for what is not written.
- * What deletions give back is found out by the controller.
+ * Enforces ResourceQuotas. A write is charged in its own transaction, which also checks that the quotas are unchanged.
+ * Concurrent masters therefore never exceed a quota, and a failed write is never charged. The quota controller releases
+ * the usage of deleted objects.
  */
 import type { Pod, ResourceQuota } from '../../api/generated/types/core-v1.ts';
 import type { DeviceClass, ResourceClaim } from '../../api/generated/types/resource-v1.ts';
@@ -20,9 +20,9 @@ import { withStoreErrors } from '../store-errors.ts';
 import type { AdmissionPlugin, AdmissionRequest, TransactionPart } from './types.ts';
 
 const resourceQuotas = { group: '', resource: 'resourcequotas' };
-/** Writes that wait for their turn in one namespace, through this replica. */
+/** The maximum number of writes that may wait for one namespace's quotas on this replica. */
 const maxWaiting = 2_000;
-/** They come and go by themselves, and are no content of a namespace. */
+/** These resources are transient and do not count against a quota. */
 const ignored = new Set(['/events', 'events.k8s.io/events', '/bindings']);
 
 type QuotaStore = Pick<Store, 'range' | 'linearizable'>;
@@ -83,7 +83,7 @@ async function planPart(
   } catch (error) {
     if (!(error instanceof QuotaRefusal)) throw error;
   }
-  // What this replica knows may be behind: something may have been given back.
+  // This replica may lag and miss released usage, so catch up and try again before rejecting.
   await withStoreErrors(() => store.linearizable({ signal, timeoutMs: linearizableTimeoutMs }));
   try {
     return attempt();
@@ -103,7 +103,7 @@ function contextOf(store: QuotaStore, namespace: string): QuotaContext {
   };
 }
 
-/** One after the other, by namespace: those that would only refuse each other need not try at the same time. */
+/** Serializes the charged writes of each namespace, because concurrent ones would only conflict with each other. */
 class Turns {
   readonly #last = new Map<string, { readonly done: Promise<void>; waiting: number }>();
 
@@ -128,7 +128,7 @@ class Turns {
       resolve();
     };
     await before?.done;
-    // Nobody waits for the answer any more: those behind need not wait for the write.
+    // The client has given up, so skip the write and let the next one proceed.
     if (signal?.aborted) {
       leave();
       throw new ApiError('Timeout', 'request did not complete within requested timeout');

@@ -1,4 +1,6 @@
-/** What a RuntimeClass costs, and where its pods can run, goes into the pods that name it (Kubernetes, "RuntimeClass" admission). */
+/**
+ * Kubernetes' "RuntimeClass": copies a RuntimeClass's overhead and scheduling constraints into the pods that name it.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import type { Pod, PodSpec, Toleration } from '../../api/generated/types/core-v1.ts';
 import type { RuntimeClass } from '../../api/generated/types/node-v1.ts';
@@ -22,7 +24,7 @@ export function runtimeClass(store: Pick<Store, 'get' | 'linearizable'>): Admiss
     return item && (decodeShared(recordOf(item)) as unknown as RuntimeClass);
   };
   const find = async (name: string, { definition, name: podName, signal }: AdmissionRequest): Promise<RuntimeClass> => {
-    // This replica may not have heard of it yet.
+    // This replica may not have applied the class's creation yet.
     await withStoreErrors(() => store.linearizable({ signal, timeoutMs: linearizableTimeoutMs }));
     const found = known(name);
     if (found) return found;
@@ -77,7 +79,7 @@ function complete({ definition, name }: AdmissionRequest, spec: PodSpec, { overh
   if (scheduling.tolerations) spec.tolerations = mergeTolerations(spec.tolerations ?? [], scheduling.tolerations);
 }
 
-/** Of both lists those that no other one covers. */
+/** Merges two lists, and drops each toleration that another one covers. */
 export function mergeTolerations(first: readonly Toleration[], second: readonly Toleration[]): Toleration[] {
   const all = [...first, ...second];
   const merged: Toleration[] = [];

@@ -1,10 +1,10 @@
-/** What most plugins are about: one resource, some operations. */
+/** Helpers for plugins that handle some operations on one resource. */
 import type { KubernetesObject } from '../../api/types.ts';
 import type { AdmissionOperation, AdmissionPlugin, AdmissionRequest, AdmissionScope } from './types.ts';
 
 type Named = { readonly group: string; readonly resource: string };
 
-/** The object itself, not a subresource of it. In any version. */
+/** Matches the resource in any version, but not its subresources. */
 export function concerns(
   resource: Named,
   ...operations: readonly AdmissionOperation[]
@@ -19,7 +19,7 @@ export function isAbout({ definition }: Pick<AdmissionScope, 'definition'>, { gr
   return definition.group === group && definition.resource === resource;
 }
 
-/** For plugins whose `handles` says that there is one. */
+/** Returns the request's object. Use it only in plugins that handle operations with an object. */
 export function objectOf<T>(request: AdmissionRequest): T {
   return request.object as KubernetesObject as T;
 }

@@ -1,6 +1,6 @@
 /**
- * Pods run as a ServiceAccount: `default` of their namespace if they name none. They get its pull secrets, and a volume with a token,
- * the cluster's CA and their namespace (Kubernetes, "ServiceAccount admission controller").
+ * Kubernetes' ServiceAccount admission controller. A pod that names no account runs as `default`. It gets the account's
+ * pull secrets, and a volume with a token, the cluster CA and its namespace.
  */
 
 import type { Container, Pod, PodSpec, ServiceAccount, Volume } from '../../api/generated/types/core-v1.ts';
@@ -17,7 +17,7 @@ import type { AdmissionPlugin } from './types.ts';
 
 const tokenFolder = '/var/run/secrets/kubernetes.io/serviceaccount';
 const volumePrefix = 'kube-api-access-';
-/** One hour and a bit: the bit tells the API that the client did not choose the time itself. */
+/** One hour plus seven seconds. The odd value tells the API server that the client did not choose the lifetime. */
 const tokenSeconds = 3_607;
 
 export function serviceAccount(store: Pick<Store, 'get'>): AdmissionPlugin {
@@ -30,7 +30,7 @@ export function serviceAccount(store: Pick<Store, 'get'>): AdmissionPlugin {
     mutate(request) {
       const pod = objectOf<Pod>(request);
       const { spec } = pod;
-      // A mirror of a static pod runs without the API.
+      // A mirror pod must not reference API objects, so it gets no service account.
       if (!spec || isMirrorPod(pod) || !creation.handles(request)) return;
       spec.serviceAccountName ||= spec.serviceAccount || 'default';
       // The deprecated name of the same field is kept equal, as upstream does.
@@ -48,13 +48,13 @@ export function serviceAccount(store: Pick<Store, 'get'>): AdmissionPlugin {
         spec.imagePullSecrets = account.imagePullSecrets.map(({ name }) => ({ name }));
       }
     },
-    // After mutating webhooks, which may add Secrets or name another account.
+    // Runs after the mutating webhooks, which may add Secrets or name another account.
     validate(request) {
       const pod = objectOf<Pod>(request);
       const { spec } = pod;
       if (!spec?.serviceAccountName || isMirrorPod(pod)) return;
       const item = store.get(objectKey(resources.serviceAccounts, request.namespace ?? '', spec.serviceAccountName));
-      // An update is judged only by the containers that it adds.
+      // For an update, only the ephemeral containers that it adds are checked.
       const known = new Set((request.oldObject as Pod | undefined)?.spec?.ephemeralContainers?.map(({ name }) => name));
       const ephemeralContainers = spec.ephemeralContainers?.filter(({ name }) => !known.has(name));
       const judged = request.oldObject ? { containers: [], ephemeralContainers } : spec;

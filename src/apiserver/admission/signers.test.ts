@@ -1,4 +1,4 @@
-/** Who may request, sign and attest for pods. */
+/** Tests which users may request pod certificates, sign them, and attest trust bundles. */
 import { beforeAll, expect, test } from 'vitest';
 import { type KubernetesObject, resources } from '../../api/types.ts';
 import { createCa } from '../../pki/certificate-authority.ts';

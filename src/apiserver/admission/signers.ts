@@ -38,7 +38,7 @@ export function trustBundleAttest(authorizer: Authorizer): AdmissionPlugin {
   };
 }
 
-/** Labels count, because pods select bundles by them. What the garbage collector changes does not. */
+/** Includes labels, because pods select bundles by them. Excludes the fields that the garbage collector changes. */
 function attestedPart({ metadata, spec }: ClusterTrustBundle): object {
   return { spec, labels: metadata?.labels, annotations: metadata?.annotations };
 }

@@ -1,4 +1,7 @@
-/** Claims, volumes and classes of volume attributes stay until nothing uses them (Kubernetes, "StorageObjectInUseProtection"): their controller takes the finalizer away. */
+/**
+ * Kubernetes' "StorageObjectInUseProtection": adds a finalizer to claims, volumes and VolumeAttributesClasses. A
+ * controller removes it once the object is unused.
+ */
 import type { AdmissionPlugin } from './types.ts';
 
 const finalizers: Readonly<Record<string, string>> = {

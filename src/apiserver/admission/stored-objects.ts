@@ -1,6 +1,6 @@
 /**
- * All objects of a resource, as they stand in this replica's memory, and something made of them. Follows the store: what is made is thrown away with the next
- * change and made again when it is asked for. For resources with few objects that many requests are judged by.
+ * Caches a value that is computed from all objects of some resources on this replica. Any change invalidates it, and
+ * the next read recomputes it. Meant for resources with few objects that many requests consult.
  */
 import type { KubernetesObject } from '../../api/types.ts';
 import type { Store, Watch } from '../../store/types.ts';
@@ -15,11 +15,11 @@ interface Named {
 }
 
 export interface Derived<R> {
-  /** As of the last change. The same value until the next one. */
+  /** The up-to-date value. Its identity stays the same until the next change. */
   readonly current: R;
 }
 
-/** `make` gets the objects of each resource in the order of their names. */
+/** `make` receives the objects of each resource, sorted by name. */
 export function deriveFrom<R>(
   store: ReadStore,
   watched: readonly Named[],
@@ -37,7 +37,7 @@ export function deriveFrom<R>(
         onEvents: () => {
           value = undefined;
         },
-        // The state was replaced by a snapshot: what it says now counts.
+        // A snapshot replaced the state, so invalidate the value and watch again.
         onClose: () => queueMicrotask(() => follow(resource)),
       }),
     );
@@ -51,7 +51,7 @@ export function deriveFrom<R>(
   };
 }
 
-/** In the order of their names. Shared: not to be changed. */
+/** Returns the objects sorted by name. They are shared and must not be modified. */
 export function objectsOf(
   store: Pick<Store, 'range'>,
   resource: Named,

@@ -1,4 +1,4 @@
-/** Pods get the zone and region of the node that they come to as labels of their own (Kubernetes, "PodTopologyLabels"). */
+/** Kubernetes' "PodTopologyLabels": copies a node's zone and region labels to the pods that are assigned to it. */
 import { type KubernetesObject, resources } from '../../api/types.ts';
 import type { KeyValue, Store } from '../../store/types.ts';
 import type { HeldObjects } from '../held-objects.ts';

@@ -1,6 +1,7 @@
 /**
- * Admission: what a request that writes or connects must pass, and may be completed by. First the plugins that complete the object run, in
- * their order; then it gets its defaults and is validated; then the plugins that only judge run. Each throws an ApiError to refuse.
+ * Types for admission, which every write and connect request passes. The mutating plugins run first, in order. The
+ * object is then defaulted and validated, and the validating plugins run last. A plugin rejects a request by throwing
+ * an ApiError.
  */
 import type { ResourceDefinition } from '../../api/definition.ts';
 import type { GroupVersionKind, KubernetesObject } from '../../api/types.ts';
@@ -16,47 +17,54 @@ export interface AdmissionRequest {
   readonly definition: ResourceDefinition;
   readonly subresource?: string | undefined;
   readonly namespace?: string | undefined;
-  /** Of a create with generateName the name that was made up. */
+  /** For a create with generateName, the generated name. */
   readonly name: string;
   readonly user: UserInfo;
   readonly dryRun: boolean;
   /**
-   * Private to the request: changed in place. Absent for DELETE. For a subresource with a body of its own (binding, eviction) and for CONNECT (PodExecOptions)
-   * that body, which is of `kind` then.
+   * The request's own copy, which plugins modify in place. Absent for DELETE. For CONNECT (PodExecOptions) and for a
+   * subresource with its own body (binding, eviction), it holds that body, and `kind` is set.
    */
   readonly object?: KubernetesObject | undefined;
-  /** What is stored; shared, not to be changed. Absent for CREATE and CONNECT. */
+  /** The stored object. It is shared and must not be modified. Absent for CREATE and CONNECT. */
   readonly oldObject?: KubernetesObject | undefined;
-  /** Of `object`, where it is not the definition's. */
+  /** The kind of `object`, if it differs from the definition's kind. */
   readonly kind?: GroupVersionKind | undefined;
   /** An UPDATE that was authorized with the verb `patch`. */
   readonly isPatch?: boolean | undefined;
-  /** How the client wants it done. */
+  /** The client's request options. */
   readonly options?: WriteRequestOptions | DeleteRequest | undefined;
   readonly signal?: AbortSignal | undefined;
   /** Collects `Warning:` headers. */
   readonly warn?: ((message: string) => void) | undefined;
   /** Collects annotations of the request's audit event. */
   readonly annotate?: ((key: string, value: string) => void) | undefined;
-  /** How long the request has waited for others. */
+  /** Accumulates the time that the request has waited for webhooks. */
   readonly elsewhere?: { ms: number } | undefined;
-  /** Set by the chain, for plugins that ask others. */
+  /** Set by the chain for the webhook and policy plugins. */
   reinvocation?: Reinvocation | undefined;
-  /** Set by a plugin that judges: what is decided together with the write. */
+  /** Set by a validating plugin: a charge that commits atomically with the write. */
   charge?: Charge | undefined;
 }
 
-/** Once something from outside has changed the object, all that complete it have one more look. */
+/** After a webhook or policy has changed the object, all mutating plugins run a second time. */
 export interface Reinvocation {
   readonly round: 0 | 1;
   wanted: boolean;
 }
 
-/** A part of the write's own transaction: it counts only if the object is written, and the object is written only if it holds. */
+/** A part of the write's transaction. The charge and the object are committed together or not at all. */
 export interface Charge {
-  /** Waits until no other write through this replica is being decided on the same terms. Call the result when the write is over. */
+  /**
+   * Waits until no other write on this replica is being charged to the same quotas. Call the returned function when the
+   * write has finished.
+   */
   enter(): Promise<() => void>;
-  /** By what is known now; again after each transaction that failed. @throws ApiError Forbidden */
+  /**
+   * Plans the charge from the current state. It is called again after each failed transaction.
+   *
+   * @throws ApiError Forbidden
+   */
   plan(): Promise<TransactionPart>;
 }
 
@@ -65,28 +73,29 @@ export interface TransactionPart {
   readonly success: readonly Operation[];
 }
 
-/** What a request is about, as far as it can be known before there is one. */
+/** The attributes that decide whether a plugin applies, independent of the individual request. */
 export interface AdmissionScope {
   readonly operation: AdmissionOperation;
   readonly definition: ResourceDefinition;
   readonly subresource?: string | undefined;
 }
 
-/** A step returns nothing unless it must wait. */
+/** A step returns a promise only if it must wait. */
 export type AdmissionStep = (request: AdmissionRequest) => void | Promise<void>;
 
 export interface AdmissionPlugin {
-  /** Kubernetes' name of it. */
+  /** The plugin's name in Kubernetes. */
   readonly name: string;
-  /** Asked once per scope: requests that it does not concern cost nothing. */
+  /** Called once per scope, so that a plugin adds no cost to requests that it does not handle. */
   handles(scope: AdmissionScope): boolean;
-  /** Completes the object, or refuses. */
+  /** Modifies the object, or rejects the request. */
   readonly mutate?: AdmissionStep | undefined;
-  /** Judges the object as it will be stored. */
+  /** Checks the object as it will be stored. */
   readonly validate?: AdmissionStep | undefined;
   /**
-   * True when it has treated this new object as it would any copy of it with another name and uid (of an Event: with another occurrence): then it need not see the others of a
-   * bulk. Absent: it sees each.
+   * Whether the plugin would treat every copy of this new object the same way, where copies differ only in name and uid
+   * (for Events, in the occurrence). If so, a bulk create can skip the plugin for the copies. If absent, the plugin
+   * sees every copy.
    */
   readonly treatsAlike?: ((request: AdmissionRequest) => boolean) | undefined;
 }
@@ -96,6 +105,6 @@ export interface AdmissionChain {
   readonly mutate: AdmissionStep;
   /** @throws ApiError, usually Forbidden */
   readonly validate: AdmissionStep;
-  /** Of a request that has passed both: copies of the object need not pass them. */
+  /** Whether copies of the object may skip admission. Call it after the request has passed both phases. */
   treatsAlike(request: AdmissionRequest): boolean;
 }

@@ -1,4 +1,4 @@
-/** An aggregated API server behind a real listener: requests, identity, discovery, availability. */
+/** Tests proxying, identity headers, discovery and availability against a real aggregated API server. */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
@@ -241,7 +241,7 @@ test("a metrics server that is installed takes the place of this API's own metri
     spec,
   } as APIService);
   expect(await found()).toEqual(version);
-  // It has no endpoints here: asking it fails, and this API does not answer in its stead.
+  // The Service has no endpoints, so the request fails. The built-in metrics API must not respond instead.
   expect((await h.call('GET', `/apis/${group}/v1beta1/nodes`)).status).toBe(503);
   await h.client.delete(apiServices, { name });
   expect(await found()).toEqual(own);

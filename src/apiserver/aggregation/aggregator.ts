@@ -1,6 +1,7 @@
 /**
- * Carries requests to aggregated API servers. Who asks is told in headers that count because this master shows the front proxy's certificate;
- * the other side is known by the APIService's `caBundle` and the name `SERVICE.NAMESPACE.svc`.
+ * Proxies requests to aggregated API servers. The user is sent in headers, which the server trusts because this master
+ * presents the front proxy's certificate. The server is verified with the APIService's `caBundle` and the name
+ * `SERVICE.NAMESPACE.svc`.
  */
 
 import type { IncomingMessage } from 'node:http';
@@ -19,7 +20,7 @@ import type { UserInfo } from '../types.ts';
 import type { RemoteService, RemoteServices } from './remote-services.ts';
 
 const maxDocumentBytes = 32 * 1024 * 1024;
-/** Requests through this replica at one time. */
+/** The limits on concurrent proxied requests on this replica. */
 const limits = { total: 4_000, perUser: 2_000 };
 
 export interface AggregatorOptions {
@@ -38,7 +39,7 @@ export class Aggregator {
     this.#options = options;
   }
 
-  /** @throws ApiError ServiceUnavailable before anything was written */
+  /** @throws ApiError ServiceUnavailable, before any part of the response is written */
   handle(
     remote: RemoteService,
     user: UserInfo,
@@ -64,7 +65,11 @@ export class Aggregator {
     );
   }
 
-  /** A document of the remote, read by this master. @throws Error */
+  /**
+   * Fetches a document from the aggregated server for this master's own use.
+   *
+   * @throws Error
+   */
   async fetch(
     remote: RemoteService,
     path: string,
@@ -91,7 +96,7 @@ export class Aggregator {
   }
 
   #reach(remote: RemoteService, user: UserInfo, path: string, signal?: AbortSignal): Promise<Upstream> {
-    // What is known to be down is not asked: clients learn it at once.
+    // Fails fast if the server is known to be unavailable.
     if (!remote.available) throw new ApiError('ServiceUnavailable', 'service unavailable');
     return this.#connect(remote, path, identityHeaders(user), signal);
   }
@@ -114,10 +119,10 @@ export class Aggregator {
   }
 }
 
-/** As whom documents are read. */
+/** The default user for fetching documents. */
 const aggregatorUser: UserInfo = { name: 'system:kube-aggregator', groups: ['system:masters'] };
 
-/** Names of `extra` may hold what a header name may not. */
+/** Keys of `extra` are percent-encoded, because they may contain characters that header names do not allow. */
 export function identityHeaders({ name, uid, groups, extra = {} }: UserInfo): Record<string, string | string[]> {
   const headers: Record<string, string | string[]> = { 'x-remote-user': writeHeaderText(name) };
   if (uid) headers['x-remote-uid'] = writeHeaderText(uid);

@@ -1,4 +1,7 @@
-/** On the leader: whether aggregated API servers answer, as the condition `Available` of their APIServices. */
+/**
+ * Runs on the leader. Checks whether aggregated API servers respond, and sets the `Available` condition of their
+ * APIServices.
+ */
 import type { APIService, APIServiceCondition } from '../../api/generated/types/apiregistration-v1.ts';
 import type { Service } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
@@ -11,7 +14,7 @@ import { apiServiceLost } from '../metrics/aggregator-metrics.ts';
 import type { Aggregator } from './aggregator.ts';
 import { apiServices, type RemoteService } from './remote-services.ts';
 
-/** While something is not available; else as below. */
+/** The check interval for unavailable servers. Available servers use the longer interval below. */
 const impatientMs = 1_000;
 const patientMs = 10_000;
 const timeoutMs = 5_000;
@@ -98,7 +101,7 @@ export async function judge(
 async function tell(client: ApiClient, service: APIService, verdict: Verdict, now: string): Promise<void> {
   const conditions = service.status?.conditions ?? [];
   const old = conditions.find(({ type }) => type === 'Available');
-  // The words of a failure change with every try; what is told is that it fails, and why the first time.
+  // The error message may differ on every attempt, so the condition is updated only when the status or reason changes.
   if (old?.status === verdict.status && old.reason === verdict.reason) return;
   const lastTransitionTime = old?.status === verdict.status ? old.lastTransitionTime : now;
   if (verdict.status === 'False') apiServiceLost(service.metadata?.name ?? '', verdict.reason ?? '');

@@ -1,6 +1,6 @@
 /**
- * On the leader: an APIService for every group-version that this API answers itself, as kube-apiserver registers its own. `metrics.k8s.io` is answered without one:
- * that name belongs to whoever installs a metrics server.
+ * Runs on the leader. Registers an APIService for every group version that this server serves itself, as kube-apiserver
+ * does. `metrics.k8s.io` gets none, so that a metrics server can register that name.
  */
 import type { KindRegistry } from '../../api/definition.ts';
 import type { APIService } from '../../api/generated/types/apiregistration-v1.ts';
@@ -15,7 +15,10 @@ import { apiServices } from './remote-services.ts';
 const managedLabel = 'kube-aggregator.kubernetes.io/automanaged';
 const checkMs = 5_000;
 
-/** groupPriorityMinimum and versionPriority, as upstream's. What is not listed comes from a CustomResourceDefinition. */
+/**
+ * The groupPriorityMinimum and versionPriority that Kubernetes uses. Unlisted groups come from
+ * CustomResourceDefinitions.
+ */
 const priorities: Readonly<Record<string, readonly [group: number, version: number]>> = {
   '/v1': [18_000, 1],
   'admissionregistration.k8s.io/v1': [16_700, 15],
@@ -41,10 +44,10 @@ const priorities: Readonly<Record<string, readonly [group: number, version: numb
   'storagemigration.k8s.io/v1': [15_800, 15],
 };
 const customPriorities = [1_000, 100] as const;
-/** The API's own machinery, which upstream does not register either. */
+/** The group of APIServices themselves, which Kubernetes does not register either. */
 const unregistered = 'apiregistration.k8s.io';
 
-/** Pure: what should be there. */
+/** Returns the APIServices that should exist. Pure. */
 export function localApiServices(
   resources: Iterable<{ readonly group: string; readonly version: string }>,
 ): APIService[] {
@@ -64,7 +67,7 @@ export function localApiServices(
   return [...seen.values()];
 }
 
-/** Level-based: what is missing is made, what nobody answers any more is removed. */
+/** Creates missing APIServices, and deletes those whose group version is no longer served. */
 export function startLocalServices(
   { client, signal }: LeaderContext,
   registry: KindRegistry,

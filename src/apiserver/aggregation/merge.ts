@@ -1,4 +1,4 @@
-/** Discovery and OpenAPI documents with what aggregated API servers add. Pure. */
+/** Merges the APIs of aggregated servers into the discovery and OpenAPI documents. Pure. */
 import type { RemoteService } from './remote-services.ts';
 
 interface GroupDocument {
@@ -7,7 +7,7 @@ interface GroupDocument {
   readonly preferredVersion?: object;
 }
 
-/** Of `/apis`, plain. */
+/** Merges the unaggregated form of `/apis`. */
 export function mergeGroupList(document: object, remotes: readonly RemoteService[]): object {
   const { groups = [] } = document as { groups?: readonly GroupDocument[] };
   const merged = groups.map((group) => mergeGroup(group, remotes) as GroupDocument);
@@ -16,7 +16,7 @@ export function mergeGroupList(document: object, remotes: readonly RemoteService
   return { ...document, groups: [...merged, ...added.map((name) => mergeGroup({ name, versions: [] }, remotes))] };
 }
 
-/** Of `/apis/GROUP`; undefined when nobody has it. */
+/** Merges `/apis/GROUP`. Returns undefined if neither this server nor an aggregated one serves the group. */
 export function mergeGroupDocument(
   document: object | undefined,
   name: string,
@@ -41,7 +41,7 @@ export interface DiscoveredVersion {
   readonly freshness: 'Current' | 'Stale';
 }
 
-/** Of the aggregated form; `versionOf` is what the remote says of itself. */
+/** Merges the aggregated discovery document. `versionOf` returns a remote server's own discovery data. */
 export function mergeAggregated(
   document: object,
   remotes: readonly RemoteService[],
@@ -60,7 +60,7 @@ export function mergeAggregated(
   return { ...document, items: [...merged, ...added] };
 }
 
-/** A plain APIResourceList in the aggregated form. */
+/** Converts an APIResourceList to the aggregated discovery format. */
 export function fromResourceList(list: object, group: string, version: string): object[] {
   type Entry = {
     name: string;
@@ -99,7 +99,7 @@ export function fromResourceList(list: object, group: string, version: string): 
     });
 }
 
-/** Of `/openapi/v3`: paths of the group-versions that the remotes answer, from their own indexes. */
+/** Merges `/openapi/v3`, taking the entry for each remote group version from that server's own index. */
 export function mergeOpenApiIndex(document: object, indexes: ReadonlyMap<RemoteService, object>): object {
   const { paths = {} } = document as { paths?: Record<string, object> };
   const added = [...indexes].flatMap(([{ group, version }, index]) => {
@@ -115,7 +115,10 @@ interface OpenApiV2 {
   readonly definitions?: Readonly<Record<string, object>>;
 }
 
-/** Of `/openapi/v2`: what lies below the remotes' group-versions, with all definitions. Those that we have, too, are ours. */
+/**
+ * Merges `/openapi/v2`: adds the paths under each remote group version, and all remote definitions. A local definition
+ * overrides a remote one with the same name.
+ */
 export function mergeOpenApiV2(document: OpenApiV2, remotes: ReadonlyMap<RemoteService, OpenApiV2>): object {
   const paths: Record<string, object> = { ...document.paths };
   const definitions: Record<string, object> = {};

@@ -1,4 +1,4 @@
-/** What aggregated API servers say they offer, asked for seldom and kept for a while. */
+/** Fetches and briefly caches the discovery and OpenAPI documents of aggregated API servers. */
 import type { Clock } from '../../lib/clock.ts';
 import type { Aggregator } from './aggregator.ts';
 import { type DiscoveredVersion, fromResourceList } from './merge.ts';
@@ -6,7 +6,7 @@ import type { RemoteService } from './remote-services.ts';
 
 const keepMs = 10_000;
 const timeoutMs = 5_000;
-/** Documents that are kept. */
+/** The maximum number of cached documents. */
 const maxKept = 1_000;
 
 interface Kept {
@@ -24,7 +24,7 @@ export class RemoteDocuments {
     this.#clock = clock;
   }
 
-  /** Never rejects: what cannot be read is stale and empty. */
+  /** Never rejects. If the document cannot be fetched, the result is marked stale and has no resources. */
   async version(remote: RemoteService): Promise<DiscoveredVersion> {
     const { group, version } = remote;
     try {
@@ -35,7 +35,7 @@ export class RemoteDocuments {
     }
   }
 
-  /** Undefined when it cannot be read. */
+  /** Returns undefined if the document cannot be fetched. */
   async openApi(remote: RemoteService, path: '/openapi/v2' | '/openapi/v3'): Promise<object | undefined> {
     try {
       return (await this.#json(remote, path)) as object;

@@ -1,4 +1,4 @@
-/** Which group-versions other API servers answer, by APIService (Kubernetes, "Aggregation layer"). */
+/** Tracks the APIServices that delegate a group version to another server (Kubernetes' aggregation layer). */
 import type { APIService } from '../../api/generated/types/apiregistration-v1.ts';
 import type { Store } from '../../store/types.ts';
 import { FollowedKind } from '../followed-kind.ts';
@@ -29,7 +29,7 @@ export class RemoteServices {
     return this.#index().get(`${group}/${version}`);
   }
 
-  /** Groups in the order in which clients prefer them, versions too. */
+  /** Returns the services sorted by group priority, then by version priority. */
   list(): RemoteService[] {
     const all = [...this.#index().values()];
     const priorityOf = new Map<string, number>();
@@ -45,7 +45,7 @@ export class RemoteServices {
     );
   }
 
-  /** Of every APIService, whoever answers it. */
+  /** Yields the availability of every APIService, local or remote. */
   *availability(): Iterable<{ readonly name: string; readonly available: boolean }> {
     for (const object of this.#followed.values()) {
       yield { name: object.metadata?.name ?? '', available: !object.spec?.service || isAvailable(object) };

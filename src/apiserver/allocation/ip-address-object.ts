@@ -1,4 +1,4 @@
-/** The IPAddress that says which Service has an address. Pure. */
+/** Builds the IPAddress object that records which Service owns an address. Pure. */
 import type { Service } from '../../api/generated/types/core-v1.ts';
 import type { IPAddress } from '../../api/generated/types/networking-v1.ts';
 import { familyOf } from '../../api/meta/address-range.ts';
@@ -9,7 +9,7 @@ export const ipAddresses = { group: 'networking.k8s.io', version: 'v1', resource
 export const serviceCidrs = { group: 'networking.k8s.io', version: 'v1', resource: 'servicecidrs' };
 
 export const managedByLabel = 'ipaddress.kubernetes.io/managed-by';
-/** Upstream's name for whoever gives out addresses. */
+/** Kubernetes' label value for the address allocator. */
 export const managedBy = 'ipallocator.k8s.io';
 
 export function ipAddressObject(address: string, service: Service, uid: string, nowMs: number): KubernetesObject {

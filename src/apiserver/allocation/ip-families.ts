@@ -1,4 +1,4 @@
-/** Which families of addresses a Service has: its own words, the cluster's families and upstream's rules. Pure. */
+/** Chooses a Service's IP families from its spec and the cluster's families, by Kubernetes' rules. Pure. */
 import { isIP } from 'node:net';
 import type { FieldError } from '../../api/definition.ts';
 import type { ServiceSpec } from '../../api/generated/types/core-v1.ts';
@@ -6,7 +6,7 @@ import { isHeadless } from '../../api/kinds/service/changes.ts';
 import { familyOf, type IpFamily } from '../../api/meta/address-range.ts';
 import { fieldInvalid } from '../../api/meta/field-error.ts';
 
-/** Sets `ipFamilies` and `ipFamilyPolicy`, in place. `cluster`: the families that the cluster has, the first is the usual one. */
+/** Sets `ipFamilies` and `ipFamilyPolicy` in place. `cluster` lists the cluster's families, the primary one first. */
 export function setIpFamilies(spec: ServiceSpec, cluster: readonly IpFamily[], isNew: boolean): FieldError[] {
   const families = (spec.ipFamilies ?? []) as IpFamily[];
   const addresses = (spec.clusterIPs ?? []).filter((address) => isIP(address) > 0);
@@ -22,7 +22,7 @@ export function setIpFamilies(spec: ServiceSpec, cluster: readonly IpFamily[], i
   const chosen = families.length > 0 ? [...families] : addresses.map(familyOf);
   for (const address of addresses.slice(chosen.length)) chosen.push(familyOf(address));
   if (withoutSelector) {
-    // Its endpoints are whatever its owner writes: the cluster's families do not bind them.
+    // A headless Service without a selector has user-managed endpoints, so the cluster's families do not restrict it.
     if (chosen.length === 0) chosen.push(cluster[0]!);
     if (spec.ipFamilyPolicy !== 'SingleStack' && chosen.length === 1) chosen.push(otherFamily(chosen[0]!));
     spec.ipFamilies = chosen;

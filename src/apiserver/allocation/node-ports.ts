@@ -1,4 +1,6 @@
-/** Node ports, that for health checks among them. Who has one stands under a key of ours. Pure. */
+/**
+ * Allocates node ports, including health check ports. Each port's owner is stored under a Trimast-specific key. Pure.
+ */
 import type { FieldError } from '../../api/definition.ts';
 import type { Service } from '../../api/generated/types/core-v1.ts';
 import { getsNodePorts, needsHealthCheckNodePort, needsNodePort } from '../../api/kinds/service/changes.ts';
@@ -26,8 +28,8 @@ export function portsOf(service: Service | undefined): number[] {
 const full = 'failed to allocate a nodePort: range is full';
 
 /**
- * Fills in what the Service lacks. `held`: what it has already. Ports of the same number and another protocol share their node port, as
- * upstream does it. A text: what upstream calls an internal error.
+ * Assigns the node ports that the Service lacks. `held` lists those that it already owns. As in Kubernetes, ports with
+ * the same number and different protocols share a node port. A returned string is the message of an internal error.
  */
 export function givePorts(
   service: Service,

@@ -1,9 +1,12 @@
-/** Which number to try next: first among those that nobody asks for by number, from a random one on, then among the rest. Pure. */
+/**
+ * Picks a free offset in a range. It scans the dynamic band from a random start, and then the band that is reserved for
+ * explicit requests. Pure.
+ */
 
-/** Numbers tried one after the other before the range counts as exhausted. */
+/** The number of offsets that are tried before a band is considered exhausted. */
 const maxTries = 1 << 17;
 
-/** `reserved`: how many at the start of the range are given out last. Undefined: none of those tried is free. */
+/** The first `reserved` offsets are allocated last. Returns undefined if no free offset was found. */
 export function pickFree(
   size: bigint,
   reserved: bigint,
@@ -25,14 +28,14 @@ function scan(from: bigint, to: bigint, random: () => number, isFree: (offset: b
   return undefined;
 }
 
-/** Upstream's bands for what is asked for by address (KEP-3070): a sixteenth, but 16 to 256. */
+/** The size of the band for explicitly requested addresses (KEP-3070): 1/16 of the range, clamped to 16..256. */
 export function reservedAddresses(size: bigint): bigint {
   if (size <= 16n) return 0n;
   const part = size / 16n;
   return part < 16n ? 16n : part > 256n ? 256n : part;
 }
 
-/** The same for node ports (KEP-3668): a thirty-second, but 16 to 128. */
+/** The size of the band for explicitly requested node ports (KEP-3668): 1/32 of the range, clamped to 16..128. */
 export function reservedPorts(size: number): number {
   if (size < 32) return 0;
   return Math.min(128, Math.max(16, Math.floor(size / 32)));

@@ -1,6 +1,7 @@
 /**
- * Puts right what the transactions cannot have left behind, but a hand, a restore or an older version can: addresses and node ports of Services
- * that nobody holds for them, and those held for Services that are gone. Each repair is a transaction that holds only for what was seen.
+ * Repairs Service allocations after a manual edit, a restore or an older version. It reserves addresses and node ports
+ * that a Service uses without a reservation, and releases orphaned reservations. Each repair is a transaction that
+ * succeeds only if the observed state is unchanged.
  */
 import { randomUUID } from 'node:crypto';
 import type { Service } from '../../api/generated/types/core-v1.ts';
@@ -22,7 +23,7 @@ import { addressesOf } from './service-allocator.ts';
 const intervalMs = 60_000;
 const linearizableTimeoutMs = 5_000;
 
-/** Looks now and once a minute until the leadership ends. */
+/** Checks immediately and then once a minute, until leadership is lost. */
 export async function repairServiceAllocations(
   { term, signal }: LeaderContext,
   store: ObjectStore,
@@ -48,7 +49,7 @@ export interface Repair {
   readonly transaction: Transaction;
 }
 
-/** What to do about the state of this replica. */
+/** Returns the repairs that this replica's state needs. */
 export async function repairs(store: ObjectStore, nowMs: number): Promise<Repair[]> {
   const found: Repair[] = [];
   const held = new Set<string>();

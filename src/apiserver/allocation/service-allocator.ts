@@ -1,6 +1,7 @@
 /**
- * Addresses and node ports of Services. An address is held by its IPAddress object, a node port by a key of ours; both are made in the
- * transaction that writes the Service, on condition that nobody has them: two masters cannot give out the same.
+ * Allocates the addresses and node ports of Services. An address is reserved by an IPAddress object, and a node port by
+ * a Trimast-specific key. The Service's transaction creates both only if they are absent, so two masters never allocate
+ * the same one.
  */
 import { isIP } from 'node:net';
 import type { Service } from '../../api/generated/types/core-v1.ts';
@@ -31,7 +32,7 @@ import type { Allocator } from './types.ts';
 
 export interface ServiceAllocatorOptions {
   readonly store: ObjectStore;
-  /** Of the cluster's configuration, IPv4 or IPv6 first: says which families the cluster has, and which is the usual one. */
+  /** The cluster's configured IP families, the primary one first. */
   readonly families: readonly IpFamily[];
   readonly clock: Clock;
   readonly newUid: () => string;
@@ -137,7 +138,7 @@ export class ServiceAllocator implements Allocator {
     }
   }
 
-  /** What the Service had and has no more. What another holds is left alone. */
+  /** Releases the addresses and node ports that the Service no longer uses. */
   #release(service: Service | undefined, before: Service | undefined, part: Part): void {
     const addresses = new Set(addressesOf(service));
     for (const address of addressesOf(before)) {
@@ -162,7 +163,7 @@ export class ServiceAllocator implements Allocator {
 
 type Part = { compare: Compare[]; success: Operation[] };
 
-/** In canonical form. */
+/** Returns the Service's cluster IPs in canonical form. */
 export function addressesOf(service: Service | undefined): string[] {
   return (service?.spec?.clusterIPs ?? []).filter((address) => isIP(address) > 0).map(canonicalAddress);
 }

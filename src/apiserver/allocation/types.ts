@@ -1,15 +1,17 @@
-/** What some kinds are given beside what their writers say (addresses, ports): decided in the transaction of the write itself. */
+/** Allocates server-assigned values, such as addresses and ports, in the same transaction as the write. */
 import type { KubernetesObject } from '../../api/types.ts';
 import type { TransactionPart } from '../admission/types.ts';
 
 export interface Allocator {
   /**
-   * Completes `object`, in place, from what this replica knows now, and says what must hold and change with it. `old`: absent for a new
-   * object; `object`: absent when it goes. Called again after each transaction that failed.
-   * @throws ApiError Invalid, InternalError (nothing is left to give)
+   * Fills in `object` in place from this replica's state, and returns the comparisons and operations to add to the
+   * transaction. `old` is absent for a creation, and `object` for a deletion. It is called again after each failed
+   * transaction.
+   *
+   * @throws ApiError Invalid, or InternalError if the range is exhausted
    */
   plan(object: KubernetesObject | undefined, old: KubernetesObject | undefined): TransactionPart;
 }
 
-/** By `resource.group`. */
+/** Keyed by `resource.group`. */
 export type Allocators = ReadonlyMap<string, Allocator>;

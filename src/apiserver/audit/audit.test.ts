@@ -1,4 +1,4 @@
-/** Audit events of requests over a real listener; the log file; the webhook. */
+/** Tests audit events through a real listener, and the log file and webhook backends. */
 
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';

@@ -9,7 +9,7 @@ export interface AuditedRequest {
   readonly info: RequestInfo;
   readonly requestUri: string;
   readonly caller: UserInfo;
-  /** Whom the caller acts as, if not as itself. */
+  /** The impersonated user, if any. */
   readonly impersonated: UserInfo | undefined;
   readonly sourceIps: readonly string[];
   readonly userAgent: string | undefined;
@@ -18,7 +18,7 @@ export interface AuditedRequest {
 
 export interface AuditOutcome {
   readonly code: number;
-  /** Of a failure, or of a deletion. */
+  /** The Status of a failure or a deletion. */
   readonly status?: Status | undefined;
   readonly requestObject?: unknown;
   readonly responseObject?: unknown;
@@ -92,7 +92,7 @@ function statusOf({ code, status }: AuditOutcome): object {
   return { metadata: {}, status: 'Failure', message, reason, ...(details && { details }), code };
 }
 
-/** Without managed fields where they are not wanted. */
+/** Removes managed fields if the policy omits them. */
 function shown(object: unknown, omitManagedFields: boolean): unknown {
   if (!omitManagedFields || object === null || typeof object !== 'object') return object;
   const { items } = object as { items?: unknown };

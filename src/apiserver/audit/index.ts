@@ -1,4 +1,7 @@
-/** Auditing: what the policy wants to know of each request, told to the log and the webhook. Without a policy there is none, and no cost. */
+/**
+ * Records requests as the audit policy specifies, and sends the events to the log file and the webhook. Without a
+ * policy, auditing is off and costs nothing.
+ */
 
 import { readFileSync } from 'node:fs';
 import { decodeProtobuf } from '../../api/codec/protobuf/decode.ts';
@@ -21,7 +24,7 @@ export interface AuditConfig {
   readonly webhook?: AuditWebhookConfig | undefined;
 }
 
-/** A body as it came or went. */
+/** The raw body of a request or response. */
 export interface CapturedBody {
   readonly bytes: Uint8Array;
   readonly contentType: string | undefined;
@@ -41,7 +44,10 @@ export class Auditor {
     this.#clock = clock;
   }
 
-  /** Undefined: the policy does not want to know of it. The rules match the caller, who could otherwise hide by impersonation. */
+  /**
+   * Returns undefined if the policy does not audit the request. Rules match the caller, who could otherwise evade them
+   * by impersonation.
+   */
   begin(request: Omit<AuditedRequest, 'receivedMs'>): AuditTrail | undefined {
     const decision = decide(this.#policy, request.caller, request.info);
     if (decision.level === 'None') return undefined;
@@ -64,13 +70,17 @@ export class Auditor {
     for (const sink of this.#sinks) sink.write(event);
   }
 
-  /** Writes what is left. */
+  /** Writes the remaining events and closes the sinks. */
   async close(): Promise<void> {
     await Promise.all(this.#sinks.map((sink) => sink.close()));
   }
 }
 
-/** Reads the policy. @throws Error that says what is wrong with the configuration */
+/**
+ * Reads the policy file and creates the sinks.
+ *
+ * @throws Error if the configuration is invalid
+ */
 export function createAuditor(config: AuditConfig, clock: Clock, logger: Logger): Auditor {
   const policy = parsePolicy(decodeText(readFileSync(config.policyFile)));
   const sinks: AuditSink[] = [];
@@ -80,7 +90,7 @@ export function createAuditor(config: AuditConfig, clock: Clock, logger: Logger)
   return new Auditor(policy, sinks, clock);
 }
 
-/** What becomes of one request. */
+/** Collects the data of one request and writes its audit events. */
 export class AuditTrail {
   readonly wantsRequest: boolean;
   readonly wantsResponse: boolean;
@@ -106,22 +116,22 @@ export class AuditTrail {
     write('RequestReceived', undefined);
   }
 
-  /** The first value of a key counts. */
+  /** The first value for a key wins. */
   annotate(key: string, value: string): void {
     this.#annotations[key] ??= value;
   }
 
   requestBody(body: CapturedBody): void {
-    // The name of what is created stands in it alone.
+    // For a create, the object's name appears only in the body.
     if (this.wantsRequest || this.#unnamed) this.#requestBody = body;
   }
 
-  /** Failures are always looked at: their Status is part of every level. */
+  /** Error bodies are always captured, because every audit level includes their Status. */
   responseBody(code: number, body: CapturedBody): void {
     if (this.wantsResponse || code >= 400) this.#responseBody = body;
   }
 
-  /** Of a watch or stream whose head is out. */
+  /** Records that the response headers of a watch or stream have been sent. */
   started(code: number): void {
     if (this.#hasStarted) return;
     this.#hasStarted = true;
@@ -149,7 +159,7 @@ export class AuditTrail {
   }
 }
 
-/** Undefined for what is neither JSON nor protobuf, or is broken. */
+/** Returns undefined if the body is empty or cannot be decoded. */
 function decoded({ bytes, contentType = 'application/json' }: CapturedBody): unknown {
   if (bytes.length === 0) return undefined;
   try {

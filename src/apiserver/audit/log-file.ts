@@ -1,6 +1,7 @@
 /**
- * Audit events as a file of JSON lines that is turned over when it is full: `audit.log` becomes `audit-<time>.log`, of which so many are kept. Lines
- * are written in batches, in order; what does not fit into the buffer is dropped and counted.
+ * Writes audit events to a file as JSON lines. A full `audit.log` is rotated to `audit-<time>.log`, and a limited
+ * number of those is kept. Lines are written in order and in batches. Events that overflow the buffer are dropped and
+ * counted.
  */
 
 import { createWriteStream, fstatSync, type WriteStream } from 'node:fs';
@@ -15,15 +16,15 @@ export interface LogFileConfig {
   readonly path: string;
   /** Default 100. */
   readonly maxSizeMb?: number | undefined;
-  /** Files kept beside the current one; default 10. */
+  /** The number of rotated files to keep. Default 10. */
   readonly maxBackups?: number | undefined;
-  /** Default: for ever. */
+  /** Default: no age limit. */
   readonly maxAgeDays?: number | undefined;
 }
 
 const defaultSizeMb = 100;
 const defaultBackups = 10;
-/** Lines that wait for the disk. */
+/** The limit on lines that are waiting to be written. */
 const maxBufferedBytes = 32 * 1024 * 1024;
 const dayMs = 24 * 3600 * 1000;
 const rotationTime = /^\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.\d{3}Z$/;
@@ -32,7 +33,7 @@ export interface AuditSink {
   write(event: object): void;
   /** Makes the events written so far durable. Never rejects: failures are logged and counted. */
   flush?(): Promise<void>;
-  /** Writes what is left. */
+  /** Writes the remaining events and closes the sink. */
   close(): Promise<void>;
 }
 
@@ -76,7 +77,7 @@ export class AuditLogFile implements AuditSink {
   }
 
   async #drain(): Promise<void> {
-    // What comes in the same turn goes out together.
+    // Batches the events of one event loop turn.
     await new Promise((resolve) => setImmediate(resolve));
     while (this.#lines.length > 0 || this.#synced) {
       const [lines, synced] = [this.#lines, this.#synced];
@@ -124,8 +125,8 @@ export class AuditLogFile implements AuditSink {
   }
 
   /**
-   * With the directory, because the file may be new. Standard output, pipes and devices cannot be synced. Never rejects:
-   * the lines are written, and a file system that cannot sync must not stop rotation.
+   * Syncs the file and its directory, because the file may be new. Standard output, pipes and devices cannot be synced.
+   * Never rejects: the lines are written, and a file system that cannot sync must not stop rotation.
    */
   async #sync(): Promise<void> {
     const { path } = this.#config;

@@ -1,4 +1,4 @@
-/** Metrics of auditing, under upstream's names. */
+/** Audit metrics, with the same names as in Kubernetes. */
 import { metrics } from '../../lib/metrics/registry.ts';
 
 export const auditEvents = metrics.counter({ name: 'apiserver_audit_event_total', help: 'Audit events made.' }).with();

@@ -1,4 +1,6 @@
-/** What is audited, and how much of it: `audit.k8s.io/v1 Policy` (Kubernetes, "Auditing"). Pure. */
+/**
+ * Parses and evaluates an `audit.k8s.io/v1 Policy`, which selects the requests to audit and the level of detail. Pure.
+ */
 import { readYaml } from '../../lib/yaml/index.ts';
 import type { RequestInfo } from '../http/request-info.ts';
 import type { UserInfo } from '../types.ts';
@@ -43,7 +45,7 @@ export class PolicyError extends Error {
   override readonly name = 'PolicyError';
 }
 
-/** @throws PolicyError that says what is wrong */
+/** @throws PolicyError if the policy is invalid */
 export function parsePolicy(text: string): Policy {
   let policy: Partial<Policy> & { apiVersion?: string; kind?: string };
   try {
@@ -77,7 +79,7 @@ function checkStages(given: readonly string[] | undefined, where: string): void 
   throw new PolicyError(`${where} names ${JSON.stringify(unknown)}; expected ${stages.join(', ')}`);
 }
 
-/** The first rule that fits decides; what none fits is not audited. */
+/** The first matching rule applies. A request that matches no rule is not audited. */
 export function decide(policy: Policy, user: UserInfo, info: RequestInfo): Decision {
   const rule = policy.rules.find((one) => fits(one, user, info));
   return {

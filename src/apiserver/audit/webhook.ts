@@ -1,4 +1,6 @@
-/** Audit events to a webhook, in batches, with retries; what does not fit into the buffer is dropped and counted. */
+/**
+ * Sends audit events to a webhook in batches, with retries. Events that overflow the buffer are dropped and counted.
+ */
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { type EndpointConfig, HttpsEndpoint } from '../outgoing/https-endpoint.ts';
@@ -12,7 +14,7 @@ export interface AuditWebhookConfig extends EndpointConfig {
   readonly maxWaitMs?: number | undefined;
 }
 
-/** Upstream's `--audit-webhook-batch-*`. */
+/** The defaults of kube-apiserver's `--audit-webhook-batch-*` flags. */
 const defaultBatchSize = 400;
 const defaultWaitMs = 30_000;
 const maxBuffered = 10_000;
@@ -48,7 +50,7 @@ export class AuditWebhook implements AuditSink {
     else this.#cancelTimer ??= this.#clock.setTimer(this.#config.maxWaitMs ?? defaultWaitMs, () => this.#flush());
   }
 
-  /** Sends the batch at once. A receiver that is down delays no request. */
+  /** Starts sending the batch without waiting for it, so that an unavailable receiver delays no request. */
   async flush(): Promise<void> {
     this.#flush();
   }

@@ -6,14 +6,14 @@ export type AnonymousAccess = 'rbac' | 'health';
 
 export const anonymousName = 'system:anonymous';
 
-/** Load balancers have no credentials, and a joining host proves itself with a token in the request's body. */
+/** Load balancers have no credentials, and a joining host authenticates with a token in the request body. */
 const openPaths = /^\/(livez|readyz|healthz|trimast\/join)(\/|$)/;
 
 export function isOpenToAnonymous(path: string): boolean {
   return openPaths.test(path);
 }
 
-/** For the entrances that ask only the authorizer, such as the registry and the dashboard. */
+/** Denies anonymous access at endpoints that consult only the authorizer, such as the registry and the dashboard. */
 export const denyAnonymous: Authorizer = {
   authorize: ({ user, resource, path }) =>
     user.name === anonymousName && (resource !== undefined || !isOpenToAnonymous(path))

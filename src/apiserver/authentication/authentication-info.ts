@@ -1,4 +1,7 @@
-/** What API servers beside this one need to know of whom it trusts: two ConfigMaps in `kube-system`, as upstream keeps them. */
+/**
+ * Maintains two ConfigMaps in `kube-system`, as kube-apiserver does. One tells extension API servers which CAs and
+ * headers to trust, and the other tracks legacy tokens.
+ */
 import type { ConfigMap } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
@@ -7,9 +10,9 @@ import type { ApiClient } from '../../client/types.ts';
 const namespace = 'kube-system';
 
 export interface AuthenticationInfo {
-  /** CA of client certificates, PEM. */
+  /** The CA for client certificates, in PEM. */
   readonly clientCaPem: string;
-  /** Of the front proxy that masters are. */
+  /** The CA and common name of the masters' front proxy certificate. */
   readonly requestHeader: { readonly caPem: string; readonly allowedName: string } | undefined;
 }
 
@@ -30,7 +33,7 @@ export function authenticationConfig({ clientCaPem, requestHeader }: Authenticat
 /** @throws ApiError */
 export async function keepAuthenticationInfo(client: ApiClient, info: AuthenticationInfo, now: Date): Promise<void> {
   await keep(client, 'extension-apiserver-authentication', authenticationConfig(info), true);
-  // Since when the use of tokens in Secrets is noted; who cleans them up waits for a year from then on.
+  // The date on which tracking of tokens in Secrets began. A cleaner of unused tokens waits for a year from this date.
   const since = now.toISOString().slice(0, 10);
   await keep(client, 'kube-apiserver-legacy-service-account-token-tracking', { since }, false);
 }

@@ -195,7 +195,7 @@ test('acting as somebody else: uid, extra and service accounts', async () => {
   expect(
     await as({ 'impersonate-user': 'ann', 'impersonate-uid': '7', 'impersonate-extra-acme.com%2fteam': 'a' }),
   ).toMatchObject({ username: 'ann', uid: '7', extra: { 'acme.com/team': ['a'] } });
-  // One header is one group, in UTF-8 as clients in Go send it.
+  // Each header holds one group, encoded in UTF-8 as Go clients send it.
   const group = 'CN=Bücher,OU=Groups,DC=example';
   const sent = { 'impersonate-user': 'müller', 'impersonate-group': group };
   const inBytes = (text: string) => Buffer.from(text).toString('latin1');

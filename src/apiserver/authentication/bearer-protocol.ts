@@ -8,7 +8,12 @@ import { ApiError } from '../../api/status.ts';
 const prefix = 'base64url.bearer.authorization.k8s.io.';
 const protocolHeader = 'sec-websocket-protocol';
 
-/** The header `Authorization`, or what stands for it. The token is taken out of the subprotocols, so that nobody sees or answers it. @throws ApiError Unauthorized */
+/**
+ * Returns the `Authorization` header, or its equivalent from the subprotocols. The token is removed from the
+ * subprotocols, so that it is never forwarded or echoed.
+ *
+ * @throws ApiError Unauthorized
+ */
 export function takeAuthorization(headers: IncomingHttpHeaders): string | undefined {
   const offered = headers[protocolHeader];
   if (!offered?.includes(prefix)) return headers.authorization;
@@ -18,7 +23,7 @@ export function takeAuthorization(headers: IncomingHttpHeaders): string | undefi
   headers[protocolHeader] = others.join(',');
   if (headers.authorization !== undefined) return headers.authorization;
   const encoded = tokens[0]!.slice(prefix.length);
-  // One has to be left that the answer can name.
+  // At least one other subprotocol must remain for the response to select.
   if (tokens.length > 1 || others.length === 0 || !/^[A-Za-z0-9_-]+$/.test(encoded))
     throw new ApiError('Unauthorized', 'Unauthorized');
   return `Bearer ${Buffer.from(encoded, 'base64url').toString()}`;

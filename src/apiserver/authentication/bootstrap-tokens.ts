@@ -1,4 +1,7 @@
-/** `abcdef.0123456789abcdef`, kept as a Secret in kube-system: lets a new machine in until it has a certificate (Kubernetes, "Bootstrap Tokens"). */
+/**
+ * Kubernetes' bootstrap tokens, such as `abcdef.0123456789abcdef`. Each is stored as a Secret in kube-system, and
+ * authenticates a new host until it has a certificate.
+ */
 import { timingSafeEqual } from 'node:crypto';
 import type { Secret } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
@@ -13,7 +16,7 @@ const secretType = 'bootstrap.kubernetes.io/token';
 const bootstrappers = 'system:bootstrappers';
 const groupName = /^system:bootstrappers:[a-z0-9:-]{0,255}[a-z0-9]$/;
 
-/** Undefined: not such a token, or no good. */
+/** Returns undefined if the token is not a valid bootstrap token. */
 export function bootstrapTokenUser(store: Pick<Store, 'get'>, clock: Clock, token: string): UserInfo | undefined {
   const [, id, sent] = form.exec(token) ?? [];
   if (id === undefined || sent === undefined) return undefined;

@@ -1,4 +1,4 @@
-/** The subject of a client certificate of the cluster's CA. */
+/** Authenticates a client by the subject of a certificate that the cluster CA issued. */
 
 import type { TLSSocket } from 'node:tls';
 import { ApiError } from '../../api/status.ts';
@@ -8,7 +8,7 @@ import { type Credential, identities, type UserInfo } from '../types.ts';
 /** Kubernetes' attribute for a user's UID. */
 const uidAttribute = '1.3.6.1.4.1.57683.2';
 
-/** The part of a TLS socket that says who is at the other end. */
+/** The peer's identity, as read from a TLS socket. */
 export interface PeerCertificateSource {
   /** The chain was verified against our CA during the handshake. */
   readonly authorized: boolean;
@@ -21,7 +21,7 @@ export interface PeerCertificateSource {
 const problemKey = Symbol('what is wrong with the certificate of the client');
 type Judged = TLSSocket & { [problemKey]?: string | undefined };
 
-/** Keeps for {@link peerOf} what was found when the connection came. */
+/** Records a certificate problem that was found when the connection was accepted, for {@link peerOf}. */
 export function noteProblem(socket: TLSSocket, problem: string): void {
   (socket as Judged)[problemKey] = problem;
 }
@@ -34,8 +34,9 @@ export function peerOf(socket: TLSSocket): PeerCertificateSource {
 }
 
 /**
- * Common name is the user, organizations are the groups. Undefined: no certificate was shown.
- * @throws ApiError Unauthorized for one that is not of our CA, or names nobody
+ * The common name is the user, and the organizations are the groups. Returns undefined if no certificate was presented.
+ *
+ * @throws ApiError Unauthorized if the certificate is untrusted or names no user
  */
 export function certificateUser(peer: PeerCertificateSource): UserInfo | undefined {
   const { authorized, subject, problem, dates } = peer;
@@ -43,7 +44,7 @@ export function certificateUser(peer: PeerCertificateSource): UserInfo | undefin
   const name = subject.CN;
   if (problem !== undefined)
     throw new ApiError('Unauthorized', `Unauthorized: this client is not accepted, ${problem}`);
-  // Two common names would be two users.
+  // A subject with several common names is ambiguous, so it is rejected.
   if (!authorized || typeof name !== 'string' || name === '') throw new ApiError('Unauthorized', 'Unauthorized');
   const organizations = subject.O === undefined ? [] : Array.isArray(subject.O) ? subject.O : [subject.O];
   const groups = [...organizations, identities.authenticatedGroup];

@@ -1,6 +1,7 @@
 /**
- * Who is calling. A certificate of the cluster's CA, or a bearer token; who shows neither is `system:anonymous`, whom the default roles
- * let see little more than versions and health. What is shown and does not hold is a 401, never taken for nothing.
+ * Authenticates a request by its client certificate or bearer token. A request with neither is `system:anonymous`, to
+ * which the default roles grant little more than version and health. Invalid credentials get a 401 and never fall back
+ * to anonymous.
  */
 
 import { ApiError } from '../../api/status.ts';
@@ -14,7 +15,11 @@ import { type ServiceAccountTokens, TokenError, type VerifiedToken } from './ser
 
 export const anonymousUser: UserInfo = { name: anonymousName, groups: [identities.unauthenticatedGroup] };
 
-/** Tells who sent a token that is not of this cluster (OIDC, webhook); undefined: not one of its own. @throws TokenError */
+/**
+ * Authenticates an external token (OIDC, webhook). Returns undefined if it does not recognize the token.
+ *
+ * @throws TokenError
+ */
 export type TokenAuthenticator = (
   token: string,
   audiences: readonly string[] | undefined,
@@ -40,7 +45,11 @@ export class Authenticator {
     return this.#options.tokens;
   }
 
-  /** `certificate`: whom the connection's certificate names. `authorization`: the header. @throws ApiError Unauthorized */
+  /**
+   * `certificate` is the user of the connection's client certificate, and `authorization` is the header's value.
+   *
+   * @throws ApiError Unauthorized
+   */
   async authenticate(certificate: UserInfo | undefined, authorization: string | undefined): Promise<UserInfo> {
     if (certificate) return certificate;
     if (authorization === undefined) return anonymousUser;

@@ -1,6 +1,6 @@
 /**
- * Tokens that lie in Secrets of type `kubernetes.io/service-account-token`: without an end of their own, good as long as the account is there and
- * the Secret holds that very token.
+ * Tokens that are stored in Secrets of type `kubernetes.io/service-account-token`. They do not expire, and are valid
+ * while the account exists and the Secret holds that exact token.
  */
 import { type JWTPayload, SignJWT } from 'jose';
 import type { Secret } from '../../api/generated/types/core-v1.ts';
@@ -35,7 +35,11 @@ export function issueLegacyToken({ signing }: ServiceAccountKeys, request: Legac
     .sign(signing.privateKey);
 }
 
-/** The signature has been checked. @throws TokenError */
+/**
+ * The caller must have verified the signature.
+ *
+ * @throws TokenError
+ */
 export function legacyUser(store: Pick<Store, 'get'>, claims: JWTPayload, token: string): UserInfo {
   const text = (name: string): string => {
     const value = claims[`${prefix}${name}`];

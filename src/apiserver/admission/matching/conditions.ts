@@ -1,15 +1,17 @@
-/** matchConditions of webhooks and policies: all must hold for a request to be of interest. */
+/** Evaluates the matchConditions of webhooks and policies. A request matches only if all conditions are true. */
 import { admissionEnvironment, boolType, compileAdmission, ExpressionError } from '../../../api/cel/admission.ts';
 import { perExpressionCostLimit } from '../../../api/cel/index.ts';
 import type { MatchCondition } from '../../../api/generated/types/admissionregistration-v1.ts';
 import type { CompiledExpression } from '../../../lib/cel/index.ts';
 import { type ExpressionInput, isUnanswered, withVariables } from './expressions.ts';
 
-/** Units of cost of all conditions together. */
+/** The CEL cost budget for all conditions together. */
 const costBudget = 2_500_000;
 
 export interface ConditionMatcher {
-  /** The promise, or the call, throws a ConditionError when the conditions cannot be decided, and that is not to be ignored. */
+  /**
+   * Throws or rejects with a ConditionError if a condition cannot be evaluated and the failure policy is not Ignore.
+   */
   match(input: ExpressionInput): boolean | Promise<boolean>;
 }
 
@@ -20,7 +22,10 @@ interface Condition {
   readonly compiled: CompiledExpression | ExpressionError;
 }
 
-/** Undefined: there are none. What does not compile fails when it is evaluated; validation has refused it before. */
+/**
+ * Returns undefined if there are no conditions. Validation rejects expressions that do not compile; any that remain
+ * fail at evaluation.
+ */
 export function compileConditions(
   conditions: readonly MatchCondition[] | undefined,
   failurePolicy: string | undefined,
@@ -39,7 +44,7 @@ export function compileConditions(
   return { match: (input) => withVariables(input, (variables) => decide(compiled, variables, failurePolicy)) };
 }
 
-/** One that does not hold settles it, whatever is wrong with the others. */
+/** A false condition decides the result, even if other conditions have errors. */
 function decide(
   conditions: readonly Condition[],
   variables: Readonly<Record<string, unknown>>,

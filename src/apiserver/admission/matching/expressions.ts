@@ -1,4 +1,4 @@
-/** The values that expressions see of a request. Nothing is made that no expression reads. */
+/** The variables that CEL expressions see for a request. Each is computed only when an expression reads it. */
 import { type AuthorizerAnswer, type AuthorizerQuestion, AuthorizerValue } from '../../../api/cel/authorizer.ts';
 import type { ResourceDefinition } from '../../../api/definition.ts';
 import type { KubernetesObject } from '../../../api/types.ts';
@@ -10,18 +10,18 @@ import type { View } from './versions.ts';
 
 export interface ExpressionInput {
   readonly request: AdmissionRequest;
-  /** The version that objects are seen in. */
+  /** The version in which expressions see the objects. */
   readonly as: ResourceDefinition;
   readonly authorizer: Authorizer;
-  /** Objects that had to be converted before. */
+  /** The objects, if they had to be converted in advance. */
   readonly view?: View | undefined;
-  /** Undefined: there are none to be named. */
+  /** Undefined if the policy takes no parameters. */
   readonly params?: KubernetesObject | null | undefined;
-  /** Absent for what lies in no namespace. */
+  /** Absent for cluster-scoped objects. */
   readonly namespaceObject?: (() => KubernetesObject) | undefined;
 }
 
-/** An authorizer took its time: what is being evaluated comes once more when it has answered. */
+/** Thrown when an authorizer responds asynchronously. The evaluation is repeated once the decision is available. */
 class Unanswered extends Error {
   readonly answer: Promise<void>;
 
@@ -31,10 +31,10 @@ class Unanswered extends Error {
   }
 }
 
-/** Checks that one evaluation may wait for. */
+/** The maximum number of asynchronous authorization checks in one evaluation. */
 const maxQuestions = 100;
 
-/** Runs `evaluate` with the variables, again for each question that an authorizer cannot answer at once. */
+/** Runs `evaluate` with the variables, and reruns it after each asynchronous authorization check. */
 export function withVariables<T>(
   input: ExpressionInput,
   evaluate: (variables: Readonly<Record<string, unknown>>) => T,
@@ -66,7 +66,10 @@ async function again<T>(
   }
 }
 
-/** What is thrown through evaluations must not be taken for a failure of the expression. */
+/**
+ * Whether the error only signals a pending authorization check. Callers must rethrow it, not report it as a failed
+ * expression.
+ */
 export function isUnanswered(error: unknown): boolean {
   return error instanceof Unanswered;
 }

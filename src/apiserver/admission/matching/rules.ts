@@ -1,4 +1,4 @@
-/** Which requests a webhook or a policy asks for by rules: operations, groups, versions, resources, scope. */
+/** Matches requests against the rules of a webhook or policy: operations, groups, versions, resources and scope. */
 import type { ResourceDefinition } from '../../../api/definition.ts';
 import { apiVersionOf, type GroupVersionResource, type KubernetesObject } from '../../../api/types.ts';
 import type { AdmissionScope } from '../types.ts';
@@ -9,7 +9,7 @@ export interface Rule {
   readonly apiVersions?: readonly string[] | undefined;
   readonly resources?: readonly string[] | undefined;
   readonly scope?: string | undefined;
-  /** Of policies. Empty: all. */
+  /** Used only by policies. An empty list matches every name. */
   readonly resourceNames?: readonly string[] | undefined;
 }
 
@@ -22,7 +22,9 @@ const exempt = new Set([
   'mutatingadmissionpolicybindings',
 ]);
 
-/** Who judges all others must never be able to lock itself in. */
+/**
+ * Admission configuration is exempt from webhooks and policies, so that a broken one can always be repaired or deleted.
+ */
 export function isExempt({ group, resource }: { readonly group: string; readonly resource: string }): boolean {
   return group === 'admissionregistration.k8s.io' && exempt.has(resource);
 }
@@ -31,7 +33,9 @@ export function isNamespaces({ group, resource }: { readonly group: string; read
   return group === '' && resource === 'namespaces';
 }
 
-/** `as`: the resource to match as, where that is another version of the same objects. Names are not looked at. */
+/**
+ * Matches the request as the resource `as`, which may be another version of the same objects. Ignores `resourceNames`.
+ */
 export function ruleMatches(rule: Rule, scope: AdmissionScope, as: GroupVersionResource = scope.definition): boolean {
   const { definition, operation, subresource } = scope;
   return (
@@ -77,7 +81,10 @@ export function equivalents(
   return definitions.filter((other) => other !== definition && identity(other) === own);
 }
 
-/** The object of a request in another version's form, for whom asks for that; custom resources without a conversion of their own. The result may share parts with `object`. */
+/**
+ * Converts an object to another version. A custom resource only gets the new apiVersion; no conversion webhook is
+ * called. The result may share parts with `object`.
+ */
 export function asVersion(
   object: KubernetesObject | undefined,
   from: ResourceDefinition,

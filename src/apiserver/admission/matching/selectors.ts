@@ -14,7 +14,7 @@ export interface Selectors {
   readonly object: LabelRequirements;
 }
 
-/** Absent selectors select everything: defaults say so. */
+/** An absent selector matches everything, as the API's defaults specify. */
 export function compileSelectors(options: {
   readonly namespaceSelector?: LabelSelector | undefined;
   readonly objectSelector?: LabelSelector | undefined;
@@ -25,7 +25,7 @@ export function compileSelectors(options: {
   };
 }
 
-/** @throws ApiError NotFound when the namespace is gone, and its labels count */
+/** @throws ApiError NotFound if the namespace's labels are needed and the namespace does not exist */
 export function selected(store: Pick<ReadStore, 'get'>, selectors: Selectors, request: AdmissionRequest): boolean {
   const { object, oldObject } = request;
   if (selectors.object.length > 0 && !labelled(selectors.object, object) && !labelled(selectors.object, oldObject)) {
@@ -40,7 +40,7 @@ function labelled(requirements: LabelRequirements, object: KubernetesObject | un
   return object?.metadata !== undefined && matchesLabels(requirements, object.metadata.labels);
 }
 
-/** Undefined for what lies in no namespace. */
+/** Returns undefined for cluster-scoped objects other than namespaces. */
 function namespaceLabels(
   store: Pick<ReadStore, 'get'>,
   { definition, operation, subresource, object, namespace, name }: AdmissionRequest,

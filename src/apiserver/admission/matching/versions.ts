@@ -1,4 +1,7 @@
-/** The objects of a request in the version that a webhook or policy asks for. Conversions of custom resources may have to ask somebody. */
+/**
+ * Converts a request's objects to the version that a webhook or policy matches. Custom resources may need a conversion
+ * webhook.
+ */
 import type { ResourceDefinition } from '../../../api/definition.ts';
 import { apiVersionOf, type KubernetesObject } from '../../../api/types.ts';
 import type { AdmissionRequest } from '../types.ts';
@@ -15,7 +18,7 @@ export async function viewAs(request: AdmissionRequest, as: ResourceDefinition):
   return { object: await shown(request, object, as), oldObject: await shown(request, oldObject, as) };
 }
 
-/** Whether {@link viewAs} may ask somebody, so that it is worth knowing before it is needed. */
+/** Whether {@link viewAs} may call a conversion webhook, in which case the caller must convert in advance. */
 export function needsConversion({ definition, kind }: AdmissionRequest, as: ResourceDefinition): boolean {
   return as !== definition && as.custom?.convert !== undefined && kind === undefined;
 }
@@ -29,7 +32,11 @@ async function shown(
   return converted(object, as);
 }
 
-/** A custom resource in the version of `to`. The result may be `object`. @throws ApiError where the conversion fails */
+/**
+ * Converts a custom resource to the version of `to`. It may return `object` itself.
+ *
+ * @throws ApiError if the conversion fails
+ */
 export async function converted(object: KubernetesObject, to: ResourceDefinition): Promise<KubernetesObject> {
   const apiVersion = apiVersionOf(to);
   if (!to.custom || object.apiVersion === apiVersion) return object;

@@ -35,7 +35,8 @@ export async function admitPodCertificateRequest(nodeRequest: NodeRequest): Prom
   requireCurrent(store, resources.serviceAccounts, namespace, serviceAccountName, spec.serviceAccountUID);
   const sources = pod.spec?.volumes?.flatMap(({ projected }) => projected?.sources ?? []);
   if (sources?.some(({ podCertificate }) => podCertificate?.signerName === signerName)) return;
-  // RBAC can grant further signers: the signer stands in the place of the resource, where a slash has a meaning.
+  // RBAC can grant further signers. The signer name is used as the resource, with colons for slashes because a slash
+  // would denote a subresource.
   const { allowed } = await authorizer.authorize({
     user,
     verb: 'request-serviceaccounts-podcertificate-signer',

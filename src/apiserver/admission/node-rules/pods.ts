@@ -30,7 +30,7 @@ export function admitPod(nodeRequest: NodeRequest): void {
   }
 }
 
-/** The image in the API of a pod that the node runs by itself. */
+/** A mirror pod represents a static pod of the node in the API. */
 function admitMirrorPod({ request, node, store, refuse }: NodeRequest): void {
   const { metadata, spec } = request.object as Pod;
   if (metadata?.annotations?.[mirrorAnnotation] === undefined) {

@@ -1,4 +1,4 @@
-/** What the rules of the node restriction share. */
+/** Types and helpers shared by the NodeRestriction rules. */
 import { isDeepStrictEqual } from 'node:util';
 import type { GroupVersionResource, TypedObject } from '../../../api/types.ts';
 import type { Store } from '../../../store/types.ts';
@@ -9,7 +9,7 @@ import type { AdmissionRequest } from '../types.ts';
 
 export interface NodeRequest {
   readonly request: AdmissionRequest;
-  /** The node that sends it. */
+  /** The name of the node that sent the request. */
   readonly node: string;
   readonly store: Pick<Store, 'get'>;
   readonly authorizer: Authorizer;
@@ -29,7 +29,7 @@ export function findStored<T>(
   return item && (decodeLean(recordOf(item)) as unknown as T);
 }
 
-/** As upstream compares objects: the order of fields does not count, and an empty list or map equals an absent one. */
+/** Compares as Kubernetes does: field order is ignored, and an empty list or map equals an absent one. */
 export function same(a: unknown, b: unknown): boolean {
   return a === b || isDeepStrictEqual(withoutEmpty(a), withoutEmpty(b));
 }

@@ -1,9 +1,9 @@
-/** Statuses that a node shares with others: it changes only its own part. */
+/** Rules for statuses that have several writers. A node may change only its own part. */
 import type { PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import { type LogPipeline, maxDroppingNodes } from '../../../api/log-pipelines/types.ts';
 import { type NodeRequest, same } from './rule.ts';
 
-/** As agents trim the list. */
+/** The length to which agents trim the list of problems. */
 const maxPipelineProblems = 20;
 
 /** A node reports the progress of an expansion, and nothing else. */

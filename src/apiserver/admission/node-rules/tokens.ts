@@ -50,7 +50,7 @@ function driverOfClaim(store: NodeRequest['store'], { metadata }: Pod, volume: V
     : undefined;
 }
 
-/** RBAC can grant further audiences, as credential providers need: the audience stands in the place of the resource. */
+/** RBAC can grant further audiences, which credential providers need. The audience is used as the resource name. */
 async function requireGrant({ request, authorizer, refuse }: NodeRequest, audience: string): Promise<void> {
   const { user, namespace, name } = request;
   const verb = 'request-serviceaccounts-token-audience';

@@ -1,4 +1,4 @@
-/** What an object becomes by the value that a mutation's expression gave. */
+/** Applies the result of a mutation's expression to an object. */
 import { misplacedTypes } from '../../../api/cel/mutation.ts';
 import { type FieldType, MergeError, mergeUnowned } from '../../../api/managed-fields/index.ts';
 import { applyJsonPatch, FailedTest } from '../../../api/patch/json-patch.ts';
@@ -6,10 +6,14 @@ import { ApiError } from '../../../api/status.ts';
 import type { KubernetesObject } from '../../../api/types.ts';
 import { ListValue, MapValue, unwrap, type Value } from '../../../lib/cel/index.ts';
 
-/** The policy's failurePolicy decides what becomes of the request. */
+/** A failed mutation. The policy's failurePolicy decides whether the request is rejected. */
 export class MutationError extends Error {}
 
-/** Still to be decoded; `object` stays as it is. @throws MutationError */
+/**
+ * Returns the mutated object, which the caller must still decode. `object` is not modified.
+ *
+ * @throws MutationError
+ */
 export function applyMutation(patchType: string, value: Value, object: KubernetesObject, type: FieldType): unknown {
   return patchType === 'JSONPatch' ? patched(value, object) : merged(value, object, type);
 }
@@ -32,7 +36,7 @@ function patched(value: Value, object: KubernetesObject): unknown {
   try {
     return applyJsonPatch(object, unwrap(value));
   } catch (error) {
-    // A policy may ask by a test whether it has anything to do.
+    // A failed `test` operation is not an error: policies use it to make a patch conditional.
     if (error instanceof FailedTest) return object;
     if (!(error instanceof ApiError)) throw error;
     throw new MutationError(`JSON Patch: ${error.message}`, { cause: error });

@@ -1,4 +1,7 @@
-/** Expressions of admission policies, each compiled once. One that does not compile fails when it is evaluated; validation has refused it before. */
+/**
+ * Compiles the expressions of admission policies. Validation rejects expressions that do not compile; any that remain
+ * fail at evaluation.
+ */
 import { admissionEnvironment, compileAdmission, dynType, ExpressionError } from '../../../api/cel/admission.ts';
 import type { Variable } from '../../../api/generated/types/admissionregistration-v1.ts';
 import type { CelEnvironment, CompiledExpression, celTypes } from '../../../lib/cel/index.ts';
@@ -26,7 +29,7 @@ export function compileExpression(
   }
 }
 
-/** `types`: of all of them, for the expressions that use them. */
+/** Also returns the type of each variable, for compiling the expressions that use them. */
 export function compileVariables(
   variables: readonly Variable[] | undefined,
   params: boolean,

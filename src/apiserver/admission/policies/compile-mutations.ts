@@ -1,4 +1,4 @@
-/** A MutatingAdmissionPolicy as it is evaluated. */
+/** The compiled form of a MutatingAdmissionPolicy. */
 import { admissionEnvironment } from '../../../api/cel/admission.ts';
 import { mutationResults, patchTypes } from '../../../api/cel/mutation.ts';
 import type { MutatingAdmissionPolicySpec } from '../../../api/generated/types/admissionregistration-v1beta1.ts';

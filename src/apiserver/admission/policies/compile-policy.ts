@@ -1,4 +1,4 @@
-/** A ValidatingAdmissionPolicy as it is evaluated. */
+/** The compiled form of a ValidatingAdmissionPolicy. */
 import { admissionEnvironment, boolType, nullType, stringType } from '../../../api/cel/admission.ts';
 import type {
   AuditAnnotation,

@@ -1,31 +1,31 @@
-/** One policy, one binding, one parameter, one request: what the policy says. */
+/** Evaluates one validating policy for one request, binding and parameter. */
 import { CelBudgetError } from '../../../lib/cel/index.ts';
 import { ConditionError } from '../matching/conditions.ts';
 import { type ExpressionInput, withVariables } from '../matching/expressions.ts';
 import type { CompiledPolicy } from './compile-policy.ts';
 import { Evaluator, type Result } from './evaluator.ts';
 
-/** Of what a messageExpression gives. */
+/** The maximum size of a messageExpression's result. */
 const maxMessageBytes = 5 * 1024;
 
 export interface Denial {
-  /** Index of the validation; undefined: something else failed. */
+  /** The index of the failed validation; 0 if the failure belongs to no validation. */
   readonly index: number;
   readonly message: string;
-  /** A StatusReason; Invalid when it is not said. */
+  /** A StatusReason. Undefined means Invalid. */
   readonly reason: string | undefined;
 }
 
 export interface Verdict {
   readonly denials: readonly Denial[];
-  /** Failed themselves: refused with the policy, whatever its binding's actions. */
+  /** Errors in audit annotation expressions. They reject the request regardless of the binding's actions. */
   readonly failures: readonly string[];
   readonly auditAnnotations: readonly { readonly key: string; readonly value: string }[];
 }
 
 const nothing: Verdict = { denials: [], failures: [], auditAnnotations: [] };
 
-/** Does not throw for what goes wrong in expressions: the failure policy has decided what becomes of it. */
+/** Errors in expressions are not thrown. The failure policy determines whether they appear in the verdict. */
 export async function evaluatePolicy(policy: CompiledPolicy, input: ExpressionInput): Promise<Verdict> {
   const fail = (message: string): Verdict =>
     policy.failurePolicy === 'Ignore' ? nothing : { ...nothing, denials: [{ index: 0, message, reason: undefined }] };
@@ -65,7 +65,7 @@ function decide(policy: CompiledPolicy, outer: Readonly<Record<string, unknown>>
   return { denials, failures, auditAnnotations };
 }
 
-/** Undefined: of no use. */
+/** Returns undefined if the result is not a usable message. */
 function messageOf(result: Result): string | undefined {
   if ('error' in result || typeof result.value !== 'string') return undefined;
   const message = result.value.trim();

@@ -4,24 +4,24 @@ import { CelBudgetError, type Value } from '../../../lib/cel/index.ts';
 import { isUnanswered } from '../matching/expressions.ts';
 import type { Compiled, CompiledVariable } from './compile-expressions.ts';
 
-/** Units of cost of all expressions of one evaluation together. */
+/** The CEL cost budget for all expressions of one evaluation. */
 export const costBudget = 10_000_000;
 
 export type Result = { readonly value: Value } | { readonly error: string };
 
 export class Evaluator {
   readonly #variables: Record<string, unknown>;
-  /** Units of cost. */
+  /** The remaining cost budget. */
   left: number;
 
-  /** `outer`: what all expressions see, beside the policy's own variables. */
+  /** `outer` holds the variables that every expression sees in addition to the policy's own. */
   constructor(
     variables: readonly CompiledVariable[],
     outer: Readonly<Record<string, unknown>>,
     budget: number = costBudget,
   ) {
     const all: Record<string, unknown> = {};
-    // Getters stay getters.
+    // Copies the descriptors, so that lazy getters are not evaluated here.
     Object.defineProperties(all, Object.getOwnPropertyDescriptors(outer));
     all.variables = this.#composed(variables, all);
     this.#variables = all;
@@ -58,7 +58,11 @@ export class Evaluator {
     return program.run(variables, { costBudget: Math.min(this.left, perExpressionCostLimit), onCost }).value;
   }
 
-  /** @throws CelBudgetError once nothing is left for anything */
+  /**
+   * Returns the expression's value or its error.
+   *
+   * @throws CelBudgetError if the shared budget is exhausted
+   */
   try(compiled: Compiled): Result {
     if (compiled.program instanceof Error) return { error: `compilation error: ${compiled.program.message}` };
     const leftBefore = this.left;

@@ -1,4 +1,4 @@
-/** What the expressions of a policy see of a request. */
+/** Builds the input that a policy's expressions see for a request. */
 import type { ResourceDefinition } from '../../../api/definition.ts';
 import { withoutManagedFields } from '../../../api/meta/without-managed-fields.ts';
 import type { KubernetesObject } from '../../../api/types.ts';

@@ -1,4 +1,4 @@
-/** One MutatingAdmissionPolicy by one binding with one parameter: its mutations, one after the other. */
+/** Runs the mutations of one MutatingAdmissionPolicy in order, for one binding and one parameter. */
 import type { ResourceDefinition } from '../../../api/definition.ts';
 import type {
   MutatingAdmissionPolicyBindingSpec,
@@ -36,14 +36,14 @@ export type MutatingPolicy = ReturnType<MutatingPolicies['for']>[number];
 export interface Invocation {
   readonly policy: MutatingPolicy;
   readonly binding: string;
-  /** The version that the policy sees the object in. */
+  /** The version in which the policy sees the object. */
   readonly as: ResourceDefinition;
   readonly param: KubernetesObject | null;
-  /** Units of cost that are left for its mutations. */
+  /** The remaining cost budget for the mutations. */
   budget: number;
 }
 
-/** What went wrong; the mutations beside that count. */
+/** Returns the error messages of failed mutations. The other mutations still take effect. */
 export async function invoke(
   options: MutatingPolicyOptions,
   invocation: Invocation,
@@ -75,7 +75,7 @@ export async function invoke(
   return problems;
 }
 
-/** With the object as it is by now. */
+/** Builds the input from the current object, including earlier mutations. */
 async function inputOf(
   options: MutatingPolicyOptions,
   { as, param }: Invocation,
@@ -84,7 +84,12 @@ async function inputOf(
   return expressionInput(options, request, as, param, await viewAs(request, as));
 }
 
-/** True when it changed the object. @throws MutationError; CelBudgetError once nothing is left for further mutations */
+/**
+ * Returns whether the mutation changed the object.
+ *
+ * @throws MutationError
+ * @throws CelBudgetError if the budget is exhausted
+ */
 async function mutate(
   options: MutatingPolicyOptions,
   invocation: Invocation,
@@ -108,7 +113,11 @@ async function mutate(
   return putBack(request, as, decoded(schemas, request, as, value));
 }
 
-/** Of a body that only a subresource takes, by its kind. @throws ApiError ServiceUnavailable for one without a schema */
+/**
+ * Returns the object's field type. A subresource's own body is looked up by its kind.
+ *
+ * @throws ApiError ServiceUnavailable if that kind has no schema
+ */
 function typeOf(schemas: SchemaSet, { kind }: AdmissionRequest, as: ResourceDefinition): FieldType {
   if (!kind) return fieldTypeFor({ schemas }, as);
   const definition = schemas.definitionOfKind(apiVersionOf(kind), kind.kind);
@@ -127,7 +136,7 @@ function decoded(
   value: unknown,
 ): KubernetesObject {
   try {
-    // Custom resources lose what they do not know when they are stored, whoever has written it.
+    // Unknown fields of custom resources are pruned on storage, so they are not an error here.
     return decodeChanged(schemas, request, as, value, as.custom ? 'Ignore' : 'Strict');
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;

@@ -22,7 +22,7 @@ const ruleFor = (resource: string, group = '', operations = ['CREATE', 'UPDATE']
   resourceRules: [{ operations, apiGroups: [group], apiVersions: ['v1'], resources: [resource] }],
 });
 
-/** An expression that is true, and costs 350,000 units. */
+/** An expression that is true and costs 350,000 units. */
 const check = 'authorizer.path("/healthz").check("get").allowed()';
 
 interface Policy extends Partial<MutatingAdmissionPolicySpec> {
@@ -30,7 +30,7 @@ interface Policy extends Partial<MutatingAdmissionPolicySpec> {
   readonly bindings?: readonly Partial<MutatingAdmissionPolicyBindingSpec>[];
 }
 
-/** Each policy is about ConfigMaps, never evaluated again, and bound once, where it does not say otherwise. */
+/** By default, each policy matches ConfigMaps, is never reinvoked, and has one binding. */
 async function apiWith(...policies: Policy[]) {
   const api = await createTestApi({ policy: true, mutatingAdmissionPolicies: true });
   const create = (resource: string, kind: string, name: string, spec: object) =>
@@ -158,7 +158,7 @@ test('who asks for it is evaluated once more when others have changed the object
   await client.create(configMaps, configMap('second', { second: 'yes' }, { param: 'yes' }));
   await client.create(configMaps, configMap('third', { third: 'yes' }));
   const { metadata } = await client.create(secrets, secret('a'));
-  // Two and one; then the two once more.
+  // Three evaluations in the first round, and two in the reinvocation.
   expect(metadata?.annotations).toEqual({ first: 'yes', second: 'yes', third: 'yes', n: '5' });
 });
 

@@ -1,6 +1,6 @@
 /**
- * MutatingAdmissionPolicies and their bindings: changes in CEL that are made here, without asking anybody. Policies count in the order of their names; each mutation
- * sees what those before made of the object. Who is evaluated again once others have changed it is decided as for webhooks.
+ * Applies MutatingAdmissionPolicies, whose CEL mutations run in process. Policies run in name order, and each mutation
+ * sees the result of the earlier ones. Reinvocation follows the same rules as for webhooks.
  */
 import { ApiError, reasonCodes, type StatusReason } from '../../../api/status.ts';
 import { forbidden } from '../../errors.ts';
@@ -59,7 +59,7 @@ async function dispatch(
     const message = `policy '${policy.name}' with binding '${binding}' denied request: ${why}`;
     if (policy.spec.failurePolicy !== 'Ignore') failures.push({ message, reason });
   };
-  // All that match the object as it came, whatever becomes of it.
+  // Bindings are matched against the incoming object, before any of these policies mutates it.
   const invocations = concerned.flatMap((policy) =>
     matchBindings(options, policy, request).flatMap(({ name: binding, as, params }): Invocation[] => {
       if (!(params instanceof Error))
@@ -76,7 +76,7 @@ async function dispatch(
   if (failures.length > 0) throw refusal(request, failures);
 }
 
-/** Upstream's: a Forbidden with the message and the reason of the first failure. */
+/** As in Kubernetes, the error has code 403 and the message and reason of the first failure. */
 function refusal({ definition, name }: AdmissionRequest, failures: readonly Failure[]): ApiError {
   const [{ message, reason }] = failures as [Failure];
   const causes = failures.map(({ message }) => ({ message }));

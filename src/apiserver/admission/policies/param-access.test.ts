@@ -54,7 +54,7 @@ test('the author of a policy must be allowed to read all that its parameters cou
   const refusal =
     'user "eve" must have "get" permission on all objects of the referenced paramKind (kind=Secret, apiVersion=v1)';
   await expect(author.create(policies, policy)).rejects.toMatchObject(forbidden('spec.paramKind', refusal));
-  // What is read already stays.
+  // An update that keeps the paramKind needs no permission on it.
   const created = await admin.create<KubernetesObject>(policies, policy);
   await author.update(policies, { ...created, spec: { ...(created.spec as object), failurePolicy: 'Ignore' } });
 });

@@ -1,6 +1,6 @@
 /**
- * Who lets a policy read parameters must be allowed to read them: what a policy says, or writes into objects, would otherwise tell its author what they may
- * not know.
+ * Requires the author of a policy or binding to have read access to its parameters. Otherwise the policy's messages or
+ * mutations could leak them to the author.
  */
 import type { ParamKind, ParamRef } from '../../../api/generated/types/admissionregistration-v1.ts';
 import { sameValue } from '../../../api/managed-fields/index.ts';
@@ -11,7 +11,7 @@ import { decodeShared, recordOf } from '../../object-record.ts';
 import type { AdmissionPlugin, AdmissionRequest } from '../types.ts';
 import type { PolicyOptions } from './policy-set.ts';
 
-/** Bindings, with the policies that they put to work. */
+/** Maps each binding resource to the resource of its policies. */
 const policiesOf: Readonly<Record<string, string>> = {
   validatingadmissionpolicybindings: 'validatingadmissionpolicies',
   mutatingadmissionpolicybindings: 'mutatingadmissionpolicies',
@@ -33,15 +33,15 @@ export function paramAccess(options: PolicyOptions): AdmissionPlugin {
   };
 }
 
-/** What the author must be allowed to do. */
+/** The permission that the author needs. */
 interface Access {
   readonly field: string;
-  /** Undefined: not known, so it could be any. */
+  /** Undefined if the kind is unknown, which requires the permission on all kinds. */
   readonly kind: ParamKind | undefined;
   readonly verb: 'get' | 'list';
   readonly namespace: string | undefined;
   readonly name: string | undefined;
-  /** What comes after the name of who may not. */
+  /** The part of the error message that follows the user's name. */
   readonly refusal: string;
 }
 
@@ -51,7 +51,7 @@ interface Spec {
   readonly paramRef?: ParamRef;
 }
 
-/** Undefined: nothing is read, or nothing but what was read before. */
+/** Returns undefined if the object references no parameters, or the reference is unchanged. */
 function accessOf({ store }: PolicyOptions, { definition, object, oldObject }: AdmissionRequest): Access | undefined {
   const { paramKind, policyName = '', paramRef } = specOf(object);
   const old = specOf(oldObject);

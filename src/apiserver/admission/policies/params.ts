@@ -8,13 +8,18 @@ import { decodeShared, recordOf } from '../../object-record.ts';
 import { fromStored } from '../../served-form.ts';
 import { objectsOf, type ReadStore } from '../stored-objects.ts';
 
-/** The binding cannot be put to work. */
+/** The binding is misconfigured and cannot be evaluated. */
 export class ConfigurationError extends Error {}
 
-/** Parameters that one selector may find. */
+/** The maximum number of parameters that one selector may match. */
 const maxParams = 1_000;
 
-/** One `null`: the policy works without. None: it does nothing. @throws ConfigurationError */
+/**
+ * Returns the parameters to evaluate the policy with. `[null]` means one evaluation without parameters, and an empty
+ * list means no evaluation.
+ *
+ * @throws ConfigurationError
+ */
 export function collectParams(
   store: Pick<ReadStore, 'get' | 'range'>,
   registry: KindRegistry,

@@ -1,5 +1,5 @@
 /**
- * Admission policies of one kind with the bindings that put them to work, as they stand in this replica's memory; and what of them a request concerns, by rules,
+ * Holds this replica's admission policies of one kind with their bindings, and matches them to a request by rules,
  * selectors and parameters.
  */
 import type { KindRegistry, ResourceDefinition } from '../../../api/definition.ts';
@@ -43,7 +43,7 @@ interface Binding<B> {
 export interface BoundPolicy<P, B, C> {
   readonly name: string;
   readonly spec: P;
-  /** Made when the policy is first met. */
+  /** Compiled on first use. */
   readonly compiled: C;
   readonly match: Match;
   readonly bindings: readonly Binding<B>[];
@@ -53,7 +53,7 @@ export class PolicySet<P extends PolicySpec, B extends BindingSpec, C> {
   readonly #all: readonly BoundPolicy<P, B, C>[];
   readonly #found = new WeakMap<ResourceDefinition, Map<string, readonly BoundPolicy<P, B, C>[]>>();
 
-  /** Both in the order of their names, in which they will count. */
+  /** Both lists must be sorted by name, which is the order of evaluation. */
   constructor(policies: readonly KubernetesObject[], bindings: readonly KubernetesObject[], compile: (spec: P) => C) {
     const byPolicy = Map.groupBy(bindings, ({ spec }) => (spec as B | undefined)?.policyName ?? '');
     this.#all = policies.flatMap((policy) => {
@@ -62,7 +62,10 @@ export class PolicySet<P extends PolicySpec, B extends BindingSpec, C> {
     });
   }
 
-  /** By their rules alone; found out once per kind, operation and subresource. */
+  /**
+   * Returns the policies whose rules match, ignoring selectors. The result is cached per kind, operation and
+   * subresource.
+   */
   for(registry: KindRegistry, scope: AdmissionScope): readonly BoundPolicy<P, B, C>[] {
     if (this.#all.length === 0) return this.#all;
     const { definition, operation, subresource = '' } = scope;
@@ -107,7 +110,9 @@ function matchOf(resources: MatchResources | undefined): Match {
   return { resources, selectors: compileSelectors(resources ?? {}) };
 }
 
-/** The version that the rules ask for; undefined for none. `name`: where names count, too. */
+/**
+ * Returns the version that the rules match, or undefined. If `name` is given, resource names and exclusions apply too.
+ */
 function versionFor(
   registry: KindRegistry,
   resources: MatchResources | undefined,
@@ -128,21 +133,21 @@ function versionFor(
     return undefined;
   };
   if (name !== undefined && find(excludeResourceRules)) return undefined;
-  // A binding without rules takes whatever its policy takes.
+  // A binding without rules matches everything that its policy matches.
   return resourceRules.length === 0 ? definition : find(resourceRules);
 }
 
-/** One binding that takes a request, and what its policy is evaluated with. */
+/** A binding that matches a request, and the inputs for evaluating its policy. */
 export interface MatchedBinding<B> {
   readonly name: string;
   readonly spec: B;
-  /** The version that the policy sees objects in. */
+  /** The version in which the policy sees objects. */
   readonly as: ResourceDefinition;
-  /** One evaluation for each. An error: the binding cannot be put to work. */
+  /** The policy is evaluated once per parameter. An error means that the binding is misconfigured. */
   readonly params: readonly (KubernetesObject | null)[] | ConfigurationError;
 }
 
-/** @throws ApiError NotFound when the namespace is gone, and its labels count */
+/** @throws ApiError NotFound if the namespace's labels are needed and the namespace does not exist */
 export function matchBindings<P extends PolicySpec, B extends BindingSpec>(
   { store, registry }: PolicyOptions,
   { match, spec, bindings }: BoundPolicy<P, B, unknown>,

@@ -1,4 +1,4 @@
-/** ValidatingAdmissionPolicies and their bindings: rules in CEL that are evaluated here, without asking anybody. */
+/** Applies ValidatingAdmissionPolicies, whose CEL rules are evaluated in process. */
 import type {
   ValidatingAdmissionPolicyBindingSpec,
   ValidatingAdmissionPolicySpec,
@@ -84,7 +84,7 @@ async function judgeBinding(
   return refusals;
 }
 
-/** Refusals; what is to be told in another way is told at once. */
+/** Performs the Warn and Audit actions at once, and returns the refusal if the actions include Deny. */
 function act(request: AdmissionRequest, refusal: Refusal, actions: readonly string[]): Refusal[] {
   const { index: expressionIndex, message, policy, binding } = refusal;
   if (actions.includes('Warn')) {

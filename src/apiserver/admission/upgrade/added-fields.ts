@@ -1,4 +1,4 @@
-/** Where the fields that a Kubernetes release added occur in an object. */
+/** Locates the fields that a Kubernetes release added within an object. */
 import { readFileSync } from 'node:fs';
 import type { Schema, SchemaSet } from '../../../api/schema/schema.ts';
 
@@ -25,7 +25,7 @@ export function pathsOf(schemas: SchemaSet, name: string, added: AddedFields, ou
   );
 }
 
-/** The objects within `value` that have the path's last field. */
+/** Returns the objects within `value` that have the path's last field. */
 export function holdersOf(value: unknown, [field = '', ...rest]: FieldPath): Record<string, unknown>[] {
   if (value === null || typeof value !== 'object') return [];
   const holder = value as Record<string, unknown>;

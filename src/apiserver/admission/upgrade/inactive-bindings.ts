@@ -1,6 +1,6 @@
 /**
  * Releases before Kubernetes 1.37 ignored stored mutating policies while `apiServer.mutatingAdmissionPolicies` was off.
- * An upgrade must not put them to work, so their bindings get an annotation that keeps them inactive.
+ * An upgrade must not activate them, so their bindings get an annotation that keeps them inactive.
  */
 import { isReason } from '../../../api/status.ts';
 import type { TypedObject } from '../../../api/types.ts';

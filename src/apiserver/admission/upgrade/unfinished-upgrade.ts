@@ -13,9 +13,9 @@ import { newValuesOf } from './new-values.ts';
 const release = '1.37';
 
 export interface UpgradeState {
-  /** Every master serves this release, as far as this replica knows. Once true it stays true. */
+  /** Whether every master serves this release, as far as this replica knows. Once true, it stays true. */
   isFinished(): boolean;
-  /** Waits a moment if the cluster may be about to find that out, as a new cluster is. */
+  /** Like `isFinished`, but waits briefly if the result is about to become known, as in a new cluster. */
   confirm(): Promise<boolean>;
 }
 
@@ -33,7 +33,7 @@ export function unfinishedUpgrade(upgrade: UpgradeState, options: GuardOptions):
   };
   const newValues = (definition: ResourceDefinition) =>
     definition.custom ? undefined : newValuesOf(definition, options.mutatingAdmissionPolicies === true);
-  /** A body of another kind, such as a Scale, carries none of it. */
+  /** A body of another kind, such as a Scale, has none of the new fields. */
   const isGuarded = (request: AdmissionRequest) => !upgrade.isFinished() && !request.kind;
   return {
     name: 'UnfinishedUpgrade',
@@ -42,7 +42,8 @@ export function unfinishedUpgrade(upgrade: UpgradeState, options: GuardOptions):
       (operation === 'CREATE' || operation === 'UPDATE') &&
       !upgrade.isFinished() &&
       (newValues(definition) !== undefined || addedPaths(definition).length > 0),
-    // Before a status write's managed fields are recorded: else each repetition of it would count as a change.
+    // Drops the fields before managed fields are recorded. Otherwise every repeated status write would count as a
+    // change.
     mutate(request) {
       if (!isGuarded(request)) return;
       for (const path of addedPaths(request.definition).filter(([first]) => first === 'status'))
@@ -57,7 +58,7 @@ export function unfinishedUpgrade(upgrade: UpgradeState, options: GuardOptions):
       for (const path of addedPaths(definition)) {
         const field = path.at(-1)!;
         for (const holder of holdersOf(object, path)) {
-          // `false` is the default of a new switch, and says what its absence says.
+          // `false` is the default of a new boolean field, so dropping it loses nothing.
           if (holder[field] === false || path[0] === 'status') delete holder[field];
           else found.push(path.join('.'));
         }

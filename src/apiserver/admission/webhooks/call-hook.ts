@@ -1,4 +1,4 @@
-/** One call of one webhook, and what its answer means. */
+/** Calls one webhook and interprets its response. */
 import { ApiError, reasonCodes, type Status, type StatusReason } from '../../../api/status.ts';
 import { forbidden } from '../../errors.ts';
 import type { Authorizer } from '../../types.ts';
@@ -18,10 +18,13 @@ import {
 
 const defaultTimeoutSeconds = 10;
 
-/** The webhook could not be asked, or its answer is of no use: its failure policy decides. */
+/** The webhook was unreachable or its response was invalid. Its failure policy decides the outcome. */
 export class CallFailure extends Error {}
 
-/** @throws CallFailure; ApiError BadRequest for a dry run that the webhook cannot do, or what it refused with */
+/**
+ * @throws CallFailure
+ * @throws ApiError with the webhook's denial, or BadRequest if the webhook does not support a dry run
+ */
 export async function callHook(
   client: WebhookClient,
   { hook, as }: Invocation,
@@ -62,7 +65,7 @@ export async function callHook(
   return answer;
 }
 
-/** @throws ApiError Forbidden when a match condition fails, and the webhook must not be left out */
+/** @throws ApiError Forbidden if a match condition cannot be evaluated and the failure policy is Fail */
 export async function isOfInterest(
   conditions: ConditionMatcher,
   request: AdmissionRequest,
@@ -78,7 +81,7 @@ export async function isOfInterest(
   }
 }
 
-/** Of a webhook that must not fail. */
+/** Returns the error for a failed webhook whose failure policy is Fail. */
 export function failedClosed(failure: CallFailure): ApiError {
   const { message } = failure;
   return new ApiError(
@@ -89,7 +92,7 @@ export function failedClosed(failure: CallFailure): ApiError {
   );
 }
 
-/** What the webhook said, with its name before it; never less than a 400. */
+/** Returns the webhook's denial, prefixed with its name. The status code is at least 400. */
 export function denied(name: string, result: ReviewStatus | undefined): ApiError {
   const start = `admission webhook ${JSON.stringify(name)} denied the request`;
   const why = result?.message || result?.reason;

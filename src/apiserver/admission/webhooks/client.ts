@@ -1,25 +1,25 @@
 /**
- * HTTPS to webhooks, over connections that are kept: one client per endpoint and CA. A Service is reached through whoever knows its endpoints, under the name
- * NAME.NAMESPACE.svc, which its certificate must be for.
+ * The HTTPS client for webhooks. It keeps connections alive, with one pool per endpoint and CA. A Service is reached
+ * through one of its endpoints, whose certificate must be valid for NAME.NAMESPACE.svc.
  */
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { WebhookClientConfig } from '../../../api/generated/types/admissionregistration-v1.ts';
 import { bodyOf, cleanPath, OutgoingClient } from '../../../lib/outgoing/index.ts';
 
-/** Places with kept connections; the one that was not used for longest makes room. */
+/** The maximum number of connection pools. The least recently used pool is evicted. */
 const maxClients = 500;
-/** A larger answer is refused. */
+/** A larger response is rejected. */
 const maxResponseBytes = 16 * 1024 * 1024;
 
-/** A connection to one of the ready endpoints of a Service's port. Rejects with an Error whose message says why not. */
+/** Connects to a ready endpoint of a Service's port. Rejects with an Error that gives the reason. */
 export type ConnectService = (
   service: { readonly namespace: string; readonly name: string; readonly port: number },
   signal?: AbortSignal,
 ) => Promise<Duplex>;
 
 export interface ServiceEndpoint {
-  /** The same for the same backend. */
+  /** Identifies the backend. */
   readonly id: string;
   connect(signal?: AbortSignal): Promise<Duplex>;
 }
@@ -45,12 +45,19 @@ export class WebhookClient {
   readonly #resolve: ResolveService;
   readonly #clients = new Map<string, OutgoingClient>();
 
-  /** With `resolve`, calls spread over the endpoints, and none goes over a kept connection to a pod that has left. */
+  /**
+   * With `resolve`, calls are spread over the endpoints, and never reuse a connection to a pod that has left the
+   * Service.
+   */
   constructor(connectService: ConnectService, resolve?: ResolveService) {
     this.#resolve = resolve ?? (async (service) => ({ id: '', connect: (signal) => connectService(service, signal) }));
   }
 
-  /** The answer's JSON. @throws Error in the form `Post "URL": why` */
+  /**
+   * Returns the parsed JSON response.
+   *
+   * @throws Error in the form `Post "URL": reason`
+   */
   async post({ clientConfig, body, timeoutMs, signal }: WebhookCall): Promise<unknown> {
     const place = placeOf(clientConfig);
     const url = new URL(`https://${place.host}:${place.port}`);
@@ -103,7 +110,7 @@ const headers = {
   'user-agent': 'trimast-admission',
 };
 
-/** It was reached, and gave no use. */
+/** The webhook's response or configuration is unusable. The message is passed on without the `Post "URL"` prefix. */
 class RefusedAnswer extends Error {}
 
 function placeOf({ url, service }: WebhookClientConfig): Place {
@@ -116,7 +123,7 @@ function placeOf({ url, service }: WebhookClientConfig): Place {
   return { host: parsed.hostname, port: Number(parsed.port || 443), path: cleanPath(parsed.pathname) };
 }
 
-/** In the words of Go's network library, which people search for. */
+/** Uses the wording of Go's network library, because users search for those messages. */
 function reasonOf({ code, message }: NodeJS.ErrnoException, { host, port }: Place): string {
   const at = `${host}:${port}`;
   switch (code) {
@@ -153,7 +160,7 @@ async function readAnswer(answer: IncomingMessage): Promise<unknown> {
   }
 }
 
-/** In the words that clients of webhooks know. */
+/** Uses the wording of the Kubernetes API server. */
 function refusal(status: number, text: string): string {
   if (status === 404) return 'the server could not find the requested resource';
   if (status >= 500) {

@@ -1,4 +1,7 @@
-/** The webhooks of all configurations, as they are called: in the order of their configurations' names, each ready to match. */
+/**
+ * The webhooks of all configurations, prepared for matching. They are called in the order of their configurations'
+ * names.
+ */
 import type { ResourceDefinition } from '../../../api/definition.ts';
 import type { MutatingWebhook, ValidatingWebhook } from '../../../api/generated/types/admissionregistration-v1.ts';
 import type { KubernetesObject } from '../../../api/types.ts';
@@ -10,9 +13,9 @@ import type { AdmissionScope } from '../types.ts';
 export type AnyWebhook = MutatingWebhook | ValidatingWebhook;
 
 export interface Hook {
-  /** Its place among the webhooks of all configurations. */
+  /** The position among the webhooks of all configurations. */
   readonly index: number;
-  /** Tells it from all others, also from one of the same name. */
+  /** Unique even among webhooks with the same name. */
   readonly id: string;
   readonly configuration: string;
   readonly webhook: AnyWebhook;
@@ -20,14 +23,14 @@ export interface Hook {
   readonly conditions: ConditionMatcher | undefined;
 }
 
-/** A hook that asked for a kind of request by its rules. */
+/** A webhook whose rules match a request. */
 export interface Invocation {
   readonly hook: Hook;
-  /** The version that it asked for. */
+  /** The version that the rules matched. */
   readonly as: ResourceDefinition;
 }
 
-/** Configurations of one state. Which hooks a scope concerns is found out once. */
+/** A snapshot of the webhook configurations. The matching webhooks are cached per scope. */
 export class HookSet {
   readonly #hooks: readonly Hook[];
   readonly #definitions: () => readonly ResourceDefinition[];
@@ -58,7 +61,7 @@ export class HookSet {
       const { rules = [], matchPolicy } = hook.webhook;
       if (rules.some((rule) => ruleMatches(rule, scope))) return [{ hook, as: definition }];
       if (matchPolicy === 'Exact') return [];
-      // Earlier rules count first.
+      // Earlier rules take precedence.
       for (const rule of rules) {
         const as = others.find((other) => ruleMatches(rule, scope, other));
         if (as) return [{ hook, as }];

@@ -1,6 +1,6 @@
 /**
- * MutatingWebhookConfigurations: one webhook after the other, each sees what those before made of the object. When one has changed it, the whole chain of
- * completing plugins runs once more; in that round only webhooks are called that ask for it and have been called before the change.
+ * Calls mutating webhooks in order, each with the result of the previous ones. If one changes the object, all mutating
+ * plugins run a second time. That round calls only the webhooks with `IfNeeded` that ran before the change.
  */
 import { randomUUID } from 'node:crypto';
 import type { KindRegistry } from '../../../api/definition.ts';
@@ -71,7 +71,7 @@ async function dispatch(
   round.leave();
 }
 
-/** True when it changed the object. */
+/** Returns whether the webhook changed the object. */
 async function callOne(
   { client, schemas }: WebhookOptions,
   request: AdmissionRequest,

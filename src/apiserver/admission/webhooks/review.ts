@@ -1,4 +1,4 @@
-/** AdmissionReview (admission.k8s.io v1 and v1beta1): the question that is put to a webhook, and what its answer says. */
+/** Builds AdmissionReview requests (admission.k8s.io v1 and v1beta1) and parses the webhooks' responses. */
 import type { ResourceDefinition } from '../../../api/definition.ts';
 import type { GroupVersionKind, GroupVersionResource, KubernetesObject } from '../../../api/types.ts';
 import type { WriteRequestOptions } from '../../body.ts';
@@ -27,12 +27,12 @@ export interface ReviewAnswer {
   readonly auditAnnotations: Readonly<Record<string, string>>;
 }
 
-/** The first of those that the webhook takes and we know. */
+/** Returns the webhook's first accepted version that this server supports. */
 export function reviewVersion(accepted: readonly string[]): ReviewVersion | undefined {
   return accepted.find((version): version is ReviewVersion => version === 'v1' || version === 'v1beta1');
 }
 
-/** `as`: the version that the webhook asked for by its rules; `view`: the objects in it. */
+/** `as` is the version that the webhook's rules matched, and `view` holds the objects in that version. */
 export function reviewRequest(
   version: ReviewVersion,
   uid: string,
@@ -70,7 +70,7 @@ export function reviewRequest(
   };
 }
 
-/** As clients of `as` see it. */
+/** Returns the object as it is served in the version `as`. */
 export function servedForm(
   { definition, kind }: AdmissionRequest,
   object: KubernetesObject | undefined,
@@ -88,13 +88,13 @@ function resourceName({ group, version, resource }: GroupVersionResource): objec
   return { group, version, resource };
 }
 
-/** A namespace counts as its own. */
+/** For a Namespace object, the request's namespace is the object's name. */
 function placeOf({ definition, name }: AdmissionRequest, namespace: string | undefined): object {
   if (isNamespaces(definition)) return { namespace: name };
   return namespace === undefined ? {} : { namespace };
 }
 
-/** CreateOptions and the like. */
+/** Returns the request's CreateOptions, UpdateOptions, PatchOptions or DeleteOptions. */
 export function operationOptions({ operation, dryRun, options = {} }: AdmissionRequest): object | null {
   const meta = { apiVersion: 'meta.k8s.io/v1' };
   const dry = dryRun ? { dryRun: ['All'] } : {};
@@ -121,7 +121,7 @@ export function operationOptions({ operation, dryRun, options = {} }: AdmissionR
   };
 }
 
-/** What is wrong with an answer: the webhook then counts as failed. */
+/** A malformed response, which counts as a failed call. */
 export class InvalidReview extends Error {}
 
 /** @throws InvalidReview */

@@ -1,4 +1,7 @@
-/** ValidatingWebhookConfigurations: all that are concerned are asked at the same time; the first in order that refuses decides the answer. */
+/**
+ * Calls all matching validating webhooks in parallel. If several reject the request, the first in configuration order
+ * determines the error.
+ */
 import { randomUUID } from 'node:crypto';
 import { isExempt } from '../matching/rules.ts';
 import { selected } from '../matching/selectors.ts';

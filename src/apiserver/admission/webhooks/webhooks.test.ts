@@ -1,4 +1,4 @@
-/** Webhooks against a real HTTPS server in this process, by URL and as a Service. */
+/** Tests webhooks against a real HTTPS server in this process, addressed by URL and as a Service. */
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:https';
 import { type AddressInfo, connect } from 'node:net';
@@ -51,7 +51,7 @@ beforeAll(async () => {
     const path = request.url!.split('?')[0]!;
     asked.push({ ...review, path });
     const said = answer(review, path);
-    // Undefined: no answer at all.
+    // Undefined makes the server never respond.
     if (!said) return;
     response.setHeader('content-type', 'application/json');
     const body = { kind: 'AdmissionReview', apiVersion: 'admission.k8s.io/v1', response: { uid: review.uid, ...said } };
