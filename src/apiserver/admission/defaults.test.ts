@@ -24,7 +24,7 @@ const storageClass = (name: string, annotations: Record<string, string>, rest: o
   ...rest,
 });
 
-test('a new node is not ready before somebody has seen that it is', async () => {
+test('a new node gets the not-ready taint', async () => {
   const { clientFor } = await createTestApi();
   const node = await clientFor(nodeUser('n1')).create(resources.nodes, {
     apiVersion: 'v1',
@@ -34,7 +34,7 @@ test('a new node is not ready before somebody has seen that it is', async () => 
   expect(node).toMatchObject({ spec: { taints: [{ key: 'node.kubernetes.io/not-ready', effect: 'NoSchedule' }] } });
 });
 
-test('claims get the default class, and stay while they are in use', async () => {
+test('claims get the default StorageClass and the protection finalizer', async () => {
   const { client } = await createTestApi();
   const isDefault = { 'storageclass.kubernetes.io/is-default-class': 'true' };
   await client.create(storageClasses, storageClass('fast', isDefault) as never);
@@ -49,7 +49,7 @@ test('claims get the default class, and stay while they are in use', async () =>
   });
 });
 
-test('a claim grows if it is bound, and its class lets it', async () => {
+test('a claim can grow only if it is bound and its StorageClass allows expansion', async () => {
   const { client } = await createTestApi();
   for (const [name, allowVolumeExpansion] of [
     ['fixed', false],
@@ -68,7 +68,7 @@ test('a claim grows if it is bound, and its class lets it', async () => {
   }
 });
 
-test('a RuntimeClass gives its pods overhead and a place; one that is not there is refused', async () => {
+test('a RuntimeClass adds overhead and scheduling constraints to its pods; a missing class is rejected', async () => {
   const { client } = await createTestApi();
   await client.create(of('node.k8s.io', 'runtimeclasses'), {
     apiVersion: 'node.k8s.io/v1',
@@ -94,7 +94,7 @@ test('a RuntimeClass gives its pods overhead and a place; one that is not there 
   await expect(create('d', { overhead: { cpu: '1' } })).rejects.toThrow('without corresponding RuntimeClass');
 });
 
-test('tolerations are merged: what another one covers is left out', () => {
+test('merging tolerations drops those that another toleration covers', () => {
   const all = { operator: 'Exists' };
   const one = { key: 'a', operator: 'Equal', value: 'b', effect: 'NoSchedule' };
   expect(mergeTolerations([one], [all])).toEqual([all]);
@@ -118,7 +118,7 @@ test('pods are labelled with the zone of their node when they are bound', async 
   expect(bound.metadata?.labels).toEqual({ 'topology.kubernetes.io/zone': 'z1' });
 });
 
-test('there is one default PriorityClass', async () => {
+test('rejects a second default PriorityClass', async () => {
   const { client } = await createTestApi();
   const classes = of('scheduling.k8s.io', 'priorityclasses');
   const make = (name: string) => ({

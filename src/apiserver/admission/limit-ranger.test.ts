@@ -43,7 +43,7 @@ test('limits default to the maximum, requests to the minimum', async () => {
   });
 });
 
-test('a container is given what it does not say; its own limit is its request', async () => {
+test('a container gets defaults for missing resources, and its own limit becomes its request', async () => {
   const { createPod } = await apiWith(container);
   const { spec, metadata, status } = await createPod({}, { limits: { cpu: '300m' }, requests: { memory: '150Mi' } });
   expect(spec?.containers.map((one) => one.resources)).toEqual([
@@ -56,7 +56,7 @@ test('a container is given what it does not say; its own limit is its request', 
   expect(status?.qosClass).toBe('Burstable');
 });
 
-test('what is outside of the bounds is Forbidden, in upstream words', async () => {
+test("resources outside the bounds are Forbidden, with Kubernetes' messages", async () => {
   const { createPod } = await apiWith(container);
   await expect(createPod({ requests: { cpu: '10m' } })).rejects.toMatchObject({
     code: 403,
@@ -68,7 +68,7 @@ test('what is outside of the bounds is Forbidden, in upstream words', async () =
   });
 });
 
-test('the whole pod has bounds of its own, and limits a largest ratio to requests', async () => {
+test('enforces the bounds of the whole pod and the maximum ratio of limit to request', async () => {
   const { createPod } = await apiWith(
     { type: 'Pod', max: { cpu: '1' } },
     { type: 'Container', maxLimitRequestRatio: { cpu: '2' } },
@@ -81,7 +81,7 @@ test('the whole pod has bounds of its own, and limits a largest ratio to request
   );
 });
 
-test('claims keep within bounds; other namespaces are free; a range that contradicts itself is Invalid', async () => {
+test("enforces claim bounds only in the range's namespace, and rejects a contradictory range as Invalid", async () => {
   const { client } = await apiWith({ type: 'PersistentVolumeClaim', max: { storage: '1Gi' } });
   const claim = (storage: string): PersistentVolumeClaim => ({
     apiVersion: 'v1',

@@ -57,7 +57,7 @@ function mirrorPod(volume: object, metadata: object = {}, spec: object = {}) {
   return add(resources.pods, 'Pod', all, { spec: { nodeName: 'n1', containers, volumes, ...spec } }, node);
 }
 
-test('a mirror pod is its own, and references nothing', async () => {
+test('a node creates only mirror pods that it owns and that reference no API objects', async () => {
   await mirrorPod({ hostPath: { path: '/x' } });
   await expect(mirrorPod({}, { namespace: 'default', annotations: {} })).rejects.toThrow('can only create mirror pods');
   await expect(mirrorPod({}, { ownerReferences: [] })).rejects.toThrow('owner reference set to itself');
@@ -75,7 +75,7 @@ test('a mirror pod is its own, and references nothing', async () => {
     await expect(mirrorPod(volume), Object.keys(volume)[0]).rejects.toThrow(/not (create pods that )?reference/);
 });
 
-test('pods and Nodes of others, and labels and taints that steer pods, are out of reach', async () => {
+test('a node cannot change other nodes, their pods, or the labels and taints that affect scheduling', async () => {
   const status = (name: string, patch: object) => node.patch(resources.pods, key(name), 'merge', patch, 'status');
   await status('mine', { status: { message: 'm' } });
   await expect(status('theirs', { status: { message: 'm' } })).rejects.toThrow('spec.nodeName set to itself');
@@ -90,7 +90,7 @@ test('pods and Nodes of others, and labels and taints that steer pods, are out o
   await expect(patch('n1', { spec: { taints: [{ key: 'k', effect: 'NoSchedule' }] } })).rejects.toThrow('taints');
 });
 
-test("of a claim's status, only the progress of an expansion changes", async () => {
+test("a node can change only the expansion fields of a claim's status", async () => {
   const claims = resources.persistentVolumeClaims;
   const claim = await node.get<KubernetesObject>(claims, key('data'));
   const status = { ...(claim.status as object), capacity: { storage: '2Gi' }, allocatedResources: { storage: '2Gi' } };
@@ -105,7 +105,7 @@ test("a volume's Secrets are readable, except those of the driver's controller",
   expect(reasons).toEqual(['NotFound', 'NotFound', 'Forbidden', 'Forbidden']);
 });
 
-describe('a token', () => {
+describe('a token that a node requests', () => {
   function token(audiences: string[], bound: object = {}) {
     const boundObjectRef = { apiVersion: 'v1', kind: 'Pod', name: 'mine', uid: uids.get('mine'), ...bound };
     const request = object(
@@ -118,7 +118,7 @@ describe('a token', () => {
     return t.api.requestToken({ user: nodeUser('n1') }, target, { object: request });
   }
 
-  test('is bound to a pod of this node', async () => {
+  test('must be bound to a pod on that node', async () => {
     await token([]);
     await expect(token([], { kind: 'Node', name: 'n1' })).rejects.toThrow('not bound to a pod');
     await expect(token([], { uid: undefined })).rejects.toThrow('without a uid');
@@ -126,7 +126,7 @@ describe('a token', () => {
     await expect(token([], { name: 'theirs', uid: uids.get('theirs') })).rejects.toThrow('a different node');
   });
 
-  test('has an audience that the pod, its drivers or a role name', async () => {
+  test('must have an audience that the pod, its CSI drivers or a role names', async () => {
     for (const audience of ['vault', 'of-claim', 'inline', 'registry.trimast.io']) await token([audience]);
     await expect(token(['vault', 'inline'])).rejects.toThrow('0 or 1 audiences');
     await expect(token(['unused'])).rejects.toThrow('not authorized to request tokens for audience "unused"');
@@ -140,7 +140,7 @@ describe('a token', () => {
   });
 });
 
-test("a signing request names no other node, and none of the cluster's own identities", async () => {
+test("a node's signing request cannot name another node or a cluster identity", async () => {
   const file = async (...what: Parameters<typeof signingRequest>) =>
     node.create(signingRequests, await signingRequest(...what));
   for (const signer of ['kubelet-serving', 'kube-apiserver-client-kubelet']) {

@@ -26,7 +26,7 @@ async function clients(admissionConfig: AdmissionConfig) {
   return { before, client: as('admin'), as, time, addNamespace };
 }
 
-test('AlwaysPullImages overrides the pull policy, except of built-in images', async () => {
+test('AlwaysPullImages overrides the pull policy, except for built-in images', async () => {
   const { client } = await clients({ alwaysPullImages: true });
   const container = (name: string, image: string) => ({ name, image, imagePullPolicy: 'Never' });
   const { spec } = (await client.create(
@@ -42,7 +42,7 @@ test('AlwaysPullImages overrides the pull policy, except of built-in images', as
   expect(spec!.volumes![0]!.image!.pullPolicy).toBe('Always');
 });
 
-test('AlwaysPullImages lets an older pod be edited, but not get another image', async () => {
+test('AlwaysPullImages allows edits to an existing pod, but not a new image', async () => {
   const { client, before } = await clients({ alwaysPullImages: true });
   const old = await before.create(resources.pods, podWith('a', { containers: [{ name: 'main', image: 'app:1' }] }));
   const labelled = { ...old, metadata: { ...old.metadata, labels: { a: 'b' } } };
@@ -51,7 +51,7 @@ test('AlwaysPullImages lets an older pod be edited, but not get another image', 
   await expect(client.update(resources.pods, changed)).rejects.toThrow('"private:1" needs the pull policy Always');
 });
 
-test('DenyServiceExternalIPs refuses new addresses and lets old ones stay or go', async () => {
+test('DenyServiceExternalIPs rejects new addresses, and allows existing ones to be kept or removed', async () => {
   const { client, before } = await clients({ denyServiceExternalIPs: true });
   const service = (name: string, externalIPs: string[]) => ({
     ...{ apiVersion: 'v1', kind: 'Service', metadata: { name, namespace: 'default' } },
@@ -93,7 +93,7 @@ test('EventRateLimit gives each namespace a budget that refills', async () => {
   expect([await report('default'), await report('default')]).toEqual(['ok', expect.stringContaining('429')]);
 });
 
-test('default Pod Security levels hold where no label or exemption says otherwise', async () => {
+test('default Pod Security levels apply unless a label or an exemption overrides them', async () => {
   const exemptions = { namespaces: ['exempt'], usernames: ['trusted'], runtimeClasses: ['sandbox'] };
   const { client, as, addNamespace } = await clients({ podSecurity: { enforce: 'baseline', exemptions } });
   await addNamespace('exempt', { 'pod-security.kubernetes.io/enforce': 'restricted' });

@@ -21,7 +21,7 @@ async function apiWith(own: Record<string, string>) {
   return { api, client, warnings, context };
 }
 
-test('what the namespace enforces is refused; elsewhere it is not', async () => {
+test('rejects a violating pod only in the namespace that enforces the level', async () => {
   const { client } = await apiWith(labels('enforce', 'baseline'));
   const bad = pod('bad');
   Object.assign(bad.spec as object, { hostNetwork: true });
@@ -32,7 +32,7 @@ test('what the namespace enforces is refused; elsewhere it is not', async () => 
   await client.create(resources.pods, inStrict(pod('good')) as never);
 });
 
-test('workloads are let in, with a warning, which comes after those of their kind', async () => {
+test('admits a violating workload with a warning, after the warnings of its kind', async () => {
   const { api, warnings, context } = await apiWith(labels('warn', 'restricted'));
   const spec = {
     selector: { matchLabels: { a: 'b' } },
@@ -49,7 +49,7 @@ test('workloads are let in, with a warning, which comes after those of their kin
   ]);
 });
 
-test('a namespace that becomes stricter tells which of its pods violate it; unreadable labels are Invalid', async () => {
+test('tightening a namespace warns about its violating pods; malformed labels are Invalid', async () => {
   const { api, client, warnings, context } = await apiWith({});
   for (const name of ['b', 'a']) {
     const own = pod(name);

@@ -29,13 +29,13 @@ test('a pod gets the value and preemption policy of the class that it names', as
   });
 });
 
-test('a pod that names none gets the default class, or 0 where there is none', async () => {
+test('a pod without a class gets the default class, or priority 0 if there is no default', async () => {
   expect((await (await apiWith())({})).spec?.priority).toBe(0);
   const create = await apiWith(['a', 20], ['b', 10, { globalDefault: true }]);
   expect((await create({})).spec).toMatchObject({ priority: 10, priorityClassName: 'b' });
 });
 
-test('a class that does not exist, and a priority that is not that of the class, are refused', async () => {
+test("rejects a missing class, and a priority that differs from the class's value", async () => {
   const create = await apiWith(['high', 1000]);
   await expect(create({ priorityClassName: 'none' })).rejects.toThrow('no PriorityClass with name none was found');
   await expect(create({ priorityClassName: 'high', priority: 5 })).rejects.toThrow('must not be provided in pod spec');

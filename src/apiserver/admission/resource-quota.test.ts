@@ -31,7 +31,7 @@ const pod = (name: string, requests?: Record<string, string>, spec: Partial<PodS
   spec: { containers: [{ name: 'c', image: 'i', ...(requests && { resources: { requests } }) }], ...spec },
 });
 
-test('what is created is charged with the object; what is too much is refused in upstream words and not charged', async () => {
+test("a creation is charged with its write; one over the quota gets Kubernetes' message and is not charged", async () => {
   const { client } = await createTestApi();
   await quotaOf(client, { hard: { pods: '3', 'requests.cpu': '1', 'requests.memory': '1Gi' } });
   await client.create(resources.pods, pod('a', { cpu: '600m', memory: '256Mi' }));
@@ -49,7 +49,7 @@ test('what is created is charged with the object; what is too much is refused in
   expect(await usedOf(client)).toEqual({ pods: '1', 'requests.cpu': '600m', 'requests.memory': '256Mi' });
 });
 
-test('a quota whose use is not known yet lets nothing through; one without a status is not in force yet', async () => {
+test('a quota with unknown usage rejects writes, and a quota without a status is not enforced yet', async () => {
   const { client } = await createTestApi();
   const object = { apiVersion: 'v1', kind: 'ResourceQuota', metadata: key, spec: { hard: { configmaps: '1' } } };
   const made = await client.create<ResourceQuota>(quotas, object);
@@ -60,7 +60,7 @@ test('a quota whose use is not known yet lets nothing through; one without a sta
   );
 });
 
-test('through two masters at once, as many are created as fit, and not one more', async () => {
+test('concurrent creations through two masters fill the quota exactly', async () => {
   const { client, store } = await createTestApi();
   const other = createLocalClient(new ResourceApi({ store }), { user: admin });
   await quotaOf(client, { hard: { 'count/configmaps': '7' } });
@@ -74,7 +74,7 @@ test('through two masters at once, as many are created as fit, and not one more'
   expect((await client.list(configMaps, { namespace: 'default' })).items).toHaveLength(7);
 });
 
-test('scopes: best effort, terminating, priority class', async () => {
+test('applies the BestEffort, Terminating and PriorityClass scopes', async () => {
   for (const [spec, inside, outside] of [
     [{ scopes: ['BestEffort'] }, pod('in'), pod('out', { cpu: '1' })],
     [{ scopes: ['Terminating'] }, pod('in', undefined, { activeDeadlineSeconds: 60 }), pod('out')],
@@ -95,7 +95,7 @@ test('scopes: best effort, terminating, priority class', async () => {
   }
 });
 
-test('an update is charged for what it adds; a dry run is judged and not charged', async () => {
+test('an update is charged for what it adds; a dry run is checked but not charged', async () => {
   const { client, api } = await createTestApi();
   await quotaOf(client, { hard: { services: '2', 'services.nodeports': '1' } });
   const service = (name: string, type: string) => ({
@@ -140,7 +140,7 @@ test('a pod-level limit that the containers share is charged once', async () => 
   expect(await usedOf(client)).toEqual({ 'limits.memory': '1Gi' });
 });
 
-test('empty or zero pod-level resources take a pod out of neither a quota nor its scope', async () => {
+test('empty or zero pod-level resources do not exempt a pod from a quota or its scope', async () => {
   const { client } = await createTestApi();
   await quotaOf(client, { hard: { 'requests.memory': '1Mi' }, scopes: ['NotBestEffort'] });
   const zero = { resources: { requests: { memory: '0' } } };

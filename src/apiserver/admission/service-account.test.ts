@@ -31,7 +31,7 @@ test('a pod runs as default, with a token, the CA and its namespace mounted in e
   }
 });
 
-test('a container that mounts something of its own there is left alone', async () => {
+test('a container that has its own mount at the token path gets no token volume', async () => {
   const { create } = await api();
   const { spec } = await create({
     volumes: [{ name: 'own', emptyDir: {} }],
@@ -40,7 +40,7 @@ test('a container that mounts something of its own there is left alone', async (
   expect(spec!.volumes).toHaveLength(1);
 });
 
-test('who does not want a token gets none: the pod decides before the account', async () => {
+test("automountServiceAccountToken disables the token, and the pod's setting overrides the account's", async () => {
   const { create } = await api({ automountServiceAccountToken: false });
   expect((await create({ serviceAccountName: 'robot' })).spec!.volumes).toBeUndefined();
   const other = await api({ automountServiceAccountToken: false });
@@ -48,7 +48,7 @@ test('who does not want a token gets none: the pod decides before the account', 
   expect(wanted.spec!.volumes).toHaveLength(1);
 });
 
-test('the pull secrets of the account are the pod’s unless it has its own', async () => {
+test('a pod without pull secrets inherits those of its account', async () => {
   const { create } = await api({ imagePullSecrets: [{ name: 'registry' }] });
   expect((await create({ serviceAccountName: 'robot' })).spec!.imagePullSecrets).toEqual([{ name: 'registry' }]);
 });

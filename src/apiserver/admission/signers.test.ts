@@ -49,7 +49,7 @@ test.each<[changed: () => object, reason: string, message: string]>([
   [() => ({ podUID: 'x' }), 'InternalError', 'pods "mine"'],
   [() => ({ nodeUID: 'x' }), 'InternalError', 'nodes "n1"'],
   [() => ({ serviceAccountUID: 'x' }), 'InternalError', 'serviceaccounts "default"'],
-])('a request of a node must match its pod: %#', async (changed, reason, message) => {
+])("a node's certificate request must match its pod: %#", async (changed, reason, message) => {
   await expect(request('wrong', changed())).rejects.toMatchObject({
     reason,
     message: expect.stringContaining(message),
@@ -74,7 +74,7 @@ test('a node reads only its own requests, and changes none', async () => {
   await expect(own.patch(requests, key('read'), 'merge', {}, 'status')).rejects.toThrow('status subresource');
 });
 
-test('answering a request needs `sign` for its signer', async () => {
+test("updating a request's status needs `sign` for its signer", async () => {
   await request('answer');
   const signer = await grant(t.client, 'signer', { verbs: ['patch'], apiGroups: [group], resources: ['*'] });
   const denied = {

@@ -116,7 +116,7 @@ afterAll(async () => {
 
 const path = `/apis/${group}/v1alpha1/namespaces/default/flunders`;
 
-test('what is not known to be available is a 503; once it answers, requests reach it', async () => {
+test('responds with 503 until the APIService is available, then proxies requests', async () => {
   expect((await h.call('GET', path)).body).toMatchObject({ code: 503, message: 'service unavailable' });
   startAvailability({ client: h.client, term: 1, signal: ending.signal }, aggregator, systemClock, silentLogger);
   let condition: object | undefined;
@@ -134,14 +134,14 @@ test('what is not known to be available is a 503; once it answers, requests reac
   expect([answer.status, answer.body]).toEqual([201, { path: `${path}?dryRun=All`, cn: 'trimast-front-proxy' }]);
 });
 
-test("a master's own loops read from it under their names", async () => {
+test("a master's controllers read from the aggregated server under their own identity", async () => {
   const usage = { pods: async () => [] };
   const reader = new MetricsClient({ usage, aggregator, user: { name: 'reader', groups: ['loops'] } });
   expect(await reader.get(group, 'queue')).toMatchObject({ path: `/apis/${group}/v1alpha1/queue` });
   expect(seen?.headers).toMatchObject({ 'x-remote-user': 'reader', 'x-remote-group': 'loops' });
 });
 
-test('it is told who asks, and nobody else may say so', async () => {
+test('sends the user in identity headers, and clients cannot forge them', async () => {
   const inBytes = Buffer.from('OU=Bücher,DC=张').toString('latin1');
   const headers = {
     'x-remote-user': 'root',
@@ -169,7 +169,7 @@ test('it is told who asks, and nobody else may say so', async () => {
   });
 });
 
-test('discovery and the OpenAPI index include it', async () => {
+test('discovery and the OpenAPI index include the aggregated API', async () => {
   const plain = await h.call('GET', '/apis');
   expect(plain.body.groups.at(-1)).toEqual({
     name: group,
@@ -206,7 +206,7 @@ test('discovery and the OpenAPI index include it', async () => {
   expect(definitions['io.k8s.api.core.v1.Pod']).toHaveProperty('properties');
 });
 
-test('judge says what is wrong with a service', async () => {
+test('the availability check reports why a service is unavailable', async () => {
   const remote = aggregator.services.find(group, 'v1alpha1')!;
   const of = (change: object) => judge(h.client, aggregator, { ...remote, ...change });
   expect(await of({ name: 'gone' })).toMatchObject({
@@ -222,7 +222,7 @@ test('judge says what is wrong with a service', async () => {
   });
 });
 
-test("a metrics server that is installed takes the place of this API's own metrics, once in discovery", async () => {
+test('an installed metrics server replaces the built-in metrics API, and appears once in discovery', async () => {
   const group = 'metrics.k8s.io';
   const found = async () => {
     const { groups } = (await h.call('GET', '/apis')).body as { groups: { name: string; versions: object[] }[] };
@@ -247,7 +247,7 @@ test("a metrics server that is installed takes the place of this API's own metri
   expect(await found()).toEqual(own);
 });
 
-test('localApiServices has the priorities of kube-apiserver, and those of custom resources', () => {
+test("localApiServices uses kube-apiserver's priorities for built-in and custom resources", () => {
   const made = localApiServices([...createKindRegistry().definitions, { group: 'a.example', version: 'v1' }]);
   const found = Object.fromEntries(made.map(({ metadata, spec }) => [metadata?.name, spec?.groupPriorityMinimum]));
   expect(found).toMatchObject({ 'v1.': 18_000, 'v2.autoscaling': 17_500, 'v1.a.example': 1_000 });

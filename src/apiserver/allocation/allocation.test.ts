@@ -43,8 +43,8 @@ async function names(resource: GroupVersionResource): Promise<string[]> {
   return items.map(({ metadata }) => metadata!.name!).sort();
 }
 
-describe('addresses of Services', () => {
-  it('are reserved with the Service and free again without it', async () => {
+describe('Service addresses', () => {
+  it('are reserved when the Service is created and released when it is deleted', async () => {
     const { spec } = await create('a');
     expect(spec).toMatchObject({ clusterIPs: [spec!.clusterIP], ipFamilies: ['IPv4'], ipFamilyPolicy: 'SingleStack' });
     expect(await names(addresses)).toEqual([spec!.clusterIP]);
@@ -52,7 +52,7 @@ describe('addresses of Services', () => {
     expect(await names(addresses)).toEqual([]);
   });
 
-  it('go to one of many who ask for the same at once', async () => {
+  it('go to exactly one of several concurrent requests for the same address', async () => {
     const results = await Promise.allSettled(
       Array.from({ length: 8 }, (_, i) => create(`a${i}`, { clusterIP: '10.0.0.9' })),
     );
@@ -61,7 +61,7 @@ describe('addresses of Services', () => {
     expect(refused.reason.message).toContain('failed to allocate IP 10.0.0.9: provided IP is already allocated');
   });
 
-  it('are all given out before the range counts as full, whoever asks at the same time', async () => {
+  it('are all allocated before the range is reported full, even with concurrent requests', async () => {
     const results = await Promise.allSettled(Array.from({ length: 16 }, (_, i) => create(`a${i}`)));
     expect(results.filter(({ status }) => status === 'fulfilled')).toHaveLength(14);
     await expect(create('late')).rejects.toThrow('failed to allocate a serviceIP: range is full');
@@ -69,7 +69,7 @@ describe('addresses of Services', () => {
     expect((await create('late')).spec!.clusterIP).toMatch(/^10\.0\.1\./);
   });
 
-  it('are given up with the type that needs them', async () => {
+  it('are released when the Service changes to a type that needs none', async () => {
     await create('a', { type: 'NodePort' });
     await test.client.update(services, service('a', { type: 'ExternalName', externalName: 'x.y' }));
     expect(await names(addresses)).toEqual([]);
@@ -78,7 +78,7 @@ describe('addresses of Services', () => {
 });
 
 describe('node ports', () => {
-  it('belong to one Service, whatever the protocol, and are shared by its ports of one number', async () => {
+  it('belong to one Service regardless of protocol, and are shared by its ports with the same number', async () => {
     const both = [
       { name: 't', port: 53, protocol: 'TCP' },
       { name: 'u', port: 53, protocol: 'UDP' },
@@ -92,7 +92,7 @@ describe('node ports', () => {
 });
 
 describe('repairs', () => {
-  it('reserves what a Service has and nobody holds, and frees what is held for nobody', async () => {
+  it("reserves a Service's missing allocations and releases orphaned ones", async () => {
     const { spec } = await create('a', { type: 'NodePort' });
     await test.client.delete(addresses, { name: spec!.clusterIP! });
     const [lost] = await repairs(test.store, 0);
@@ -112,7 +112,7 @@ describe('repairs', () => {
 });
 
 describe('address arithmetic', () => {
-  it('goes both ways and knows the canonical form', () => {
+  it('converts addresses to numbers and back, in canonical form', () => {
     for (const text of ['10.1.2.3', '::', '::1', '2001:db8::', '1:0:0:2::3', 'fd00:0:0:1:2:3:4:5', '1:2:3:4:5:6:7:8'])
       expect(bigintToAddress(addressToBigint(text), text.includes(':') ? 'IPv6' : 'IPv4')).toBe(
         text === 'fd00:0:0:1:2:3:4:5' ? 'fd00::1:2:3:4:5' : text,

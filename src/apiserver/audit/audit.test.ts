@@ -50,7 +50,7 @@ async function eventsOf(run: () => Promise<unknown>, count: number): Promise<Eve
   return events;
 }
 
-test('a request has its stages, objects and outcome under one id', async () => {
+test("logs a request's stages, objects and outcome under one audit ID", async () => {
   const body = { metadata: { name: 'a' }, data: { x: 'y' } };
   const headers = { 'audit-id': 'my-id', 'user-agent': 'me/1' };
   const path = '/api/v1/namespaces/default/configmaps';
@@ -77,7 +77,7 @@ test('a request has its stages, objects and outcome under one id', async () => {
   expect(complete.stageTimestamp).toMatch(/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}Z$/);
 });
 
-test('a level below shows no objects, and no secret', async () => {
+test('the Metadata level logs no objects, so Secret data is not exposed', async () => {
   const body = { metadata: { name: 's' }, stringData: { password: 'hunter2' } };
   const found = await eventsOf(() => h.call('POST', '/api/v1/namespaces/default/secrets', { body }), 2);
   expect(found).toHaveLength(2);
@@ -85,7 +85,7 @@ test('a level below shows no objects, and no secret', async () => {
   expect(found[1]).toMatchObject({ level: 'Metadata', objectRef: { resource: 'secrets', name: 's' } });
 });
 
-test('who was refused, who acts as another, who is unknown', async () => {
+test('logs forbidden, impersonated and unauthenticated requests', async () => {
   const [, refused] = await eventsOf(() => h.call('GET', '/api/v1/pods', { as: 'eve' }), 2);
   expect(refused.responseStatus).toMatchObject({ status: 'Failure', reason: 'Forbidden', code: 403 });
   expect(refused.annotations).toEqual({ 'authorization.k8s.io/decision': 'forbid' });
@@ -104,7 +104,7 @@ test('the level is chosen by the caller, not by the impersonated user', async ()
   expect(complete).toMatchObject({ user: { username: 'kubernetes-admin' }, impersonatedUser: { username: 'quiet' } });
 });
 
-test('exec, attach and port forwarding are in the log file before the node is asked', async () => {
+test('exec, attach and port forwarding are in the log file before the node is contacted', async () => {
   const path = join(folder, 'streams', 'audit.log');
   const logged: string[] = [];
   const handleUpgrade = async () => {
@@ -129,7 +129,7 @@ test('exec, attach and port forwarding are in the log file before the node is as
   expect(logged).toEqual(streams.map((name) => `ResponseStarted ${name}`));
 });
 
-test('a log that hangs only delays an exec, which does not run if its client has left', async () => {
+test('a hanging log only delays an exec, and the exec does not run if the client has disconnected', async () => {
   const clock = new ManualClock();
   let flushes = 0;
   const flush = () => new Promise<void>(() => flushes++);
@@ -159,13 +159,13 @@ test('a log that hangs only delays an exec, which does not run if its client has
   expect(reached).toEqual(['exec']);
 });
 
-test('a watch tells when it starts; health checks are left out', async () => {
+test('a watch logs ResponseStarted, and health checks are not logged', async () => {
   const found = await eventsOf(() => h.call('GET', '/api/v1/configmaps?watch=1&timeoutSeconds=1&watch=true'), 3);
   expect(found.map(({ stage }) => stage)).toEqual(['RequestReceived', 'ResponseStarted', 'ResponseComplete']);
   expect(await eventsOf(() => h.call('GET', '/livez'), 1)).toEqual([]);
 });
 
-test('the log file is turned over, and only so many are kept', async () => {
+test('rotates the log file and keeps at most maxBackups old files', async () => {
   const path = join(folder, 'log', 'audit.log');
   const log = new AuditLogFile({ path, maxSizeMb: 0.01, maxBackups: 2 }, silentLogger);
   for (let n = 0; n < 100; n++) {
@@ -180,7 +180,7 @@ test('the log file is turned over, and only so many are kept', async () => {
   expect(lines.length).toBeLessThanOrEqual(10);
 });
 
-test('the webhook gets batches, and again what it refused', async () => {
+test('sends batches to the webhook and retries a rejected batch', async () => {
   const { certFile, keyFile, caFile } = h.pki.files('master');
   const got: Event[] = [];
   let failures = 1;

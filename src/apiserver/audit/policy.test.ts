@@ -25,11 +25,11 @@ test.each([
   ['/api/v1/namespaces/a/replicationcontrollers/x/scale', 'GET', 'Metadata'],
   ['/healthz/ping', 'GET', 'None'],
   ['/metrics', 'GET', 'Metadata'],
-])('the first rule that fits decides: %s %s', (path, method, level) => {
+])('the first matching rule sets the level: %s %s', (path, method, level) => {
   expect(decide(policy, jane, info(path, method)).level).toBe(level);
 });
 
-test('users are left out, stages add up, managed fields follow the rule', () => {
+test('rules can exclude users, add omitted stages and omit managed fields', () => {
   expect(decide(policy, { name: 'root', groups: [] }, info('/api/v1/namespaces/a/pods/p')).level).toBe('None');
   const decision = decide(policy, jane, info('/api/v1/namespaces/prod/secrets', 'POST'));
   expect([...decision.omitStages]).toEqual(['RequestReceived', 'ResponseStarted']);
@@ -43,6 +43,6 @@ test.each([
   [`${head}rules: [{level: Everything}]`, 'rules[0].level is "Everything"; expected one of None, Metadata'],
   [`${head}rules: [{level: None, nonResourceURLs: [/x], namespaces: [a]}]`, 'not about both'],
   [`${head}rules: [{level: None, omitStages: [Never]}]`, 'rules[0].omitStages names "Never"'],
-])('what is wrong with a policy is told: %j', (text, message) => {
+])('reports the error in an invalid policy: %j', (text, message) => {
   expect(() => parsePolicy(text)).toThrow(message);
 });

@@ -27,7 +27,7 @@ async function whoAmI(token: string) {
   return { review: review.body.status, used };
 }
 
-test('a token speaks for its account, with its groups, until the account is gone', async () => {
+test('a token authenticates as its account with its groups, until the account is deleted', async () => {
   const { status, body } = await request();
   expect(status).toBe(201);
   expect(body.spec).toMatchObject({
@@ -53,7 +53,7 @@ test('a token speaks for its account, with its groups, until the account is gone
   expect(later.used.status).toBe(401);
 });
 
-test('a token bound to a pod ends with it, and says which pod and node', async () => {
+test('a pod-bound token names the pod and node, and is invalid after the pod is deleted', async () => {
   const pods = '/api/v1/namespaces/default/pods';
   const spec = { serviceAccountName: 'robot', containers: [{ name: 'a', image: 'b' }] };
   const pod = await http.call('POST', pods, { body: { metadata: { name: 'p' }, spec } });
@@ -69,7 +69,7 @@ test('a token bound to a pod ends with it, and says which pod and node', async (
   expect((await whoAmI(body.status.token)).review.authenticated).toBe(false);
 });
 
-test('a token for another audience is not one for this API', async () => {
+test('the API rejects a token for another audience', async () => {
   const { body } = await request({ audiences: ['vault'] });
   const { review, used } = await whoAmI(body.status.token);
   expect(review.authenticated).toBe(false);
@@ -81,7 +81,7 @@ test('a token for another audience is not one for this API', async () => {
   expect(asked.body.status).toMatchObject({ authenticated: true, audiences: ['vault'] });
 });
 
-test('forged, cut and foreign tokens are a 401', async () => {
+test('forged, truncated and foreign tokens get a 401', async () => {
   const { body } = await request();
   const [head, payload, signature] = body.status.token.split('.');
   const claims = JSON.parse(Buffer.from(payload, 'base64url').toString());
@@ -99,7 +99,7 @@ test('forged, cut and foreign tokens are a 401', async () => {
   }
 });
 
-test('a browser sends its token as a subprotocol, which the answer does not repeat', async () => {
+test('accepts a token in a WebSocket subprotocol and does not echo it', async () => {
   const { body } = await request();
   const token = `base64url.bearer.authorization.k8s.io.${Buffer.from(body.status.token).toString('base64url')}`;
   const open = (protocols: string[]) => {
@@ -133,7 +133,7 @@ test("a certificate's subject may carry the user's UID", async () => {
   expect(certificateUser({ authorized: true, subject })).toMatchObject({ name: 'ann', uid: 'id-7' });
 });
 
-test('refused requests for tokens', async () => {
+test('rejects invalid and unauthorized token requests', async () => {
   const ofAnother = { metadata: { uid: 'deleted' }, spec: {} };
   expect((await http.call('POST', `${accounts}/robot/token`, { body: ofAnother })).status).toBe(409);
   expect((await request({ expirationSeconds: 60 })).body.details.causes[0]).toMatchObject({
@@ -144,7 +144,7 @@ test('refused requests for tokens', async () => {
   expect((await http.call('POST', `${accounts}/robot/token`, { as: 'eve', body: {} })).status).toBe(403);
 });
 
-test('discovery documents tell how to verify tokens', async () => {
+test('the OIDC discovery documents publish the token verification keys', async () => {
   const configuration = await http.call('GET', '/.well-known/openid-configuration');
   expect(configuration.body).toMatchObject({ id_token_signing_alg_values_supported: ['ES256'] });
   const keys = await http.call('GET', '/openid/v1/jwks', { headers: { accept: 'application/jwk-set+json' } });
@@ -153,7 +153,7 @@ test('discovery documents tell how to verify tokens', async () => {
   expect(JSON.parse(keys.text).keys).toMatchObject([{ kid, kty: 'EC', use: 'sig' }]);
 });
 
-test('keys rotate: the first signs, all verify', () => {
+test('after a key rotation, the first key signs and all keys verify', () => {
   const pem = () =>
     generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
   const [old, young] = [pem(), pem()];
@@ -164,7 +164,7 @@ test('keys rotate: the first signs, all verify', () => {
   expect(() => parseServiceAccountKeys('', 'keys')).toThrow('"keys" holds no private key');
 });
 
-test('a bootstrap token lets its machine in until it expires', async () => {
+test('a bootstrap token authenticates until it expires', async () => {
   const data = (fields: Record<string, string>) =>
     Object.fromEntries(Object.entries(fields).map(([key, value]) => [key, Buffer.from(value).toString('base64')]));
   const secret = (id: string, more: Record<string, string>) => ({
@@ -188,7 +188,7 @@ test('a bootstrap token lets its machine in until it expires', async () => {
   expect((await whoAmI('bbbbbb.0123456789abcdef')).used.status).toBe(401);
 });
 
-test('acting as somebody else: uid, extra and service accounts', async () => {
+test('impersonation supports UIDs, extra fields and service accounts', async () => {
   const review = '/apis/authentication.k8s.io/v1/selfsubjectreviews';
   const as = async (headers: Record<string, string>) =>
     (await http.call('POST', review, { headers, body: {} })).body.status?.userInfo;
@@ -209,7 +209,7 @@ test('acting as somebody else: uid, extra and service accounts', async () => {
   expect(robot.groups).toContain('system:serviceaccounts:default');
 });
 
-test('a token that lies in a Secret is good as long as the Secret holds it', async () => {
+test('a legacy token is valid only while its Secret holds it', async () => {
   const account = await http.call('GET', `${accounts}/robot`);
   const token = await http.api.authenticator.tokens!.issueForSecret({
     namespace: 'default',

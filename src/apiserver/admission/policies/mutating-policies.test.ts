@@ -60,7 +60,7 @@ function deployment(podSpec: object): KubernetesObject {
   return { apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: 'd', namespace: 'default' }, spec };
 }
 
-test('a configuration is merged into the object as if it were applied, and gets its defaults', async () => {
+test('an apply configuration is merged into the object, and the result is defaulted', async () => {
   const volumes = `Object{spec: Object.spec{
     replicas: object.spec.replicas % 2 == 0 ? object.spec.replicas + 1 : object.spec.replicas,
     template: Object.spec.template{spec: Object.spec.template.spec{
@@ -87,7 +87,7 @@ test('a configuration is merged into the object as if it were applied, and gets 
   });
 });
 
-test('a JSON patch; one whose test fails changes nothing', async () => {
+test('applies a JSON patch, and skips a patch whose test operation fails', async () => {
   const { client } = await apiWith({
     variables: [{ name: 'key', expression: '"/metadata/labels/" + jsonpatch.escapeKey("example.com/a")' }],
     mutations: [
@@ -105,7 +105,7 @@ test('a JSON patch; one whose test fails changes nothing', async () => {
   expect(labelsOf(await client.create(configMaps, configMap('c')))).toEqual({ a: 'b', 'example.com/a': '1', b: '1' });
 });
 
-test('policies come after what is built in, one after the other, also those that only now have something to do', async () => {
+test('policies run in order after the built-in plugins, and their conditions see earlier mutations', async () => {
   const { client } = await apiWith(
     { matchConstraints: ruleFor('pods'), mutations: [labelled('account', 'object.spec.serviceAccountName')] },
     {
@@ -122,7 +122,7 @@ test('policies come after what is built in, one after the other, also those that
   expect(labelsOf(await client.create(resources.pods, pod('a')))).toEqual({ account: 'default', second: 'yes' });
 });
 
-test('who asks for it is evaluated once more when others have changed the object since, with each of its params', async () => {
+test('an IfNeeded policy is reinvoked with each of its params after another policy changes the object', async () => {
   const count = applied(
     'Object{metadata: Object.metadata{annotations: {"n": string(int(object.metadata.annotations.n) + 1)}}}',
   );
@@ -199,7 +199,7 @@ test.each<[string, Mutation, string]>([
     labelled('a', `${[check, check, check].join(' && ')} ? "a" : "b"`),
     'cost limit exceeded',
   ],
-])('%s is a failure: it refuses the request, or counts for nothing', async (_, mutation, message) => {
+])('%s rejects the request, unless the failure policy is Ignore', async (_, mutation, message) => {
   const mutations = [labelled('before', '"yes"'), mutation, labelled('after', '"yes"')];
   const closed = await apiWith({ mutations });
   const refused = closed.client.create(configMaps, configMap('c', { a: '1' }));
@@ -222,7 +222,7 @@ test('all mutations of an evaluation share one budget', async () => {
   expect(Object.keys(labels ?? {})).toHaveLength(28);
 });
 
-test('a policy sees and changes the object in the version that it asks for', async () => {
+test('a policy sees and changes the object in the version that it matches', async () => {
   const rule = { operations: ['CREATE'], apiGroups: ['autoscaling'], apiVersions: ['v1'], resources: ['*'] };
   const { client } = await apiWith({
     matchConstraints: { resourceRules: [rule] },
@@ -250,7 +250,7 @@ test('a policy sees and changes the object in the version that it asks for', asy
   expect(created.spec).toMatchObject({ metrics: target(55) });
 });
 
-test('bindings narrow what a policy takes; subresources are taken by their names', async () => {
+test('bindings narrow what a policy matches, and subresources match by name', async () => {
   const { client } = await apiWith({
     matchConstraints: {
       resourceRules: [
@@ -272,7 +272,7 @@ test('bindings narrow what a policy takes; subresources are taken by their names
   expect(labelsOf(await client.update(resources.namespaces, space, 'status'))).toMatchObject({ by: 'namespaces' });
 });
 
-test('v1beta1 is served only where it is switched on', async () => {
+test('v1beta1 is not served unless it is enabled', async () => {
   const { client } = await createTestApi({ policy: true });
   await expect(client.list({ ...admission, resource: 'mutatingadmissionpolicies' })).rejects.toMatchObject({
     reason: 'NotFound',

@@ -49,7 +49,7 @@ const forbidden = (field: string, message: string) => ({
   details: { causes: [{ field, reason: 'FieldValueForbidden', message: expect.stringContaining(message) }] },
 });
 
-test('the author of a policy must be allowed to read all that its parameters could be', async () => {
+test('the author of a policy must be allowed to read every object of its paramKind', async () => {
   const { admin, author } = await authorWith({ resources: ['secrets'], verbs: ['get'], resourceNames: ['mine'] });
   const refusal =
     'user "eve" must have "get" permission on all objects of the referenced paramKind (kind=Secret, apiVersion=v1)';

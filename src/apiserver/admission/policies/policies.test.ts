@@ -31,7 +31,7 @@ async function apiWith(
   return test;
 }
 
-test('what a validation does not hold for is refused, in upstream words', async () => {
+test("a failed validation rejects the request with Kubernetes' message", async () => {
   const { client } = await apiWith({
     validations: [{ expression: "object.data.size() <= 1 && request.operation == 'CREATE'", message: 'one is enough' }],
   });
@@ -44,7 +44,7 @@ test('what a validation does not hold for is refused, in upstream words', async 
   });
 });
 
-test('variables build on each other; messages come from an expression, else from the rule, else from its source', async () => {
+test('variables can use earlier ones; the message falls back from messageExpression to message to the expression', async () => {
   const { client } = await apiWith({
     variables: [
       { name: 'count', expression: 'object.data.size()' },
@@ -71,7 +71,7 @@ test('an error in an expression follows the failure policy', async () => {
   await open.client.create(configMaps, configMap('c', { a: '1' }));
 });
 
-test('params: by name and by selector, and what happens without', async () => {
+test('finds params by name and by selector, and handles missing params', async () => {
   const policy = {
     paramKind: { apiVersion: 'v1', kind: 'ConfigMap' },
     matchConditions: [{ name: 'not-limits', expression: "object.metadata.name != 'limits'" }],
@@ -92,7 +92,7 @@ test('params: by name and by selector, and what happens without', async () => {
   );
 });
 
-test('warnings and audit annotations instead of a refusal', async () => {
+test('the Warn and Audit actions report a failure without rejecting the request', async () => {
   const { api } = await apiWith(
     {
       validations: [{ expression: 'false', message: 'never' }],
@@ -117,7 +117,7 @@ test('warnings and audit annotations instead of a refusal', async () => {
   ]);
 });
 
-test('the namespace, who asks, and what they may do', async () => {
+test('expressions can read the namespace, the user and the authorizer', async () => {
   const { client, clientFor } = await apiWith({
     validations: [
       { expression: "namespaceObject.metadata.name == 'default'" },
@@ -131,7 +131,7 @@ test('the namespace, who asks, and what they may do', async () => {
   await expect(eve.create(configMaps, configMap('d'))).rejects.toThrow('not eve');
 });
 
-test('namespaces are selected; a binding narrows what its policy takes', async () => {
+test("a binding's namespace selector narrows what its policy matches", async () => {
   const { client } = await apiWith(
     { validations: [{ expression: 'false' }] },
     { matchResources: { namespaceSelector: { matchLabels: { strict: 'yes' } }, matchPolicy: 'Equivalent' } },
@@ -143,7 +143,7 @@ test('namespaces are selected; a binding narrows what its policy takes', async (
   await expect(client.create(configMaps, inside)).rejects.toThrow('failed expression: false');
 });
 
-test('what does not compile is refused where it is written', async () => {
+test('rejects a policy whose expression does not compile', async () => {
   const attempt = apiWith({ validations: [{ expression: 'object.spec.replicas >' }] });
   await expect(attempt).rejects.toMatchObject({ reason: 'Invalid' });
   await expect(attempt).rejects.toThrow('compilation failed');

@@ -46,14 +46,14 @@ test.each([
   [of('resource.k8s.io', 'devicetaintrules'), { metadata, spec: { taint: { key: 'k', effect: 'NoSchedule' } } }],
   [drivers, { metadata, spec: { preventPodSchedulingIfMissing: true } }],
   [policies, policy],
-])('%o: what is new is refused until the cluster confirms that it is upgraded', async (resource, object) => {
+])('%o: new API features are rejected until the cluster confirms the upgrade', async (resource, object) => {
   const { client } = await createTestApi({ upgrade });
   await expect(client.create<KubernetesObject>(resource, object)).rejects.toThrow(refusal);
   isConfirmed = true;
   await client.create<KubernetesObject>(resource, object);
 });
 
-test('a Service name that starts with a digit is new, also in an Ingress', () => {
+test('a Service name that starts with a digit counts as a new feature, also in an Ingress', () => {
   expect(newValuesOf(resources.services, false)!({ metadata: { name: '1st' } })).toEqual(['the Service name "1st"']);
   expect(newValuesOf(resources.services, false)!({ metadata })).toEqual([]);
   const to = (name: string) => ({ service: { name } });
@@ -64,7 +64,7 @@ test('a Service name that starts with a digit is new, also in an Ingress', () =>
   expect(newValuesOf(of('networking.k8s.io', 'ingresses'), false)!({ spec })).toHaveLength(2);
 });
 
-test('a new switch that is off is left out, and an update cannot turn it on', async () => {
+test('a new boolean field is dropped when false, and an update cannot set it to true', async () => {
   const { client } = await createTestApi({ upgrade });
   const driver = { metadata, spec: { preventPodSchedulingIfMissing: false } };
   const created = await client.create<KubernetesObject>(drivers, driver);
@@ -87,7 +87,7 @@ test('a status write succeeds without its new fields, and repeating it changes n
   expect((await write()).status?.nodeInfo?.runningInUserNamespace).toBe(true);
 });
 
-test('mutating policies that were switched off stay inactive until their annotation is removed', async () => {
+test('mutating policies that were disabled before the upgrade stay inactive until their annotation is removed', async () => {
   const { client: switchedOn, store } = await createTestApi({ upgrade, mutatingAdmissionPolicies: true });
   await switchedOn.create<KubernetesObject>(policies, policy);
   await switchedOn.create<KubernetesObject>(bindings, { metadata, spec: { policyName: 'x' } });

@@ -112,7 +112,7 @@ async function apiWith(
 
 const configMaps = { group: '', version: 'v1', resource: 'configmaps' };
 
-test('a validating webhook is asked with all that it needs to know, and its refusal is told under its name', async () => {
+test('a validating webhook receives the full request, and its denial is reported with its name', async () => {
   const { client } = await apiWith('Validating', [{}]);
   answer = ({ object, operation }) =>
     operation === 'CREATE' && object.data?.bad
@@ -142,7 +142,7 @@ test('a validating webhook is asked with all that it needs to know, and its refu
   await expect(client.get(configMaps, { name: 'bad', namespace: 'default' })).rejects.toThrow('not found');
 });
 
-test('updates and deletions come with the old object', async () => {
+test('reviews of updates and deletions include the old object', async () => {
   const { client } = await apiWith('Validating', [{}]);
   answer = ({ operation }) => ({ allowed: operation !== 'DELETE' });
   await client.create(configMaps, configMap('c', { a: '1' }));
@@ -156,7 +156,7 @@ test('updates and deletions come with the old object', async () => {
   ]);
 });
 
-test('mutating webhooks come one after the other; unknown fields of their patches are dropped, defaults are filled in', async () => {
+test('mutating webhooks run in order, and their results are pruned and defaulted', async () => {
   const rules = [{ operations: ['CREATE'], apiGroups: [''], apiVersions: ['v1'], resources: ['pods'] }];
   const { client } = await apiWith('Mutating', [{ path: '/1' }, { path: '/2' }], rules);
   answer = ({ object }, path) =>
@@ -173,7 +173,7 @@ test('mutating webhooks come one after the other; unknown fields of their patche
   expect(init).not.toHaveProperty('nonsense');
 });
 
-test('who asks for it is called again once a later one has changed the object', async () => {
+test('an IfNeeded webhook is reinvoked after a later webhook changes the object', async () => {
   const again = 'IfNeeded';
   const { client } = await apiWith('Mutating', [{ path: '/1', reinvocationPolicy: again }, { path: '/2' }]);
   answer = (_, path) => (path === '/2' ? patchOf({ op: 'add', path: '/data/two', value: '2' }) : { allowed: true });
@@ -185,7 +185,7 @@ test('who asks for it is called again once a later one has changed the object', 
   ]);
 });
 
-test('policies come before webhooks, and once more after one has changed the object', async () => {
+test('policies run before webhooks, and again after a webhook changes the object', async () => {
   const { client } = await apiWith('Mutating', [{ path: '/1', reinvocationPolicy: 'IfNeeded' }]);
   const expression = 'Object{data: {"size": string(object.data.size())}}';
   const policy = {
@@ -213,7 +213,7 @@ test('policies come before webhooks, and once more after one has changed the obj
   expect(created.data).toEqual({ a: '1', size: '3', two: '2' });
 });
 
-test('failure policy: closed is an internal error, open goes on; no answer in time is a failure', async () => {
+test('a failed or timed-out call is an internal error with failure policy Fail, and is skipped with Ignore', async () => {
   const dead = { url: 'https://127.0.0.1:1/x', caBundle };
   const closed = await apiWith('Validating', [{ clientConfig: dead }]);
   const failed = closed.client.create(configMaps, configMap('c'));
@@ -228,7 +228,7 @@ test('failure policy: closed is an internal error, open goes on; no answer in ti
   await expect(slow.client.create(configMaps, configMap('c'))).rejects.toThrow('context deadline exceeded');
 });
 
-test('answers that do not fit the question are failures', async () => {
+test('a response that does not match the review is a failure', async () => {
   const { client } = await apiWith('Validating', [{}]);
   for (const [said, why] of [
     [{ uid: 'other', allowed: true }, 'expected response.uid='],
@@ -239,7 +239,7 @@ test('answers that do not fit the question are failures', async () => {
   }
 });
 
-test('namespace and object selectors; Exact does not match another version; scope', async () => {
+test('matches webhooks by namespace selector, object selector and scope', async () => {
   const { client } = await apiWith('Validating', [
     { path: '/namespace', namespaceSelector: { matchLabels: { team: 'a' } } },
     { path: '/object', objectSelector: { matchLabels: { app: 'web' } } },
@@ -263,7 +263,7 @@ test('namespace and object selectors; Exact does not match another version; scop
   ]);
 });
 
-test('an equivalent resource is shown in the version that was asked for', async () => {
+test("an equivalent resource is sent in the version that the webhook's rules name", async () => {
   const rules = [
     {
       operations: ['CREATE'],
@@ -300,7 +300,7 @@ test('an equivalent resource is shown in the version that was asked for', async 
   ]);
 });
 
-test('a Service is reached by its name, over connections that are kept', async () => {
+test('reaches a webhook Service by its name, and reuses the connection', async () => {
   const service = { name: 'hook', namespace: 'default', port: 8443, path: '/svc' };
   const { client } = await apiWith('Validating', [{ clientConfig: { service, caBundle } }]);
   answer = () => ({ allowed: true });
@@ -313,7 +313,7 @@ test('a Service is reached by its name, over connections that are kept', async (
   );
 });
 
-test('webhook configurations are beyond the reach of webhooks', async () => {
+test('webhooks are not called for webhook configurations', async () => {
   const everything = [{ operations: ['*'], apiGroups: ['*'], apiVersions: ['*'], resources: ['*/*'] }];
   const { client, configurations } = await apiWith('Validating', [{}], everything);
   answer = () => ({ allowed: false });
@@ -322,7 +322,7 @@ test('webhook configurations are beyond the reach of webhooks', async () => {
   expect(asked).toEqual([]);
 });
 
-test('a dry run only asks those without side effects', async () => {
+test('a dry run calls a NoneOnDryRun webhook with dryRun set', async () => {
   const { api } = await apiWith('Validating', [{ sideEffects: 'NoneOnDryRun' }]);
   answer = () => ({ allowed: true });
   const context = { user: { name: 'u', groups: ['system:masters'] } };
@@ -335,7 +335,7 @@ test('a dry run only asks those without side effects', async () => {
   expect(asked).toMatchObject([{ dryRun: true, options: { dryRun: ['All'] } }]);
 });
 
-test('connections are judged before they are made', async () => {
+test('a webhook can deny a CONNECT request before the connection is made', async () => {
   const rules = [{ operations: ['CONNECT'], apiGroups: [''], apiVersions: ['v1'], resources: ['pods/attach'] }];
   const { api, client } = await apiWith('Validating', [{}], rules);
   await client.create(resources.pods, pod('p') as never);
