@@ -50,13 +50,18 @@ export function startAvailability(
       await tell(client, remote.object, verdict, new Date(clock.nowMs()).toISOString().replace(/\.\d+Z$/, 'Z'));
     } catch (error) {
       if (!isReason(error, 'Conflict') && !isReason(error, 'NotFound')) {
-        logger.warn({ apiService: metadata?.name, error: String(error) }, 'availability could not be told');
+        logger.warn(
+          { apiService: metadata?.name, error: String(error) },
+          'could not update the Available condition of an APIService',
+        );
       }
     }
   };
   const loop = async (): Promise<void> => {
     while (!signal.aborted) {
-      await round().catch((error: unknown) => logger.warn({ error: String(error) }, 'availability round failed'));
+      await round().catch((error: unknown) =>
+        logger.warn({ error: String(error) }, 'could not check the availability of APIServices'),
+      );
       await delay(clock, impatientMs, signal);
     }
   };

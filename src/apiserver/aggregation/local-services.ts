@@ -83,8 +83,7 @@ export function startLocalServices(
         if (names !== before) await reconcile(client, wanted);
         before = names;
       } catch (error) {
-        if (!signal.aborted)
-          logger.warn({ error: String(error) }, 'own APIServices could not be written; next try soon');
+        if (!signal.aborted) logger.warn({ error: String(error) }, 'could not write the local APIServices; retrying');
       }
       await delay(clock, checkMs, signal);
     }

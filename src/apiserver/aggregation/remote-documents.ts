@@ -58,9 +58,9 @@ export class RemoteDocuments {
   }
 
   async #read(remote: RemoteService, path: string): Promise<unknown> {
-    if (!remote.available) throw new Error('it is not available');
+    if (!remote.available) throw new Error('the aggregated API server is not available');
     const { status, body } = await this.#aggregator.fetch(remote, path, AbortSignal.timeout(timeoutMs));
-    if (status !== 200) throw new Error(`it answered ${status}`);
+    if (status !== 200) throw new Error(`the aggregated API server responded with status ${status}`);
     return JSON.parse(body.toString());
   }
 }

@@ -35,7 +35,7 @@ export async function repairServiceAllocations(
       await store.linearizable({ signal, timeoutMs: linearizableTimeoutMs });
       for (const { reason, transaction } of await repairs(store, clock.nowMs())) {
         const { succeeded } = await store.transact(transaction, { fenceTerm: term, signal });
-        if (succeeded) logger.warn({ reason }, 'repaired what a Service holds');
+        if (succeeded) logger.warn({ reason }, 'repaired the address or node port allocation of a Service');
       }
     } catch (error) {
       if (!signal.aborted) logger.warn({ err: error }, 'addresses of Services could not be checked');

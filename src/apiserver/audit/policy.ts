@@ -51,7 +51,7 @@ export function parsePolicy(text: string): Policy {
   try {
     policy = readYaml(text) ?? {};
   } catch (cause) {
-    throw new PolicyError(`the audit policy is no YAML: ${(cause as Error).message}`, { cause });
+    throw new PolicyError(`the audit policy is not valid YAML: ${(cause as Error).message}`, { cause });
   }
   if (policy.kind !== 'Policy' || policy.apiVersion !== 'audit.k8s.io/v1') {
     throw new PolicyError('the audit policy must be of kind Policy, apiVersion audit.k8s.io/v1');

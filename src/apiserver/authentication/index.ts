@@ -85,6 +85,6 @@ export class Authenticator {
       const verified = await other(token, audiences);
       if (verified) return verified;
     }
-    throw new TokenError('nobody here knows the token');
+    throw new TokenError('no authenticator recognizes the token');
   }
 }
