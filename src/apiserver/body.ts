@@ -1,11 +1,11 @@
-/** What a write brings along: an object of a caller in this process, or bytes off the wire, decoded after authorization. */
+/** The body of a write: an object from an in-process caller, or raw bytes that are decoded after authorization. */
 import type { FieldValidation } from '../api/codec/body.ts';
 import type { TypedObject } from '../api/types.ts';
 
 export type { FieldValidation };
 
 export type Body =
-  /** Not changed by the server. */
+  /** The server does not modify the object. */
   | { readonly object: TypedObject }
   | {
       readonly bytes: Uint8Array;
@@ -16,10 +16,10 @@ export type Body =
 
 export interface WriteRequestOptions {
   readonly dryRun?: boolean | undefined;
-  /** Who the written fields belong to; absent: as `userAgent` says. Required for apply. */
+  /** The owner of the written fields. Defaults to a name derived from `userAgent`. Required for apply. */
   readonly fieldManager?: string | undefined;
   /** As the client sent it. */
   readonly userAgent?: string | undefined;
-  /** Of an apply: takes over what others own. */
+  /** Makes an apply take over fields that other managers own. */
   readonly force?: boolean | undefined;
 }

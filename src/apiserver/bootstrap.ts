@@ -1,4 +1,4 @@
-/** What every cluster has from its first moment, whoever made it. */
+/** The objects that every cluster starts with, regardless of how it was created. */
 import { isReason } from '../api/status.ts';
 import { type GroupVersionResource, resources, type TypedObject } from '../api/types.ts';
 import type { ApiClient } from '../client/types.ts';
@@ -12,7 +12,11 @@ const priorityClasses = { group: 'scheduling.k8s.io', version: 'v1', resource: '
 const priorityClassKind = { apiVersion: 'scheduling.k8s.io/v1', kind: 'PriorityClass' };
 const namespaces = ['default', 'kube-system', 'kube-public', 'kube-node-lease'];
 
-/** Creates what is missing; called on the leader, as often as one begins to lead. @throws ApiError */
+/**
+ * Creates the missing objects. Called whenever a master becomes leader.
+ *
+ * @throws ApiError
+ */
 export async function ensureBootstrapObjects(client: ApiClient): Promise<void> {
   const ensure = async (resource: GroupVersionResource, object: TypedObject) => {
     try {
@@ -23,7 +27,8 @@ export async function ensureBootstrapObjects(client: ApiClient): Promise<void> {
       return false;
     }
   };
-  // Nobody has made anything in a cluster without it. Who deletes them later, or has an older cluster, is not given them again.
+  // A cluster without kube-system is new. Only a new cluster gets the local storage objects, so they are not recreated
+  // after deletion.
   const isNew = await client.get(resources.namespaces, { name: 'kube-system' }).then(
     () => false,
     (error) => {

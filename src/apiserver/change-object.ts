@@ -1,6 +1,7 @@
 /**
- * Reads an object, derives its next state, and writes that if nobody was faster; else again with the fresh object.
- * What is read may be behind (this replica's memory): so a failure of `change` counts only once the read is known to be current.
+ * Updates an object optimistically: reads it, derives the next state, and writes that if the object is unchanged.
+ * Otherwise it retries with the fresh object. This replica may lag, so an error from `change` is returned only after
+ * the read is confirmed to be current.
  */
 
 import type { ResourceDefinition } from '../api/definition.ts';
@@ -22,7 +23,7 @@ import { withStoreErrors } from './store-errors.ts';
 import type { RequestContext } from './types.ts';
 import { writeTurn } from './write-turn.ts';
 
-/** Lost races are retried for this long; then the caller is told of the conflict. As kube-apiserver's write timeout. */
+/** How long conflicts are retried before the caller gets a Conflict. Equals kube-apiserver's write timeout. */
 const retryForMs = 34_000;
 /** Attempts before a writer queues for its object. One writer wins each round, so n racing ones would log n² entries. */
 const unqueuedAttempts = 2;
@@ -33,7 +34,7 @@ export type Change =
   | {
       readonly type: 'put' | 'delete';
       readonly object: KubernetesObject;
-      /** What is stored of the object, if that is known already. Then `object` may lack its `managedFields`. */
+      /** The encoded object, if already known. In that case `object` may lack its `managedFields`. */
       readonly bytes?: Uint8Array | undefined;
       readonly charge?: Charge | undefined;
     }
@@ -44,12 +45,12 @@ export interface ChangeOptions {
   readonly namespace: string | undefined;
   readonly name: string;
   readonly dryRun: boolean;
-  /** Called again after a lost race. Throws an ApiError to refuse. */
+  /** Called again after a conflict. Throws an ApiError to reject the change. */
   change(current: ObjectRecord): Change | Promise<Change>;
 }
 
 export interface ChangeResult {
-  /** The object afterwards; of a deletion its last state, with the deletion's revision. */
+  /** The resulting object. For a deletion, its last state with the deletion's revision. */
   readonly record: ObjectRecord;
   readonly deleted: boolean;
 }
@@ -70,7 +71,7 @@ export async function changeObject(
   return queued;
 }
 
-/** Undefined: every attempt lost its race. */
+/** Returns undefined if every attempt conflicted. */
 async function tryChange(
   core: ApiCore,
   context: RequestContext,
@@ -105,7 +106,8 @@ async function tryChange(
     const unchanged =
       change?.type === 'keep' || (change?.type === 'put' && sameBytes(value, record?.value) && !isStale(current));
     if (!change || !current || !record || unchanged || options.dryRun) {
-      // Nothing is written, so no transaction will tell whether what was read is current.
+      // Nothing is written, so no transaction can confirm that the read was current. A linearizable read does that
+      // instead.
       if (!confirmed) {
         confirmed = true;
         const seen = current?.modRevision;
@@ -134,7 +136,7 @@ async function tryChange(
     current = fresh?.type === 'range' ? fresh.items[0] : undefined;
     confirmed = true;
     attempt++;
-    // The writes of one log entry learn together that they have lost.
+    // All conflicting writes of one log entry fail at the same moment, so each waits for its turn before retrying.
     const next = mayTry(attempt) ? writeTurn(context, definition) : undefined;
     if (next) {
       await next;
@@ -144,7 +146,7 @@ async function tryChange(
   return undefined;
 }
 
-/** Built-in kinds: only what differs is written anew. */
+/** For built-in kinds, only the changed parts are re-encoded. */
 async function bytesAfter(
   definition: ResourceDefinition,
   record: ObjectRecord,
@@ -154,12 +156,12 @@ async function bytesAfter(
   return encodeChanged(record.value, decodeShared(record), object);
 }
 
-/** What reading `object` back would give; it shares with the record's what is the same. */
+/** Returns the object as a later read would decode it. Unchanged parts are shared with the record's decoded object. */
 function storedAfter(record: ObjectRecord, object: KubernetesObject): KubernetesObject {
   return storedValue(object, object.metadata?.managedFields ? decodeShared(record) : decodeLean(record));
 }
 
-/** What the writer sees of what it wrote. */
+/** Returns the bytes for the response. A custom resource is returned in the requested version, not the stored one. */
 function shownBytes(definition: ResourceDefinition, change: Change, stored: Uint8Array): Uint8Array {
   return definition.custom && change.type !== 'keep' ? encodeForStorage(change.object) : stored;
 }
@@ -188,7 +190,7 @@ async function write(
       compare.push(...holds);
       success.push(...writes);
     }
-    // As every write, it is not taken back when its client is gone (verbs/create.ts).
+    // Like every write, this one is not cancelled when its client disconnects (see verbs/create.ts).
     const options = { fenceTerm: context.fenceTerm };
     const transaction = { compare, success, failure: [{ type: 'range' as const, key }] };
     const operation = change.type === 'delete' ? 'delete' : 'update';

@@ -1,4 +1,7 @@
-/** The fields of `apiServer` in master.json, for checks and docs/reference/configuration.md. What can be done with them: docs/reference/api-server.md. */
+/**
+ * The fields of `apiServer` in master.json, used for validation and for docs/reference/configuration.md. The features
+ * are described in docs/reference/api-server.md.
+ */
 
 import { type FieldsOf, largest, type Value } from '../lib/config/fields.ts';
 import { admissionFields } from './admission/config.ts';

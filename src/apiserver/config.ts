@@ -1,4 +1,4 @@
-/** `apiServer` of a master's configuration. Relative paths are relative to the file that it is in. */
+/** The `apiServer` section of a master's configuration. Relative paths are resolved against the configuration file. */
 
 import type { OptionalKinds } from '../api/registry.ts';
 import { type AdmissionConfig, checkAdmissionConfig } from './admission/config.ts';
@@ -14,30 +14,37 @@ export interface ApiServerConfig extends OptionalKinds {
   readonly audit?: AuditConfig | undefined;
   /** Absent: nothing is traced. */
   readonly tracing?: TracingConfig | undefined;
-  /** How objects are encrypted where they are stored. Absent: Secrets are, with keys of the cluster's own. */
+  /** Encryption at rest. If absent, Secrets are encrypted with keys that the cluster manages. */
   readonly encryption?: EncryptionConfig | undefined;
   readonly admission?: AdmissionConfig | undefined;
   /** Pods' default tokens stay valid for a year instead of an hour. Default true. */
   readonly extendServiceAccountTokens?: boolean | undefined;
-  /** Who tells who somebody is, besides certificates and service accounts. */
+  /** Authenticators in addition to certificates and service account tokens. */
   readonly authentication?: {
     /** Default `rbac`. */
     readonly anonymous?: AnonymousAccess | undefined;
     readonly oidc?: readonly OidcConfig[] | undefined;
     readonly webhook?: TokenWebhookConfig | undefined;
   };
-  /** Who says what is allowed, besides the roles and the rules for nodes. */
+  /** Authorizers in addition to RBAC and the node authorizer. */
   readonly authorization?: { readonly webhooks?: readonly AuthorizationWebhookConfig[] | undefined };
 }
 
 export interface EncryptionConfig {
-  /** Closes the cluster's data keys: lines of at least 32 characters, the same on every master. Absent: `serviceAccountKeyFile` does. */
+  /**
+   * The keys that wrap the cluster's data keys: lines of at least 32 characters, the same on every master. Defaults to
+   * `serviceAccountKeyFile`.
+   */
   readonly keyFile?: string | undefined;
-  /** Kubernetes' `EncryptionConfiguration`: which kinds, with which keys. Read again when it changes. */
+  /** A Kubernetes `EncryptionConfiguration`, which selects resources and keys. It is reloaded when it changes. */
   readonly configurationFile?: string | undefined;
 }
 
-/** Makes paths absolute: every text under a name that ends with `File`, and the path of the audit log. @throws Error that says what cannot be used */
+/**
+ * Makes paths absolute: every string field whose name ends in `File`, and the audit log's path.
+ *
+ * @throws Error if the configuration is invalid
+ */
 export function resolveApiServerConfig(config: ApiServerConfig, path: (value: string) => string): ApiServerConfig {
   const { mutatingAdmissionPolicies: policies = false } = config;
   if (typeof policies !== 'boolean') {

@@ -1,11 +1,11 @@
 /**
- * Where a limited list goes on: base64url of `{"v":"trimast/v1","rv":REVISION,"after":LAST_KEY}`, opaque to clients.
- * `rv` -1 marks a list that goes on inconsistently, at whatever revision is current.
+ * The position at which a paginated list continues: base64url of `{"v":"trimast/v1","rv":REVISION,"after":LAST_KEY}`,
+ * opaque to clients. An `rv` of -1 continues inconsistently, at the current revision.
  */
 import { ApiError } from '../api/status.ts';
 
 export interface ContinueToken {
-  /** -1: the current one. */
+  /** -1 means the current revision. */
   readonly revision: number;
   /** Last key that was returned, relative to the collection's prefix. */
   readonly after: string;
@@ -13,7 +13,7 @@ export interface ContinueToken {
 
 const version = 'trimast/v1';
 
-/** Longest token that is looked at. */
+/** Longer tokens are rejected without parsing. */
 const maxTokenLength = 4096;
 
 export function encodeContinue(token: ContinueToken): string {

@@ -1,4 +1,4 @@
-/** What every verb needs, made once by `createResourceApi`. */
+/** The dependencies that all verbs share. `createResourceApi` creates them once. */
 import type { KindRegistry } from '../api/definition.ts';
 import type { SchemaSet } from '../api/schema/schema.ts';
 import type { Clock } from '../lib/clock.ts';

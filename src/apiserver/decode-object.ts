@@ -1,4 +1,4 @@
-/** From the body of a write to an object of the kind that the path takes. */
+/** Decodes the body of a write into an object of the kind that the path expects. */
 import { type DecodedKind, decodeBody, decodeValue } from '../api/codec/body.ts';
 import type { KubernetesObject } from '../api/types.ts';
 import type { Body } from './body.ts';

@@ -1,4 +1,4 @@
-/** The body of a PATCH as a function from the stored object to the wanted one. */
+/** Decodes the body of a PATCH into a function that maps the stored object to the patched one. */
 import { type DecodedKind, parseBody } from '../api/codec/body.ts';
 import { type PatchKind, patchKind, patchObject } from '../api/patch/apply.ts';
 import { ApiError } from '../api/status.ts';
@@ -12,7 +12,11 @@ export type PatchBody =
   | { readonly type: PatchType; readonly patch: unknown }
   | { readonly bytes: Uint8Array; readonly contentType: string | undefined; readonly fieldValidation: FieldValidation };
 
-/** The function may be called more than once. @throws ApiError UnsupportedMediaType, BadRequest; so does the function, and Invalid */
+/**
+ * The returned function may be called more than once.
+ *
+ * @throws ApiError UnsupportedMediaType, BadRequest. The function can throw these too, and Invalid.
+ */
 export function decodePatch(
   core: ApiCore,
   expected: DecodedKind,

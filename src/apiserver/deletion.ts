@@ -1,25 +1,25 @@
-/** When an object that is being deleted may go. */
+/** Decides when an object that is being deleted may be removed. */
 import type { ResourceDefinition } from '../api/definition.ts';
 import { ApiError } from '../api/status.ts';
 import type { KubernetesObject } from '../api/types.ts';
 import { conflict } from './errors.ts';
 import { metaOf, timestamp } from './object-meta.ts';
 
-/** Finalizers by which deletion options travel to the garbage collector. */
+/** The finalizers that pass the propagation policy to the garbage collector. */
 export const foregroundFinalizer = 'foregroundDeletion';
 export const orphanFinalizer = 'orphan';
 
 export interface DeleteRequest {
   readonly gracePeriodSeconds?: number | undefined;
   readonly propagationPolicy?: string | undefined;
-  /** The older way to say Orphan (true) or Background (false). */
+  /** The deprecated form of Orphan (true) or Background (false). */
   readonly orphanDependents?: boolean | undefined;
   readonly preconditions?:
     | { readonly uid?: string | undefined; readonly resourceVersion?: string | undefined }
     | undefined;
 }
 
-/** Some controller must still do something before the object may go. */
+/** Whether a finalizer still blocks the object's removal. */
 export function isHeld(definition: ResourceDefinition, object: KubernetesObject): boolean {
   if ((object.metadata?.finalizers?.length ?? 0) > 0) return true;
   if (definition.group !== '' || definition.resource !== 'namespaces') return false;
@@ -27,7 +27,7 @@ export function isHeld(definition: ResourceDefinition, object: KubernetesObject)
   return (spec?.finalizers?.length ?? 0) > 0;
 }
 
-/** After an update: deletion was asked for, its grace is over, and this update took the last finalizer. */
+/** Whether an update removed the last finalizer of an object that is being deleted and has no grace period left. */
 export function isDueAfterUpdate(
   definition: ResourceDefinition,
   object: KubernetesObject,
@@ -61,10 +61,17 @@ export function checkPreconditions(
   }
 }
 
-/** `remove`: now. `mark`: `object` was changed in place and stays. `keep`: deletion is under way already and nothing changes. */
+/**
+ * `remove`: delete the object now. `mark`: store `object`, which was modified in place. `keep`: deletion is already in
+ * progress and nothing changes.
+ */
 export type DeletionStep = 'remove' | 'mark' | 'keep';
 
-/** Decides on `object`, a private copy of what is stored. @throws ApiError BadRequest */
+/**
+ * `object` must be a private copy of the stored object.
+ *
+ * @throws ApiError BadRequest
+ */
 export function planDeletion(
   definition: ResourceDefinition,
   object: KubernetesObject,
@@ -88,7 +95,7 @@ function gracePeriod(definition: ResourceDefinition, object: KubernetesObject, r
   const meta = object.metadata;
   if (!meta?.deletionTimestamp) return grace;
   const current = meta.deletionGracePeriodSeconds ?? 0;
-  // Under way: may only be shortened, and only by one who says so.
+  // A running grace period can only be shortened, and only by an explicit value.
   return requested === undefined ? current : Math.min(current, grace);
 }
 
@@ -110,7 +117,7 @@ function markDeleted(
   meta.deletionTimestamp = timestamp(nowMs + grace * 1000);
   meta.deletionGracePeriodSeconds = grace;
   if (definition.group === '' && definition.resource === 'namespaces') {
-    // Upstream marks a namespace without a grace period, and tells its phase at once.
+    // Kubernetes marks a namespace without a grace period, and sets its phase immediately.
     delete meta.deletionGracePeriodSeconds;
     object.status = { ...(object.status as object | undefined), phase: 'Terminating' };
   }

@@ -1,4 +1,4 @@
-/** The failures of the generic path, worded as upstream words them: clients and their users match on these texts. */
+/** The errors of the generic request path. They use Kubernetes' wording, because clients and users match on it. */
 import { ApiError, qualifiedResource } from '../api/status.ts';
 import type { GroupVersionResource } from '../api/types.ts';
 
@@ -21,7 +21,10 @@ export function resourceNotServed(): ApiError {
   return new ApiError('NotFound', 'the server could not find the requested resource', {});
 }
 
-/** Not even its group-version is. Over HTTP that is a plain text, from which clients make an error that says what they had asked for. */
+/**
+ * The group version is not served. Over HTTP this is a plain-text 404, from which clients build an error that names
+ * their request.
+ */
 export class GroupNotServedError extends ApiError {
   constructor() {
     super('NotFound', 'the server could not find the requested resource', {});
@@ -57,12 +60,12 @@ export function methodNotAllowed(resource: Named, action: string): ApiError {
   );
 }
 
-/** In words of its own. */
+/** A MethodNotAllowed error with a custom message. */
 export function methodNotAllowedBecause(why: string): ApiError {
   return new ApiError('MethodNotAllowed', why);
 }
 
-/** `reason` says what the caller may not do, as a sentence without the resource. */
+/** `reason` describes what the caller may not do, without naming the resource. */
 export function forbidden(
   resource: Named,
   name: string,
@@ -76,7 +79,7 @@ export function forbidden(
   });
 }
 
-/** A resourceVersion that no replica has reached yet, as far as this one knows. */
+/** The requested resourceVersion is ahead of every revision that this replica knows. */
 export function resourceVersionTooLarge(wanted: number, current: number): ApiError {
   return new ApiError('Timeout', `Too large resource version: ${wanted}, current: ${current}`, {
     retryAfterSeconds: 1,

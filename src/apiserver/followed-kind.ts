@@ -1,4 +1,4 @@
-/** All objects of a small kind as they stand in the store, decoded, event by event: as fresh as this replica's memory. */
+/** A decoded cache of all objects of a kind with few objects. A watch keeps it as current as this replica. */
 import type { GroupVersionResource, TypedObject } from '../api/types.ts';
 import { prefixEnd, type Store } from '../store/types.ts';
 import { resourcePrefix } from './keys.ts';
@@ -18,7 +18,7 @@ export class FollowedKind<T extends TypedObject> {
     this.#load();
   }
 
-  /** By store key, in no particular order. Shared: never change one. */
+  /** Returns the objects in no particular order. They are shared and must not be modified. */
   values(): Iterable<T> {
     return this.#objects.values();
   }
@@ -36,7 +36,7 @@ export class FollowedKind<T extends TypedObject> {
         }
         this.#onChange?.();
       },
-      // The state was replaced by a snapshot: what it says now counts.
+      // A snapshot replaced the state, so reload the objects.
       onClose: () =>
         queueMicrotask(() => {
           this.#load();

@@ -1,4 +1,7 @@
-/** Users of an OpenID Connect provider: ID tokens that it signed for this cluster's audience (OpenID Connect Core, 3.1.3.7). */
+/**
+ * Authenticates ID tokens that an OpenID Connect provider signed for this cluster's audience (OpenID Connect Core,
+ * 3.1.3.7).
+ */
 import { decodeJwt, errors, type JWTPayload, jwtVerify } from 'jose';
 import type { Clock } from '../../lib/clock.ts';
 import { HttpsEndpoint } from '../outgoing/https-endpoint.ts';
@@ -8,14 +11,14 @@ import { type KeySet, ProviderKeys } from './provider-keys.ts';
 import { TokenError } from './service-account-tokens.ts';
 
 export interface OidcConfig {
-  /** As in the token's `iss`; an https URL. */
+  /** An https URL that must equal the token's `iss`. */
   readonly issuer: string;
   /** The token must be for one of these (client ids). */
   readonly audiences: readonly string[];
   readonly caFile?: string | undefined;
   /** Default `sub`. */
   readonly usernameClaim?: string | undefined;
-  /** Default: the issuer and `#`, but nothing for the claim `email`; `-`: nothing. */
+  /** Defaults to the issuer followed by `#`, or to no prefix if the claim is `email`. `-` disables the prefix. */
   readonly usernamePrefix?: string | undefined;
   readonly groupsClaim?: string | undefined;
   readonly groupsPrefix?: string | undefined;
@@ -23,20 +26,20 @@ export interface OidcConfig {
   readonly requiredClaims?: Readonly<Record<string, string>> | undefined;
   /** Default RS256. */
   readonly signingAlgorithms?: readonly string[] | undefined;
-  /** Users sign in to the dashboard here. Absent: only with a token that they have. */
+  /** Lets users sign in to the dashboard through this provider. If absent, they must supply a token. */
   readonly dashboard?: OidcDashboardConfig | undefined;
 }
 
 export interface OidcDashboardConfig {
-  /** `https://…`, to which the provider may send users back. */
+  /** The https addresses to which the provider may redirect users. */
   readonly addresses: readonly string[];
   /** One of the audiences; default the first. */
   readonly clientId?: string | undefined;
-  /** Absent: the client is a public one. */
+  /** Absent for a public client. */
   readonly clientSecretFile?: string | undefined;
 }
 
-/** The provider's clock may be ahead so much. */
+/** How far the provider's clock may be ahead. */
 const toleranceSeconds = 60;
 
 /** @throws Error for a configuration that cannot be used */
@@ -54,7 +57,7 @@ export function oidcTokens(config: OidcConfig, clock: Clock): TokenAuthenticator
       currentDate: new Date(clock.nowMs()),
       clockTolerance: toleranceSeconds,
     });
-    // The tolerance is for tokens that are too new.
+    // The clock tolerance applies only to tokens that are not yet valid, so expiry is checked exactly.
     if (payload.exp! * 1000 <= clock.nowMs()) throw new Error('"exp" claim timestamp check failed');
     return payload;
   };
@@ -63,7 +66,7 @@ export function oidcTokens(config: OidcConfig, clock: Clock): TokenAuthenticator
       return await verifyWith(token, set);
     } catch (error) {
       if (!(error instanceof errors.JWKSMultipleMatchingKeys)) throw error;
-      // The token does not say which key: whichever fits.
+      // The token names no key, so try each candidate.
       for await (const key of error) {
         try {
           return await verifyWith(token, key);
@@ -102,7 +105,11 @@ function issuerOf(token: string): string | undefined {
   }
 }
 
-/** Pure. @throws Error for claims that name nobody */
+/**
+ * Maps verified claims to a user. Pure.
+ *
+ * @throws Error if the claims do not identify a valid user
+ */
 export function oidcUser(config: OidcConfig, claims: JWTPayload): UserInfo {
   const { usernameClaim = 'sub', groupsClaim, groupsPrefix = '', requiredClaims = {} } = config;
   for (const [name, value] of Object.entries(requiredClaims)) {
@@ -110,7 +117,7 @@ export function oidcUser(config: OidcConfig, claims: JWTPayload): UserInfo {
   }
   const name = claims[usernameClaim];
   if (typeof name !== 'string' || name === '') throw new Error(`the token has no claim ${usernameClaim}`);
-  // Some providers send text: what is not clearly true is not verified.
+  // Some providers send a string. If the claim is present, only the boolean true counts as verified.
   if (usernameClaim === 'email' && (claims.email_verified ?? true) !== true)
     throw new Error('the email is not verified');
   const given = groupsClaim === undefined ? [] : claims[groupsClaim];

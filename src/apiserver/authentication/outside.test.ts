@@ -1,4 +1,4 @@
-/** OIDC providers and webhooks that tell who somebody is and what they may do, as real HTTPS servers. */
+/** Tests OIDC, and the authentication and authorization webhooks, against real HTTPS servers. */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:https';
@@ -21,7 +21,7 @@ let caFile: string;
 // biome-ignore lint/suspicious/noExplicitAny: reviews of two kinds
 let answer: (path: string, body: any) => object | undefined;
 let asked = 0;
-/** What happens to the next requests instead of an answer. */
+/** The failures to inject into the next requests. */
 const troubles: (number | 'reset')[] = [];
 const keys = await generateKeyPair('RS256');
 let keyId = 'k1';

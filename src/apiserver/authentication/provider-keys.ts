@@ -1,6 +1,7 @@
 /**
- * The keys of an OpenID Connect provider. What was read once is used until there is something newer, so that users are known while the provider is away;
- * it is read again in the background after a while, and for a key that is not known.
+ * Caches the keys of an OpenID Connect provider. Cached keys stay in use until a refresh succeeds, so users can
+ * authenticate while the provider is down. The keys are refreshed in the background when they are old, and when a token
+ * has an unknown key.
  */
 import { createLocalJWKSet, type JSONWebKeySet } from 'jose';
 import type { Clock } from '../../lib/clock.ts';
@@ -8,13 +9,13 @@ import type { HttpsEndpoint } from '../outgoing/https-endpoint.ts';
 
 const timeoutMs = 10_000;
 const lifeMs = 10 * 60_000;
-/** Whoever sends tokens with invented keys must not make the provider busy. */
+/** The minimum time between fetches, so that tokens with bogus keys cannot flood the provider. */
 const pauseMs = 10_000;
 
 export type KeySet = ReturnType<typeof createLocalJWKSet>;
 
 export class ProviderKeys {
-  /** Of the provider's description. */
+  /** The provider's discovery document. */
   readonly #endpoint: HttpsEndpoint;
   readonly #issuer: string;
   readonly #clock: Clock;
@@ -28,14 +29,18 @@ export class ProviderKeys {
     this.#clock = clock;
   }
 
-  /** @throws Error while nothing could be read yet */
+  /** @throws Error if no keys are cached and the fetch fails */
   async current(): Promise<KeySet> {
     if (!this.#known) return this.#read();
     if (this.#clock.monotonicMs() - this.#askedMs > lifeMs) this.#read().catch(() => undefined);
     return this.#known;
   }
 
-  /** Undefined: there is nothing else, or it was looked at just now. @throws Error when the provider does not answer */
+  /**
+   * Returns the latest keys, or undefined if `tried` was fetched too recently to fetch again.
+   *
+   * @throws Error if the provider does not respond
+   */
   async newerThan(tried: KeySet): Promise<KeySet | undefined> {
     if (!this.#reading && this.#clock.monotonicMs() - this.#askedMs <= pauseMs)
       return this.#known === tried ? undefined : this.#known;

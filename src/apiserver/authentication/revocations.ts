@@ -1,7 +1,7 @@
 /**
- * Revoked identities, in the replicated state below a prefix that API clients cannot write. A revocation ends every
- * credential of a name that was issued until then, under any CA; one that is issued later is valid. Records are never
- * deleted, because nobody knows how long the certificates of a name live.
+ * Revoked identities, stored in the replicated state under a prefix that API clients cannot write. A revocation
+ * invalidates every credential issued for a name up to that time, by any CA. Later credentials are valid. Records are
+ * never deleted, because the lifetime of the name's certificates is unknown.
  */
 import { ApiError } from '../../api/status.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -14,7 +14,7 @@ const retryMs = 500;
 export interface Revocation {
   readonly name: string;
   readonly revokedMs: number;
-  /** Credentials issued until then are refused. Later than `revokedMs` if an issuer's clock was ahead. */
+  /** Credentials issued up to this time are refused. It is later than `revokedMs` if an issuer's clock was ahead. */
   readonly cutoffMs: number;
 }
 
@@ -63,7 +63,10 @@ export class Revocations {
     return this.#options.store.range({ key: prefix, end: prefixEnd(prefix) }).items.map(({ value }) => decode(value));
   }
 
-  /** The issue time for a new credential: now, but after the name's last revocation whatever the clocks say. */
+  /**
+   * Returns the issue time for a new credential: the current time, but always after the name's last revocation, despite
+   * clock skew.
+   */
   async nextIssueMs(name: string): Promise<number> {
     const { store, clock } = this.#options;
     await store.linearizable();
@@ -71,7 +74,7 @@ export class Revocations {
     return Math.max(clock.nowMs(), item ? decode(item.value).cutoffMs + 1 : 0);
   }
 
-  /** `issuedMs`: of a credential that is known, which another master's clock may have dated later than now. */
+  /** `issuedMs` is the issue time of a known credential. Another master's clock may have dated it in the future. */
   async revoke(name: string, issuedMs = 0): Promise<void> {
     const { store, clock } = this.#options;
     const cutoffMs = Math.max(await this.nextIssueMs(name), issuedMs);
@@ -79,7 +82,7 @@ export class Revocations {
     await store.transact({ compare: [], success: [{ type: 'put', key: prefix + name, value }] });
   }
 
-  /** Calls back after every change, and whenever one may have been missed. */
+  /** Calls the listener after every change, and whenever a change may have been missed. */
   watch(listener: () => void, signal: AbortSignal): void {
     let cancel: () => void = () => undefined;
     const again = () => void setTimeout(begin, retryMs).unref();
@@ -91,7 +94,7 @@ export class Revocations {
         cancel = () => watch.cancel();
         listener();
       } catch {
-        // Compacted meanwhile: the next one starts later.
+        // The revision was compacted meanwhile. The next watch starts at a later one.
         again();
       }
     };

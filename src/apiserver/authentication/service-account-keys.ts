@@ -1,4 +1,7 @@
-/** The keys behind service-account tokens: the first of the file signs, every one of it verifies, so that keys can be rotated. */
+/**
+ * The keys for service account tokens. The file's first private key signs and every key verifies, so that keys can be
+ * rotated.
+ */
 import { createHash, createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 
@@ -16,12 +19,16 @@ export interface ServiceAccountKeys {
 
 const pemBlock = /-----BEGIN ([A-Z ]+)-----[\s\S]+?-----END \1-----/g;
 
-/** @throws Error that names the file and says what is wrong with it */
+/** @throws Error that names the file and the problem */
 export function readServiceAccountKeys(file: string): ServiceAccountKeys {
   return parseServiceAccountKeys(readFileSync(file, 'utf8'), file);
 }
 
-/** `pem`: private keys, and public keys of which only tokens are left. @throws Error */
+/**
+ * `pem` holds private keys, and the public keys of retired pairs whose tokens are still in use.
+ *
+ * @throws Error
+ */
 export function parseServiceAccountKeys(pem: string, name: string): ServiceAccountKeys {
   const blocks = pem.match(pemBlock) ?? [];
   const keys = blocks.map((block) => {

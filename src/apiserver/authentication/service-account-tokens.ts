@@ -1,6 +1,6 @@
 /**
- * Bound service-account tokens: JSON Web Tokens that are good for a time and an audience, and only as long as the account and the
- * object that they are bound to are there with the uids that they had (Kubernetes, "Managing Service Accounts").
+ * Bound service account tokens: JSON Web Tokens with an expiry and an audience. A token is valid only while its account
+ * and its bound object exist with the same UIDs (Kubernetes, "Managing Service Accounts").
  */
 
 import { randomUUID } from 'node:crypto';
@@ -15,7 +15,7 @@ import { identities, type UserInfo } from '../types.ts';
 import { issueLegacyToken, type LegacyTokenRequest, legacyIssuer, legacyUser } from './legacy-tokens.ts';
 import { jsonWebKeySet, type ServiceAccountKeys } from './service-account-keys.ts';
 
-/** An object that a token names, so that it ends with the object. */
+/** An object that a token is bound to. Deleting the object invalidates the token. */
 export interface BoundObject {
   readonly name: string;
   readonly uid: string;
@@ -29,7 +29,7 @@ export interface TokenRequestClaims {
   readonly pod?: BoundObject | undefined;
   readonly secret?: BoundObject | undefined;
   readonly node?: BoundObject | undefined;
-  /** Seconds after which its use is worth a warning. */
+  /** The number of seconds after which using the token warrants a warning. */
   readonly warnAfterSeconds?: number | undefined;
 }
 
@@ -40,7 +40,7 @@ export interface IssuedToken {
 
 export interface VerifiedToken {
   readonly user: UserInfo;
-  /** Those of the token that were asked for. */
+  /** The requested audiences that the token has. */
   readonly audiences: readonly string[];
 }
 
@@ -62,9 +62,9 @@ export class TokenError extends Error {
   override readonly name = 'TokenError';
 }
 
-/** Verified tokens that are kept so that a signature is checked once; the bound objects are looked at every time. */
+/** The maximum number of cached signature verifications. The bound objects are still checked on every request. */
 const maxCached = 4_096;
-/** A client whose clock is a little ahead of ours. */
+/** Tolerates a small skew between the issuer's clock and this master's. */
 const clockToleranceSeconds = 10;
 const maxTokenLength = 16 * 1024;
 
@@ -127,7 +127,7 @@ export class ServiceAccountTokens {
     return issueLegacyToken(this.#options.keys, request);
   }
 
-  /** Cheap look at who made a token; nothing of it is trusted. */
+  /** Cheaply checks the issuer claim, without verifying the token. */
   isOurs(token: string): boolean {
     if (token.length > maxTokenLength) return false;
     try {
@@ -138,7 +138,11 @@ export class ServiceAccountTokens {
     }
   }
 
-  /** `audiences`: at least one must be the token's; default: this API. @throws TokenError */
+  /**
+   * The token must have at least one of `audiences`, which defaults to this API's audience.
+   *
+   * @throws TokenError
+   */
   async verify(token: string, audiences: readonly string[] = [this.#options.issuer]): Promise<VerifiedToken> {
     const claims = await this.#claimsOf(token);
     if (claims.iss === legacyIssuer) {
@@ -180,7 +184,7 @@ export class ServiceAccountTokens {
     }
   }
 
-  /** @throws TokenError when the account, or what the token is bound to, is gone or another */
+  /** @throws TokenError if the account or the bound object was deleted or recreated */
   #userOf(claims: Claims): UserInfo {
     const bound = claims['kubernetes.io'];
     if (!bound?.namespace || !bound.serviceaccount?.name) throw new TokenError('the token names no service account');
@@ -195,7 +199,7 @@ export class ServiceAccountTokens {
     if (secret && this.#uidOf(resources.secrets, namespace, secret.name) !== secret.uid) {
       throw new TokenError('the secret that the token is bound to is gone');
     }
-    // Of a pod's token the node is only told; a token for a node ends with it.
+    // In a pod's token the node is only informational. A token bound to a node is invalid once the node is deleted.
     if (node && !pod && this.#uidOf(resources.nodes, undefined, node.name) !== node.uid) {
       throw new TokenError('the node that the token is bound to is gone');
     }

@@ -1,4 +1,7 @@
-/** Asks a webhook who sent a token: a TokenReview, whose answer is kept for a while (Kubernetes, "Webhook Token Authentication"). */
+/**
+ * Authenticates a token by sending a TokenReview to a webhook, and caches the result (Kubernetes, "Webhook Token
+ * Authentication").
+ */
 import { createHash } from 'node:crypto';
 import { ExpiringCache } from '../../lib/cache/expiring-cache.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -30,7 +33,11 @@ interface ReviewStatus {
   };
 }
 
-/** `defaultAudiences`: of tokens for this API. @throws Error for a configuration that cannot be used */
+/**
+ * `defaultAudiences` are the audiences of this API.
+ *
+ * @throws Error if the configuration is invalid
+ */
 export function webhookTokens(
   config: TokenWebhookConfig,
   defaultAudiences: readonly string[],
@@ -40,7 +47,7 @@ export function webhookTokens(
   const known = new ExpiringCache<VerifiedToken | null>(maxCached, clock);
   const { timeoutMs = defaultTimeoutMs, cacheSeconds = defaultCacheSeconds } = config;
   return async (token, audiences = defaultAudiences) => {
-    // Tokens themselves are not kept.
+    // The cache key is a hash, so that tokens are not retained.
     const key = createHash('sha256')
       .update(JSON.stringify([token, audiences]))
       .digest('base64');
@@ -64,7 +71,7 @@ export function webhookTokens(
 function verifiedOf(status: ReviewStatus, audiences: readonly string[]): VerifiedToken | undefined {
   const { username, uid, groups = [], extra } = status.user ?? {};
   if (!status.authenticated || !username) return undefined;
-  // Webhooks that know of no audiences answer for this API.
+  // A webhook that returns no audiences is assumed to accept the requested ones.
   const common = status.audiences ? status.audiences.filter((one) => audiences.includes(one)) : [...audiences];
   if (common.length === 0) return undefined;
   const all = [...new Set([...groups, identities.authenticatedGroup])];

@@ -1,4 +1,6 @@
-/** Who may do what: the union of the authorizers; the first that allows decides. Nothing is allowed by default. */
+/**
+ * Combines the authorizers. The first one that allows or explicitly denies a request decides. The default is to deny.
+ */
 import type { ObjectStore } from '../../store/types.ts';
 import { type Attributes, type Authorizer, type Decision, identities } from '../types.ts';
 import { nodeAuthorizer } from './node-authorizer.ts';
@@ -32,7 +34,7 @@ export interface Authorization {
   readonly policy: RbacPolicy;
 }
 
-/** Asked besides Kubernetes' own: before the roles, and after them. */
+/** Additional authorizers that run before and after the node and RBAC authorizers. */
 export interface OtherAuthorizers {
   readonly first: readonly Authorizer[];
   readonly last: readonly Authorizer[];

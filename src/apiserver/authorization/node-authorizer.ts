@@ -1,6 +1,7 @@
 /**
- * What a node's agent may do: read what its pods need, write what is its own (Kubernetes, "Using Node Authorization"). The words are upstream's.
- * What depends on the object that is written is for `admission/node-restriction.ts` to judge; what is not divided up here is as the role `system:node` says.
+ * Kubernetes' node authorizer, with its messages: an agent may read what its pods need and write its own objects.
+ * `admission/node-restriction.ts` makes the checks that depend on the written object. Resources without a rule here
+ * follow the role `system:node`.
  */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { isOnEveryNode } from '../../api/log-pipelines/scope.ts';
@@ -23,7 +24,7 @@ function deny(reason: string): Decision {
   return { allowed: false, reason };
 }
 
-/** The node that a user speaks for, or undefined. */
+/** Returns the name of the node that the user represents, or undefined. */
 export function nodeNameOf(user: { readonly name: string; readonly groups: readonly string[] }): string | undefined {
   if (!user.groups.includes(identities.nodesGroup) || !user.name.startsWith(identities.nodeUserPrefix))
     return undefined;
@@ -33,7 +34,7 @@ export function nodeNameOf(user: { readonly name: string; readonly groups: reado
 const readVerbs = new Set(['get', 'list', 'watch']);
 const ownVerbs = new Set(['get', 'create', 'update', 'patch', 'delete']);
 
-/** Namespace of the Leases by which nodes show that they live. */
+/** The namespace of the nodes' heartbeat Leases. */
 export const nodeLeaseNamespace = 'kube-node-lease';
 
 const nodeRole = 'system:node';
@@ -79,14 +80,14 @@ export function nodeAuthorizer(store: ObjectStore): Authorizer {
   };
 }
 
-/** Those of the default role, whatever becomes of that role in this cluster. */
+/** Returns the built-in rules of the node role, ignoring any changes to the stored role. */
 function nodeRules(): readonly PolicyRule[] {
   const role = defaultPolicy().find(({ kind, name }) => kind === 'ClusterRole' && name === nodeRole);
   assert(role?.rules, 'there is no default role for nodes', { nodeRole });
   return role.rules;
 }
 
-/** Whether an object is of concern to the node. */
+/** Whether an object is related to the node. */
 type Relation = (store: ObjectStore, namespace: string, name: string, node: string) => boolean;
 
 function related(relation: Relation, { namespace = '', name }: Attributes, node: string, store: ObjectStore): Decision {
@@ -114,13 +115,13 @@ function readable(relation: Relation): Judge {
 
 function claims(attributes: Attributes, node: string, store: ObjectStore): Decision {
   if (attributes.subresource !== 'status') return gettable(usesClaim)(attributes, node, store);
-  // A node tells how far the growing of a claim is.
+  // A node reports the progress of a claim's expansion.
   const { verb } = attributes;
   if (verb !== 'update' && verb !== 'patch') return deny('can only get/update/patch this type');
   return related(usesClaim, attributes, node, store);
 }
 
-/** Agents receive pipelines in their session; here they report whether they deliver. */
+/** Agents receive pipelines through their session. They use the API only to report delivery status. */
 function pipelines(attributes: Attributes, node: string, store: ObjectStore): Decision {
   const { verb, subresource } = attributes;
   const isReport = subresource === 'status' ? verb === 'update' : subresource === undefined && verb === 'get';
@@ -132,7 +133,7 @@ function runsPipeline(store: ObjectStore, namespace: string, name: string, node:
   // NotFound tells the agent to stop reporting.
   if (!item) return true;
   const pipeline = decodeLean(recordOf(item)) as unknown as LogPipeline;
-  // A node whose last pod there has gone still has to withdraw its problem.
+  // A node whose last pod in the namespace is gone must still be able to withdraw its problem report.
   if (isOnEveryNode(pipeline) || pipeline.status?.problems?.some((problem) => problem.node === node)) return true;
   return hasPod(store, namespace, node, () => true);
 }
@@ -192,7 +193,7 @@ function accounts(attributes: Attributes, node: string, store: ObjectStore): Dec
   if (verb === 'get' && subresource === undefined) return related(runsAs, attributes, node, store);
   if (verb !== 'create' || name === undefined) return deny('can only create tokens for individual service accounts');
   if (subresource !== 'token') return deny('can only create token subresource of serviceaccount');
-  // Which pod the token is for is checked by the node restriction.
+  // NodeRestriction checks which pod the token is bound to.
   return related(runsAs, attributes, node, store);
 }
 
@@ -205,13 +206,13 @@ function leases({ verb, namespace, name }: Attributes, node: string): Decision {
   if (namespace !== nodeLeaseNamespace) {
     return deny(`can only access leases in the "${nodeLeaseNamespace}" system namespace`);
   }
-  // A create has no name yet: admission looks at the object.
+  // A create request has no name in its path, so admission checks the object's name.
   if (verb === 'create' || name === node) return allowed;
   return deny('can only access node lease with the same name as the requesting node');
 }
 
 function csiNodes({ verb, subresource, name }: Attributes, node: string): Decision {
-  // It holds only volume health, which is alpha and off.
+  // The status holds only volume health, which is an alpha feature and disabled.
   if (subresource === 'status') return deny('CSINode status access requires CSIVolumeHealth feature');
   if (!ownVerbs.has(verb)) return deny('can only get, create, update, patch, or delete a CSINode');
   if (subresource !== undefined) return deny('cannot authorize CSINode subresources');
@@ -259,7 +260,7 @@ const certificateRequestResource = {
   namespaced: true,
 };
 
-/** The stored object has the node in `spec.nodeName`. */
+/** Matches stored objects whose `spec.nodeName` is the node. */
 function namesNode(resource: typeof sliceResource): Relation {
   return (store, namespace, name, node) => {
     const item = store.get(objectKey(resource, resource.namespaced ? namespace : undefined, name));

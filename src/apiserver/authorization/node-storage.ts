@@ -1,4 +1,7 @@
-/** What of storage and devices concerns a node: what its pods claim, and what is attached to it. */
+/**
+ * Determines which storage and device objects are related to a node: those that its pods claim, and those attached to
+ * it.
+ */
 
 import type { PersistentVolume, Pod } from '../../api/generated/types/core-v1.ts';
 import type { VolumeAttachment } from '../../api/generated/types/storage-v1.ts';
@@ -25,7 +28,7 @@ export function hasPod(
   });
 }
 
-/** PersistentVolumeClaims, those that ephemeral volumes make included. */
+/** Whether a pod on the node uses the PersistentVolumeClaim, directly or through an ephemeral volume. */
 export function usesClaim(store: Pick<Store, 'range'>, namespace: string, claim: string, node: string): boolean {
   return hasPod(store, namespace, node, (pod) => claimNames(pod).includes(claim));
 }
@@ -36,7 +39,7 @@ export function usesVolume(store: Pick<Store, 'range' | 'get'>, name: string, no
   return claim?.namespace !== undefined && usesClaim(store, claim.namespace, claim.name ?? '', node);
 }
 
-/** Secrets that the volumes of the node's pods are mounted with. */
+/** Whether the Secret is needed to mount a volume of a pod on the node. */
 export function usesVolumeSecret(
   store: Pick<Store, 'range'>,
   namespace: string,
@@ -53,7 +56,7 @@ export function usesVolumeSecret(
   });
 }
 
-/** Not those for a driver's controller, which never runs with a node's identity. */
+/** Excludes the Secrets of a driver's controller, which never runs with a node's identity. */
 function volumeSecrets(spec: PersistentVolume['spec']): ({ name?: string; namespace?: string } | undefined)[] {
   const { csi, azureFile, cephfs, cinder, flexVolume, iscsi, rbd, scaleIO, storageos } = spec ?? {};
   const azure = azureFile && { name: azureFile.secretName, namespace: azureFile.secretNamespace };
@@ -77,7 +80,7 @@ export function isAttachedTo(store: Pick<Store, 'get'>, name: string, node: stri
   return item !== undefined && (decodeLean(recordOf(item)) as TypedObject as VolumeAttachment).spec?.nodeName === node;
 }
 
-/** ResourceClaims, by name or as made from a template. */
+/** Whether a pod on the node uses the ResourceClaim, by name or through a template. */
 export function usesResourceClaim(
   store: Pick<Store, 'range'>,
   namespace: string,

@@ -1,4 +1,7 @@
-/** Asks a webhook what somebody may do: a SubjectAccessReview, whose answer is kept for a while (Kubernetes, "Webhook Mode"). */
+/**
+ * Authorizes a request by sending a SubjectAccessReview to a webhook, and caches the result (Kubernetes, "Webhook
+ * Mode").
+ */
 
 import { ExpiringCache } from '../../lib/cache/expiring-cache.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -7,9 +10,9 @@ import { type EndpointConfig, HttpsEndpoint } from '../outgoing/https-endpoint.t
 import type { Attributes, Authorizer, Decision } from '../types.ts';
 
 export interface AuthorizationWebhookConfig extends EndpointConfig {
-  /** Whether it is asked before the roles, so that it can deny what they allow; default `last`. */
+  /** `first` runs the webhook before RBAC, so that it can deny what roles allow. Default `last`. */
   readonly position?: 'first' | 'last' | undefined;
-  /** When it does not answer; default `NoOpinion`. */
+  /** The decision if the webhook does not respond. Default `NoOpinion`. */
   readonly failurePolicy?: 'NoOpinion' | 'Deny' | undefined;
   /** Default 3,000. */
   readonly timeoutMs?: number | undefined;

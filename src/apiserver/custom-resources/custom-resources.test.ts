@@ -14,7 +14,7 @@ function thing(spec: object, apiVersion = 'example.com/v1'): KubernetesObject {
   return { apiVersion, kind: 'Thing', metadata: { ...key }, spec };
 }
 
-/** With what the controller would say of the names. */
+/** Creates the CRD and sets the status that the controller would set. */
 async function serve(api: Awaited<ReturnType<typeof createTestApi>>, definition: CustomResourceDefinition) {
   const { client } = api;
   const created = await client.create<KubernetesObject>(customResourceDefinitions, definition as never);

@@ -1,6 +1,6 @@
 /**
- * The built-in kinds, and those that CustomResourceDefinitions declare. Follows the store event by event, in the turn that applies
- * them: what this replica's memory says is served is served, on every master alike.
+ * The registry of built-in kinds and those that CustomResourceDefinitions declare. It is updated in the same event loop
+ * turn in which the store applies a change, so every master serves exactly the kinds in its replica.
  */
 import { setMaxListeners } from 'node:events';
 import { canonicalJson } from '../../api/canonical-json.ts';
@@ -20,21 +20,21 @@ export const customResourceDefinitions = {
   resource: 'customresourcedefinitions',
 } as const satisfies GroupVersionResource;
 
-/** What one CustomResourceDefinition adds. */
+/** The kinds that one CustomResourceDefinition adds. */
 interface Served {
-  /** What of it decides; while that stays, everything made of it stays. */
+  /** The relevant parts of the CRD. The definitions are rebuilt only when this changes. */
   readonly identity: string;
   readonly definitions: readonly ResourceDefinition[];
   readonly ended: AbortController;
 }
 
-/** By the name of their definition: see `check` of {@link defineCustomKinds}. */
+/** Keyed by CRD name. See `check` of {@link defineCustomKinds}. */
 export type CustomChecks = Readonly<Record<string, CheckObject>>;
 
 export interface CustomRegistryOptions {
   readonly builtIn: KindRegistry;
   readonly store: Pick<Store, 'range' | 'watch' | 'revision'>;
-  /** How objects of a definition with a conversion webhook are converted. */
+  /** Creates the converter for a CRD that has a conversion webhook. */
   readonly converter?: ((crd: CustomResourceDefinition) => ConvertObjects) | undefined;
   readonly checks?: CustomChecks | undefined;
 }
@@ -80,7 +80,7 @@ export class CustomRegistry implements KindRegistry {
         for (const event of events) this.#apply(event);
         this.#publish();
       },
-      // The state was replaced by a snapshot: what it says now counts.
+      // A snapshot replaced the state, so reload the definitions.
       onClose: () => queueMicrotask(() => this.#load()),
     });
   }
@@ -97,7 +97,7 @@ export class CustomRegistry implements KindRegistry {
     this.#drop(key);
     if (!isEstablished(crd)) return;
     const ended = new AbortController();
-    // Every watch of the kind listens.
+    // Every watch of the kind adds a listener.
     setMaxListeners(0, ended.signal);
     const convert = this.#options.converter?.(crd);
     const definitions = defineCustomKinds(crd, {

@@ -1,6 +1,6 @@
 /**
- * Between what the store keeps of a custom resource and what one of its versions shows. Read: converted, without what that version's schema
- * does not know, with its defaults. Written: converted to the version that is stored. Built-in kinds pass through.
+ * Converts custom resources between their stored and served forms. A read converts the object to the served version,
+ * prunes unknown fields and applies defaults. A write converts it to the storage version. Built-in kinds pass through.
  */
 import type { CustomKind } from '../../api/custom-resources/custom-kind.ts';
 import type { ResourceDefinition } from '../../api/definition.ts';
@@ -8,7 +8,10 @@ import { encodeForStorage } from '../../api/storage-codec.ts';
 import { apiVersionOf, type KubernetesObject } from '../../api/types.ts';
 import { decodeFresh, type ObjectRecord } from '../object-record.ts';
 
-/** By version served; stored bytes to shown bytes. Both live as long as the store keeps the former. */
+/**
+ * For each served version, maps stored bytes to served bytes. An entry lasts as long as the store holds the stored
+ * bytes.
+ */
 const shownForms = new WeakMap<CustomKind, WeakMap<Uint8Array, Uint8Array>>();
 
 function formsOf(custom: CustomKind): WeakMap<Uint8Array, Uint8Array> {
@@ -27,7 +30,11 @@ export async function readable(definition: ResourceDefinition, record: ObjectRec
   return shown!;
 }
 
-/** In one conversion. @throws ApiError */
+/**
+ * Converts all records with at most one webhook call.
+ *
+ * @throws ApiError
+ */
 export async function readableAll(
   definition: ResourceDefinition,
   records: readonly ObjectRecord[],
@@ -71,7 +78,11 @@ async function convertTo(
   return objects.map((object) => byOriginal.get(object) ?? object);
 }
 
-/** The bytes to store for an object of the version that `definition` serves. @throws ApiError where a conversion fails */
+/**
+ * Returns the bytes to store for an object in the version that `definition` serves.
+ *
+ * @throws ApiError if the conversion fails
+ */
 export async function storedBytes(definition: ResourceDefinition, object: KubernetesObject): Promise<Uint8Array> {
   const { custom } = definition;
   if (!custom || object.apiVersion === custom.storageVersion) return encodeForStorage(object);

@@ -9,7 +9,7 @@ const group = 'apiextensions.k8s.io';
 /** In the order of preference. */
 const spoken = ['v1', 'v1beta1'];
 
-/** What reaches webhooks. */
+/** The client that calls webhooks. */
 export interface ConversionClient {
   post(call: {
     readonly clientConfig: WebhookClientConfig;
@@ -28,7 +28,7 @@ interface Review {
   } | null;
 }
 
-/** Failures are ApiErrors. */
+/** The returned function throws an ApiError on failure. */
 export function webhookConversion(
   crd: CustomResourceDefinition,
   client: ConversionClient,
@@ -76,7 +76,7 @@ function convertedObjects(
   }
   const { response } = review;
   if (!response) return { problem: 'no response provided' };
-  // The older form did not ask for it.
+  // v1beta1 does not require the response to echo the UID.
   if (response.uid !== uid && apiVersion.endsWith('/v1')) {
     return { problem: `expected response.uid=${JSON.stringify(uid)}, got ${JSON.stringify(response.uid ?? '')}` };
   }
@@ -87,7 +87,10 @@ function convertedObjects(
   return { converted: [...(response.convertedObjects ?? [])] };
 }
 
-/** Of the metadata only labels and annotations may be changed; the rest is put back. Returns what is wrong. */
+/**
+ * Restores the original metadata except labels and annotations, which a webhook may change. Returns an error message if
+ * the converted object is invalid.
+ */
 function adopt(object: KubernetesObject, original: KubernetesObject, apiVersion: string): string | undefined {
   if (object === null || typeof object !== 'object') return 'invalid type, expected an object';
   if (object.apiVersion !== apiVersion) {

@@ -9,7 +9,7 @@ beforeAll(async () => {
 });
 afterAll(() => http.stop());
 
-/** What a browser says of what the dashboard's own page fetches. */
+/** The headers that a browser sets on requests from the dashboard's own page. */
 const ownPage = { 'sec-fetch-site': 'same-origin', 'sec-fetch-dest': 'empty' };
 const accounts = '/api/v1/namespaces/default/serviceaccounts';
 
@@ -51,7 +51,7 @@ test('who opens the page is shown at once what is theirs; no other page can ask 
   const opened = { 'sec-fetch-site': 'none', 'sec-fetch-mode': 'navigate', 'sec-fetch-dest': 'document' };
   const open = (headers: object, path = '/ui/') => http.call('GET', path, { as: 'none', headers: { ...headers } });
   let page = await open({ ...opened, cookie });
-  // A busy machine sends the page without it.
+  // A busy host may send the page without the pre-rendered view, so retry.
   while (page.text === '<p>hello') page = await open({ ...opened, cookie });
   const { text, headers } = page;
   expect(text).toContain('<body><h1>system:serviceaccount:default:viewer<script type="application/json"');
@@ -66,7 +66,7 @@ test('who opens the page is shown at once what is theirs; no other page can ask 
     { ...ownPage, cookie, 'sec-fetch-mode': 'cors' },
   ];
   for (const headers of others) expect((await open(headers)).text).toBe('<p>hello');
-  // The cookie counts for this page only.
+  // On a navigation, the cookie is accepted only for this page.
   expect((await open({ ...opened, cookie }, '/ui/session')).status).toBe(401);
   expect((await open({ ...opened, cookie }, '/api/v1/pods')).body.message).toContain('User "system:anonymous"');
 });
@@ -120,7 +120,7 @@ test('a code signs in as whoever asked for it, once', async () => {
   expect((await http.call('POST', '/ui/codes', { as: 'none' })).status).toBe(401);
   const again = await http.call('POST', '/ui/codes', { as: 'none', headers: { ...ownPage, cookie } });
   expect(again.status).toBe(403);
-  // Sealed for another purpose.
+  // A sign-in code is sealed for another purpose, so it is not a valid session cookie.
   expect((await session(cookie.replace(/=.*/, `=${second}`))).status).toBe(401);
 });
 
@@ -164,7 +164,7 @@ test('who has a role in a namespace is told which, though they may not list name
   await expect.poll(async () => (await session(cookie)).body.namespaces).toEqual(['default']);
 });
 
-/** `open`, or what the server says instead. */
+/** Resolves to `open`, or to the server's error. */
 function openSocket(path: string, headers: Record<string, string>): Promise<string> {
   const socket = new WebSocket(`wss://127.0.0.1:${http.server.port}${path}`, {
     ...(http.tlsOf('none') as object),
@@ -201,7 +201,7 @@ test('the cookie counts for WebSockets of the own page, and of no other origin',
   ];
   for (const headers of foreign)
     expect(await openSocket(watch, { ...headers, cookie }), JSON.stringify(headers)).toContain('403');
-  // What is no WebSocket cannot say so, and does not count as fetched either.
+  // An upgrade to another protocol is accepted neither as a WebSocket nor as a fetch from the page.
   const posed = { ...ownPage, cookie, connection: 'upgrade', upgrade: 'spdy/3.1' };
   const pods = '/api/v1/namespaces/default/pods/none/exec?command=ls';
   expect((await http.call('GET', pods, { as: 'none', headers: posed })).body.message).toContain(

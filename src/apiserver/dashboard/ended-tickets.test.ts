@@ -9,7 +9,7 @@ test('a ticket ends once, and is forgotten when its time is over', async () => {
   expect(ended.has(ticket)).toBe(false);
   expect(await Promise.all([ended.add(ticket, 500), ended.add(ticket, 500)])).toEqual([true, false]);
   expect(ended.has(ticket)).toBe(true);
-  // As masters of earlier versions have left it.
+  // The key format must match what earlier versions wrote.
   expect(store.get('/registry/trimast/ended-tickets/000000000001000/a')).toBeDefined();
   await ended.add({ id: 'b', endsMs: 3_000 }, 2_000);
   expect([ended.has(ticket), ended.has({ id: 'b', endsMs: 3_000 })]).toEqual([false, true]);

@@ -1,10 +1,11 @@
 /**
- * Tickets that count no more though their time is not over: codes that were used, sessions that were signed out. Kept in the replicated state, so on
- * every master; each record is a key without a value, `…/END/ID`, and goes with the first one that is added after its end.
+ * Records tickets that were invalidated before their expiry: used codes and signed-out sessions. The records are
+ * replicated to every master. Each is a key without a value, `…/END/ID`, and is deleted by the first `add` after it
+ * expires.
  */
 import type { ObjectStore } from '../../store/types.ts';
 
-/** API clients cannot write below it. */
+/** API clients cannot write under this prefix. */
 const prefix = '/registry/trimast/ended-tickets/';
 
 export interface Ticket {
@@ -19,12 +20,12 @@ export class EndedTickets {
     this.#store = store;
   }
 
-  /** As far as this replica knows. */
+  /** Whether the ticket has ended, as far as this replica knows. */
   has(ticket: Ticket): boolean {
     return this.#store.get(keyOf(ticket)) !== undefined;
   }
 
-  /** False: it had ended before. Of several who try at the same time, one gets true. */
+  /** Returns false if the ticket had already ended. Exactly one of several concurrent callers gets true. */
   async add(ticket: Ticket, nowMs: number): Promise<boolean> {
     const key = keyOf(ticket);
     const { succeeded } = await this.#store.transact({

@@ -1,6 +1,6 @@
 /**
- * Objects of any kind by a part of their name, for the palette. Only keys are read, in slices between which everything else goes on, and only those of
- * kinds and namespaces that the user may list.
+ * Finds objects of any kind by part of their name, for the dashboard's command palette. It reads only keys, yields to
+ * the event loop between slices, and searches only the kinds and namespaces that the user may list.
  */
 import type { ResourceDefinition } from '../../api/definition.ts';
 import { Slices } from '../../lib/async/time-slices.ts';
@@ -9,15 +9,15 @@ import { collectionRange } from '../keys.ts';
 import type { ResourceApi } from '../resource-api.ts';
 import type { RequestContext } from '../types.ts';
 
-/** Of one kind, so that a thousand pods do not hide their Deployment. */
+/** The limit per kind, so that a thousand pods do not hide their Deployment. */
 const maxOfKind = 20;
 const maxFound = 30;
 const pageKeys = 1_000;
-/** Of all kinds together. */
+/** The limit on keys read, across all kinds. */
 const maxRead = 500_000;
-/** Of who may list only in single ones. */
+/** The limit on namespaces searched for a user who cannot list cluster-wide. */
 const maxNamespaces = 100;
-/** Nobody looks for them by name. */
+/** Users do not search for these resources by name. */
 const left = new Set(['events', 'leases', 'endpoints', 'endpointslices', 'controllerrevisions']);
 
 export interface FoundObject {
@@ -28,9 +28,9 @@ export interface FoundObject {
 }
 
 export interface Finding {
-  /** Those whose names begin with the text come first. */
+  /** Objects whose names start with the text come first. */
   readonly objects: readonly FoundObject[];
-  /** False: there may be others. */
+  /** False if there may be more matches. */
   readonly complete: boolean;
 }
 
@@ -80,12 +80,12 @@ export async function findObjects(
     }
   }
   const rank = ({ name }: FoundObject) => (name === wanted ? 0 : name.toLowerCase().startsWith(wanted) ? 1 : 2);
-  // The order of kinds stays.
+  // The sort is stable, so it preserves the order of kinds.
   found.sort((a, b) => rank(a) - rank(b));
   return { objects: found.slice(0, maxFound), complete: complete && found.length <= maxFound };
 }
 
-/** Each kind once, in one of its versions; what people work with before what belongs to it. */
+/** Returns one version of each searchable kind, with the kinds that users create directly first. */
 function searched(definitions: readonly ResourceDefinition[]): ResourceDefinition[] {
   const byKind = new Map<string, ResourceDefinition>();
   for (const definition of definitions) {
@@ -96,13 +96,15 @@ function searched(definitions: readonly ResourceDefinition[]): ResourceDefinitio
   return [...byKind.values()].sort((a, b) => lateness(a) - lateness(b));
 }
 
-/** What people name themselves, what is made from that, and what mostly comes with the cluster. */
+/**
+ * Ranks a kind: 0 for objects that users name, 1 for objects generated from those, and 2 for mostly built-in objects.
+ */
 function lateness({ group, resource }: ResourceDefinition): number {
   if (resource === 'pods' || resource === 'replicasets') return 1;
   return group.endsWith('.k8s.io') && group !== 'networking.k8s.io' ? 2 : 0;
 }
 
-/** `undefined`: everywhere. */
+/** Returns the namespaces in which the user may list the kind. `[undefined]` means all namespaces. */
 async function placesOf(
   api: FinderOptions['api'],
   context: RequestContext,

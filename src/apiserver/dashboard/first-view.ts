@@ -1,11 +1,12 @@
 /**
- * The dashboard's first view as finished markup, with all that the page would ask for to draw it, so that a browser shows the cluster after one request.
+ * Pre-renders the dashboard's first view and embeds its data, so that a browser shows the cluster after one request.
  *
- * It is made only for a browser that opens the page itself, and as whom that browser shows: the master carries out the page's own first requests, with
- * the caller's cookies and certificate, on the usual way through authentication, authorization and audit. Nobody else can read what comes of it: other origins
- * neither frame the page nor fetch it, and what they open is not answered so.
+ * The view is rendered only for a top-level navigation, as that browser's user. The master runs the page's initial
+ * requests with the caller's cookies and certificate, through normal authentication, authorization and audit. Other
+ * origins cannot read the result: they cannot frame or fetch the page, and a navigation from them gets no pre-rendered
+ * view.
  *
- * The page's own components draw it (`web/first-view`), in a context that has nothing of this process.
+ * The page's own components (`web/first-view`) render the view, in a VM context without this process's globals.
  */
 import type { Http2ServerRequest } from 'node:http2';
 import { createContext, Script } from 'node:vm';
@@ -13,10 +14,10 @@ import type { Logger } from '../../lib/logger.ts';
 import { RestAnswer, RestRequest } from '../grpc/rest-exchange.ts';
 import type { HttpRequest, HttpResponse } from '../streaming-types.ts';
 
-/** Who would have to wait longer, as for a master that does not answer, gets the page without it. */
+/** If the data takes longer, for example because a master is unresponsive, the page is sent without the view. */
 const maxWaitMs = 250;
 
-/** Answers a request as the REST API does. */
+/** Serves a request through the REST API. */
 export type Serve = (request: HttpRequest, response: HttpResponse) => Promise<void>;
 
 interface Question {
@@ -26,7 +27,7 @@ interface Question {
   readonly body?: object;
 }
 
-/** Undefined: it was refused. */
+/** The responses by key. A value is undefined if its request was rejected. */
 type Answers = Record<string, unknown>;
 
 /** What `web/first-view/draw.tsx` exports. */
@@ -37,11 +38,14 @@ interface Drawing {
 
 export interface FirstView {
   readonly markup: string;
-  /** What the page goes on with. */
+  /** The responses that the page uses as its initial data. */
   readonly answers: Answers;
 }
 
-/** A page that somebody opens, by a link of its own or by themselves; pages of other origins cannot make a browser say so. */
+/**
+ * Whether the request is a navigation by the user or from the dashboard itself. Pages of other origins cannot forge
+ * these headers.
+ */
 export function isOpened({ method, headers }: HttpRequest): boolean {
   const { 'sec-fetch-site': site, 'sec-fetch-mode': mode, 'sec-fetch-dest': destination } = headers;
   const isOwn = site === 'none' || site === 'same-origin';
@@ -51,7 +55,7 @@ export function isOpened({ method, headers }: HttpRequest): boolean {
 export class FirstViews {
   readonly #code: string;
   readonly #logger: Pick<Logger, 'error'> | undefined;
-  /** Made with the first view. */
+  /** Loaded when the first view is rendered. */
   #drawing: Drawing | undefined;
 
   constructor(code: string, logger?: Pick<Logger, 'error'>) {
@@ -59,7 +63,7 @@ export class FirstViews {
     this.#logger = logger;
   }
 
-  /** Undefined: the page has to do without, as for somebody who is not signed in. */
+  /** Returns undefined if there is no view, for example because the user is not signed in. */
   async make(request: HttpRequest, address: string, serve: Serve): Promise<FirstView | undefined> {
     const inTime = Promise.withResolvers<undefined>();
     const timer = setTimeout(inTime.resolve, maxWaitMs, undefined);
@@ -67,7 +71,7 @@ export class FirstViews {
       const answers = await Promise.race([this.#ask(request, address, serve), inTime.promise]);
       return answers && this.#load().draw(address, answers);
     } catch (error) {
-      // The page can do it itself.
+      // The page can still render itself in the browser.
       this.#logger?.error({ err: error }, 'the first view of the dashboard cannot be drawn');
       return undefined;
     } finally {
@@ -75,7 +79,7 @@ export class FirstViews {
     }
   }
 
-  /** Undefined: there is no such view for this user. */
+  /** Fetches the view's data. Returns undefined if there is no view for this user. */
   async #ask(request: HttpRequest, address: string, serve: Serve): Promise<Answers | undefined> {
     const answers: Answers = {};
     for (;;) {
@@ -102,7 +106,7 @@ export class FirstViews {
   }
 }
 
-/** Undefined: a refusal. */
+/** Returns undefined if the request was rejected. */
 async function answerTo(
   { path, accept = 'application/json', body }: Question,
   request: HttpRequest,
@@ -117,7 +121,7 @@ async function answerTo(
     accept,
     ...(body && { body: Buffer.from(JSON.stringify(body)), contentType: 'application/json' }),
   });
-  // As the page itself would ask.
+  // Sets the headers that a fetch from the page would have.
   Object.assign(asked.headers, {
     'sec-fetch-site': 'same-origin',
     'sec-fetch-mode': 'cors',

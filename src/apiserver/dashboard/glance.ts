@@ -1,7 +1,8 @@
 /**
- * What the dashboard's first page shows of nodes and pods: the fullest nodes with what they use and what pods have requested, and pods that are not well. It
- * comes from what the master has in memory already, so that a cluster of 100,000 pods costs no more requests than a small one. Going through all pods may
- * take {@link maxShare} of a core, however many there are: of very many the answer is some seconds old.
+ * The node and pod summary on the dashboard's first page: the fullest nodes with their usage and requests, and
+ * unhealthy pods. It is computed from the master's memory, so a cluster of 100,000 pods needs no more requests than a
+ * small one. Scanning the pods uses at most {@link maxShare} of a core, so in a very large cluster the result may be
+ * several seconds old.
  */
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { podRequests, toResources } from '../../api/meta/pod-resources.ts';
@@ -14,24 +15,24 @@ import { groupUnhealthy, type UnhealthyPods } from './unhealthy-pods.ts';
 
 const sumsMs = 2_000;
 const maxShare = 1 / 200;
-/** Agents that do not answer are not waited for: their last answer counts. */
+/** How long to wait for usage from agents. After that, the previous measurements are used. */
 const usageMs = 300;
-/** More is not read at a glance. */
+/** The maximum number of entries in the summary. */
 const maxNodes = 50;
 const maxPods = 100;
 
-/** Cores, bytes or pods. */
+/** A node's capacity and use of one resource, in cores, bytes or pods. */
 export interface Room {
   readonly of: number;
-  /** By pods. Absent: the user may not see them. */
+  /** The amount that pods request. Absent if the user may not list pods. */
   readonly requested?: number | undefined;
-  /** Absent: nobody has measured it. */
+  /** Absent if there is no measurement. */
   readonly used?: number | undefined;
 }
 
 export interface NodeAtAGlance {
   readonly name: string;
-  /** Empty: it is ready. */
+  /** Empty if the node is ready. */
   readonly problem: string;
   readonly isCordoned: boolean;
   readonly cpu: Room;
@@ -40,19 +41,19 @@ export interface NodeAtAGlance {
 }
 
 export interface Glance {
-  /** The fullest first, what is not ready before them. Absent: the user may not list nodes. */
+  /** Nodes that are not ready come first, then the fullest. Absent if the user may not list nodes. */
   readonly nodes?: readonly NodeAtAGlance[];
-  /** Of all of them. */
+  /** The total number of nodes, including those not shown. */
   readonly nodeCount?: number;
-  /** Those that are not well. Absent: the user may not list pods there. */
+  /** The unhealthy pods. Absent if the user may not list pods in the namespace. */
   readonly pods?: readonly UnhealthyPods[];
 }
 
 export interface GlanceOptions {
   readonly api: Pick<ResourceApi, 'authorize'>;
-  /** Reads as this master. */
+  /** A client with this master's identity. */
   readonly client: Pick<ApiClient, 'list'>;
-  /** All of them, shared: the same list until one changes. */
+  /** Returns all pods as a shared array, whose identity stays the same until a pod changes. */
   readonly pods: () => readonly Pod[];
   /** `NodeMetrics`, as `metrics.k8s.io` has them. */
   readonly usage: (nodes: readonly Node[]) => Promise<readonly object[]>;
@@ -77,7 +78,9 @@ export interface NodeUsage {
 export class Glances {
   readonly #options: GlanceOptions;
   #sums: Sums = { byNode: new Map(), unwell: [] };
-  /** What {@link #sums} are of: it would keep pods in memory that are gone. */
+  /**
+   * The pod list from which {@link #sums} was computed. The reference is weak, so that deleted pods are not retained.
+   */
   #summed: WeakRef<readonly Pod[]> | undefined;
   #unhealthy: readonly UnhealthyPods[] = [];
   #nextSumMs = Number.NEGATIVE_INFINITY;
@@ -87,7 +90,7 @@ export class Glances {
     this.#options = options;
   }
 
-  /** `namespace` empty: all of them. */
+  /** An empty `namespace` means all namespaces. */
   async read(context: RequestContext, namespace: string): Promise<Glance> {
     const { api, client } = this.#options;
     const may = (resource: (typeof resources)['nodes'] | (typeof resources)['pods'], place?: string) =>
@@ -106,7 +109,7 @@ export class Glances {
     if (!nodes) return { ...unwell };
     const { items } = await client.list<Node>(resources.nodes, { resourceVersion: '0' });
     const known = allPods ? sums : undefined;
-    // Only the agents of those that are shown are asked what is in use.
+    // Usage is requested only from the agents of the nodes that are shown.
     const shown = new Set(
       describeNodes(items, known, [])
         .slice(0, maxNodes)
@@ -146,7 +149,7 @@ export class Glances {
   }
 }
 
-/** Of pods that have not ended. */
+/** Sums the requests of non-terminated pods per node, and collects the unhealthy pods. */
 export function sumUp(pods: readonly Pod[]): Sums {
   const byNode = new Map<string, Requested>();
   const unwell: Pod[] = [];
@@ -169,7 +172,7 @@ export function sumUp(pods: readonly Pod[]): Sums {
 
 type Requests = Pick<Requested, 'cpu' | 'memory'>;
 
-/** Of pods whose requests are more than a sum. */
+/** Caches the requests of pods that have init containers, overhead or pod-level resources. */
 const known = new WeakMap<Pod, Requests>();
 
 function requestsOf(pod: Pod): Requests {
@@ -196,7 +199,7 @@ const cores = remembered((text) => milliValue(parseQuantity(text)) / 1_000);
 const bytes = remembered((text) => unitValue(parseQuantity(text)));
 const maxRemembered = 1_000;
 
-/** Very many pods have very few different amounts. */
+/** Memoizes parsing, because many pods share a few distinct amounts. */
 function remembered(read: (text: string) => number): (amount: string | number | undefined) => number {
   const values = new Map<string | number, number>();
   return (amount) => {
@@ -211,7 +214,7 @@ function remembered(read: (text: string) => number): (amount: string | number | 
   };
 }
 
-/** What runs may still wait to be started once more. */
+/** A Running pod is unhealthy if a container is waiting, for example to be restarted. */
 function isWell({ status }: Pod): boolean {
   if (status?.phase === 'Succeeded') return true;
   return status?.phase === 'Running' && !status.containerStatuses?.some(({ state }) => state?.waiting);
@@ -248,6 +251,6 @@ export function describeNodes(
 }
 
 const shareOf = ({ of, requested = 0, used = 0 }: Room) => (of > 0 ? Math.max(requested, used) / of : 0);
-/** What is not ready has no room at all. */
+/** A node that is not ready counts as completely full. */
 const fullness = ({ problem, cpu, memory, pods }: NodeAtAGlance) =>
   problem ? Number.POSITIVE_INFINITY : Math.max(shareOf(cpu), shareOf(memory), shareOf(pods));

@@ -1,16 +1,16 @@
 /**
- * What a master answers below `/ui/`: the dashboard's page, and how one signs in to it. All else it asks of the API as everybody does.
+ * The routes under `/ui/`: the dashboard's page and its sign-in. The page gets all other data from the regular API.
  *
- *   POST   /ui/codes     {code}, for whoever shows a certificate or a token: opens the page signed in, once
- *   GET    /ui/session   {user, groups, namespaces, signedIn}; 401 for nobody
- *   POST   /ui/session   {token} or {code}: signs in; {code, state}: comes back from a provider
- *   PUT    /ui/session   renews it, when a provider has opened it
+ *   POST   /ui/codes     {code}: a single-use sign-in code, for a caller with a certificate or a token
+ *   GET    /ui/session   {user, groups, namespaces, signedIn}; 401 if anonymous
+ *   POST   /ui/session   {token} or {code}: signs in; {code, state}: completes an OIDC sign-in
+ *   PUT    /ui/session   renews an OIDC session
  *   DELETE /ui/session   signs out
- *   GET    /ui/issuers   {issuers}: OpenID Connect providers to sign in at
- *   POST   /ui/issuers   {issuer}: {location} to which the browser has to go
- *   GET    /ui/objects?name=TEXT   {objects, complete}: of any kind, by a part of their name
- *   GET    /ui/glance?namespace=NAME   {nodes, nodeCount, pods}: the fullest nodes, and pods that are not well
- *   POST   /ui/reach     a question: {lines, reaches}
+ *   GET    /ui/issuers   {issuers}: the OIDC providers
+ *   POST   /ui/issuers   {issuer}: returns the {location} to which the browser must navigate
+ *   GET    /ui/objects?name=TEXT   {objects, complete}: objects of any kind, by part of their name
+ *   GET    /ui/glance?namespace=NAME   {nodes, nodeCount, pods}: the fullest nodes, and unhealthy pods
+ *   POST   /ui/reach     {lines, reaches}: whether a pod can reach a Service
  */
 
 import { ApiError } from '../../api/status.ts';
@@ -31,11 +31,11 @@ import { codeMs, type Holder, isOwnPage, type Session, type Sessions } from './s
 
 const root = '/ui';
 
-/** Who sends a request, in each of the ways to say so. */
+/** The sender of a request, and the credentials that it presented. */
 export interface Caller {
   readonly user: UserInfo;
   readonly session: Session | undefined;
-  /** Sent with the request. */
+  /** The bearer token of the request. */
   readonly token: string | undefined;
 }
 
@@ -43,7 +43,7 @@ export interface Caller {
 export interface ReachQuestion {
   readonly namespace: string;
   readonly service: string;
-  /** `NAME` or `NAMESPACE/NAME` of a pod. Absent: somebody outside of the cluster. */
+  /** `NAME` or `NAMESPACE/NAME` of a pod. Absent means a client outside the cluster. */
   readonly from?: string | undefined;
   /** Number or name. Absent: any. */
   readonly port?: string | undefined;
@@ -57,10 +57,14 @@ export interface DashboardOptions {
   readonly sessions: Sessions;
   readonly logger?: Pick<Logger, 'error'> | undefined;
   readonly pages: BuiltPages | undefined;
-  /** Absent: nobody signs in at a provider. */
+  /** Absent if OIDC sign-in is not configured. */
   readonly oidc?: OidcSignIn | undefined;
   readonly glances?: Pick<Glances, 'read'> | undefined;
-  /** As that user. @throws ApiError */
+  /**
+   * Runs with the permissions of `user`.
+   *
+   * @throws ApiError
+   */
   readonly explainReach?: ((user: UserInfo, question: ReachQuestion) => Promise<object>) | undefined;
 }
 
@@ -80,11 +84,14 @@ export class Dashboard {
   }
 
   /**
-   * Anybody may have the page: `identify` is asked only where it matters who it is. `serve` answers what the page itself would ask. @throws ApiError
+   * The page itself is public, so `identify` is called only for routes that need the caller. `serve` handles the API
+   * requests for pre-rendering.
+   *
+   * @throws ApiError
    */
   async answer(exchange: Exchange, identify: () => Promise<Caller>, serve: Serve): Promise<void> {
     const { pathname } = exchange.url;
-    // Without the slash the page would look for its parts beside it.
+    // Without the trailing slash, the page's relative URLs would resolve to the wrong directory.
     if (pathname === root) return exchange.send(308, 'text/plain', Buffer.alloc(0), { location: `${root}/` });
     const path = pathname.slice(root.length + 1);
     const { method = 'GET' } = exchange.request;
@@ -123,7 +130,7 @@ export class Dashboard {
 
   async #giveCode(exchange: Exchange, { user, token, session }: Caller): Promise<void> {
     mustBeSomebody(user);
-    // Else a session could go on for ever, and outlive its token.
+    // Otherwise a session could be extended forever and outlive its token.
     if (session)
       throw new ApiError(
         'Forbidden',
@@ -136,7 +143,7 @@ export class Dashboard {
   async #describe(exchange: Exchange, { user, session }: Caller): Promise<void> {
     mustBeSomebody(user);
     const { name, groups } = user;
-    // For who may not list namespaces, and still has something in some.
+    // For users who may not list namespaces but have roles in some.
     const namespaces = this.#options.api.policy.namespacesOf(user);
     const renewInMs = session?.renewAtMs && Math.max(0, session.renewAtMs - Date.now());
     await exchange.sendJson(200, { user: name, groups, namespaces, signedIn: session !== undefined, renewInMs });
@@ -229,7 +236,7 @@ function parse(body: Buffer): Record<string, unknown> {
   }
 }
 
-/** Else another page could sign its visitors in as somebody, or out. */
+/** Prevents another site from signing its visitors in or out (CSRF). */
 function mustBeOwnPage({ request }: Exchange): void {
   if (isFromLocalProxy(request))
     throw new ApiError('Forbidden', "there are no sessions behind kubectl proxy: it sends kubectl's own credentials");

@@ -1,7 +1,7 @@
 /**
- * The dashboard's files, which `src/cli/dashboard/build-pages.ts` makes from `web/`. They are read once, compressed already, and sent with rules that let the
- * page load and ask nothing but this server, and let nobody frame it. The styles and the script that loads the others stand in the page itself: the rules
- * name them by their hashes.
+ * Serves the dashboard's files, which `src/cli/dashboard/build-pages.ts` builds from `web/`. They are read once,
+ * already compressed. The Content Security Policy lets the page contact only this server and forbids framing. The
+ * styles and the loader script are inline, and the policy allows them by their hashes.
  */
 import { readFileSync } from 'node:fs';
 import { brotliCompressSync, constants, gunzipSync, gzipSync } from 'node:zlib';
@@ -11,20 +11,20 @@ import type { FirstView } from './first-view.ts';
 
 export interface BuiltFile {
   readonly type: string;
-  /** Both in base64. Browsers take Brotli over HTTPS only, and `kubectl proxy` speaks HTTP. */
+  /** Both are base64. Gzip is needed because browsers accept Brotli only over HTTPS, and `kubectl proxy` uses HTTP. */
   readonly brotli: string;
   readonly gzip: string;
 }
 
 export interface BuiltPages {
-  /** By path below `/ui/`. */
+  /** Keyed by the path under `/ui/`. */
   readonly files: Readonly<Record<string, BuiltFile>>;
-  /** Of the page, before and after what is seen. */
+  /** The page's markup before and after the pre-rendered view. */
   readonly head: string;
   readonly tail: string;
-  /** Of what stands in the page, as content policies have them: `'sha256-…'`. */
+  /** The hashes of the inline style and script, in Content Security Policy form: `'sha256-…'`. */
   readonly hashes: { readonly style: string; readonly script: string };
-  /** Draws the first view. */
+  /** The script that renders the first view. */
   readonly firstView: string;
   /** Identifies the sources of this build. */
   readonly sourceHash?: string;
@@ -40,7 +40,7 @@ const policyOf = ({ hashes: { style, script } }: BuiltPages) =>
     "base-uri 'none'",
     "form-action 'none'",
     "frame-ancestors 'none'",
-    // No text becomes markup, whatever a script does.
+    // Trusted Types prevent any script from turning a string into markup.
     "require-trusted-types-for 'script'",
     "trusted-types 'none'",
   ].join('; ');
@@ -53,7 +53,7 @@ const securityHeaders = {
   'cross-origin-resource-policy': 'same-origin',
 } as const;
 
-/** Their names hold a hash of what they are. */
+/** Assets can be cached forever, because their names contain a content hash. */
 const forever = { 'cache-control': 'public, max-age=31536000, immutable' };
 const assets = 'assets/';
 
@@ -75,7 +75,11 @@ function ifPresent(read: () => string): string | undefined {
   }
 }
 
-/** `path`: below `/ui/`. All but files is the one page, which reads the rest of its address itself. @throws ApiError */
+/**
+ * `path` is relative to `/ui/`. Every path outside `assets/` gets the page, which does its own routing.
+ *
+ * @throws ApiError
+ */
 export async function sendPage(pages: BuiltPages | undefined, exchange: Exchange, path: string): Promise<void> {
   if (!pages) throw new ApiError('NotFound', 'the dashboard could not be built when this master started: see its log');
   const name = path.startsWith(assets) ? path : 'index.html';
@@ -92,12 +96,12 @@ export async function sendPage(pages: BuiltPages | undefined, exchange: Exchange
   });
 }
 
-/** Here, not in a thread: that would take longer to wake up. */
+/** Compresses synchronously, because waking a worker thread would take longer. */
 const compress = { br: brotliCompressSync, gzip: gzipSync } as const;
-/** Of the levels that take a few milliseconds for a page. */
+/** Compression levels that take a few milliseconds for a page. */
 const quick = { params: { [constants.BROTLI_PARAM_QUALITY]: 4 }, level: 4 };
 
-/** The page with what is to be seen, which nobody keeps: it belongs to who is signed in. */
+/** Sends the page with the pre-rendered view. It must not be cached, because it holds the user's data. */
 export async function sendFirstView(pages: BuiltPages, exchange: Exchange, view: FirstView): Promise<void> {
   const text = Buffer.from(`${pages.head}${view.markup}${dataBlock(view.answers)}${pages.tail}`);
   const encoding = encodingFor(exchange);
@@ -110,7 +114,7 @@ export async function sendFirstView(pages: BuiltPages, exchange: Exchange, view:
   });
 }
 
-/** No text in it ends the block, or begins another one. */
+/** Escapes `<`, so that the data cannot close the script element or open another. */
 export function dataBlock(value: object): string {
   const json = JSON.stringify(value).replaceAll('<', '\\u003c');
   return `<script type="application/json" id="sent-along">${json}</script>`;

@@ -1,9 +1,9 @@
 /**
- * Texts that only this cluster's masters can make and read, whichever of them made them: AES-256-GCM, in base64url
+ * Encrypts values that only this cluster's masters can create and read. The format is AES-256-GCM, in base64url:
  *
  *   nonce (12 bytes) · tag (16) · JSON
  *
- * with the purpose as additional data, so that a text for one is none for another.
+ * The purpose is the additional authenticated data, so a value sealed for one purpose is invalid for another.
  */
 import { createCipheriv, createDecipheriv, createHash, hkdfSync, type KeyObject, randomBytes } from 'node:crypto';
 
@@ -15,7 +15,7 @@ export type Purpose = 'session' | 'code' | 'sign-in' | 'renewal' | 'registry';
 
 export class Seal {
   readonly #key: Buffer;
-  /** Tells clusters apart, and gives nothing of the key away. */
+  /** Distinguishes clusters without revealing the key. */
   readonly name: string;
 
   /** `secret`: a private key that all masters have. */
@@ -32,7 +32,7 @@ export class Seal {
     return Buffer.concat([nonce, cipher.getAuthTag(), sealed]).toString('base64url');
   }
 
-  /** Undefined: not of this cluster, for something else, or changed. */
+  /** Returns undefined if the text is from another cluster, is for another purpose, or was tampered with. */
   open(purpose: Purpose, text: string): unknown {
     const bytes = Buffer.from(text, 'base64url');
     if (bytes.length <= nonceBytes + tagBytes) return undefined;

@@ -1,20 +1,20 @@
 /**
- * The dashboard's cookies: sealed, so that every master can read them and no browser can, and hidden from scripts. `NAME` holds the session, `NAME-PURPOSE`
- * what else there is.
+ * The dashboard's cookies. They are encrypted, so every master can read them but the browser cannot, and they are
+ * HttpOnly. `NAME` holds the session, and `NAME-PURPOSE` any other value.
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import { ApiError } from '../../api/status.ts';
 import type { Purpose, Seal } from './seal.ts';
 
-/** Browsers drop larger ones without a word. */
+/** Browsers silently drop larger cookies. */
 const maxCookieBytes = 4_096;
 
-/** Reads what a request brought; undefined: none, or not ours. */
+/** Reads a cookie of the request. Returns undefined if it is missing or was not sealed by this cluster. */
 export type TakenCookies = (purpose: Purpose) => unknown;
 
 export class SealedCookies {
   readonly #seal: Seal;
-  /** Clusters at the same host have different ones: cookies know no ports. */
+  /** The name differs per cluster, because clusters on one host share cookies regardless of port. */
   readonly #name: string;
 
   constructor(seal: Seal) {
@@ -22,7 +22,11 @@ export class SealedCookies {
     this.#name = `__Host-trimast-${seal.name}`;
   }
 
-  /** As the header `Set-Cookie`. @throws ApiError when no browser would keep it */
+  /**
+   * Returns the `Set-Cookie` header.
+   *
+   * @throws ApiError if the cookie is too large for a browser
+   */
   set(purpose: Purpose, value: object, lifeMs: number): string {
     const sealed = this.#seal.close(purpose, value);
     if (this.#nameOf(purpose).length + sealed.length > maxCookieBytes)
@@ -30,12 +34,12 @@ export class SealedCookies {
     return this.#header(purpose, sealed, lifeMs);
   }
 
-  /** Makes the browser forget it. */
+  /** Returns the `Set-Cookie` header that deletes the cookie. */
   clear(purpose: Purpose): string {
     return this.#header(purpose, '', 0);
   }
 
-  /** Takes all of them out of the headers, so that no pod and no other API server sees them. */
+  /** Removes the dashboard's cookies from the headers, so that they never reach a pod or an aggregated API server. */
   take(headers: IncomingHttpHeaders): TakenCookies {
     const cookies = headers.cookie?.split(/; */) ?? [];
     const isOurs = (one: string) => one.startsWith(`${this.#name}=`) || one.startsWith(`${this.#name}-`);

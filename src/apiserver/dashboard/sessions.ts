@@ -1,11 +1,12 @@
 /**
- * Who is signed in to the dashboard. Nothing is kept on a master: the browser holds a sealed cookie that every master can read, also after the one
- * that made it is gone. It holds the token that was signed in with, which is checked anew for each request, or whom a certificate named.
+ * Dashboard sessions. Masters keep no session state: the browser holds a sealed cookie that any master can read. It
+ * contains either the sign-in token, which is verified on each request, or the user that a certificate named.
  *
- * **A cookie counts only for what the dashboard's own page fetches.** Browsers say with each request where it comes from (Fetch Metadata); pages of
- * other origins, other ports of the same host included, cannot pretend. A page that somebody opens, such as one that a pod serves through the API,
- * is not fetched, and is loaded as nobody. For WebSockets, the page's own origin has to be the one that they are opened to. The one page that is opened
- * signed in is the dashboard's own first one, which changes nothing and which nobody else can read (`first-view.ts`).
+ * **A cookie is accepted only for fetches by the dashboard's own page.** Browsers report each request's source (Fetch
+ * Metadata), and pages of other origins, including other ports of the same host, cannot forge it. A navigation, for
+ * example to a page that a pod serves through the API, ignores the cookie. A WebSocket must come from the same origin.
+ * The only navigation that uses the cookie is to the dashboard's first page, which changes nothing and which other
+ * origins cannot read (`first-view.ts`).
  */
 import { randomUUID } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
@@ -18,13 +19,13 @@ import type { Seal } from './seal.ts';
 import { SealedCookies, type TakenCookies } from './sealed-cookies.ts';
 
 export const sessionMs = 12 * 60 * 60_000;
-/** From the command to the browser. */
+/** The lifetime of a sign-in code: enough for `trimast ui` to open the browser. */
 export const codeMs = 60_000;
 
 export type Holder = { readonly token: string } | { readonly user: UserInfo };
 export type Session = Ticket & {
   readonly holder: Holder;
-  /** When the page should ask for another one. Absent: this one cannot be renewed. */
+  /** When the page should renew the session. Absent if it cannot be renewed. */
   readonly renewAtMs?: number | undefined;
 };
 
@@ -41,12 +42,16 @@ export class Sessions {
     this.cookies = new SealedCookies(seal);
   }
 
-  /** As the header `Set-Cookie`. @throws ApiError when no browser would keep it */
+  /**
+   * Returns the session's `Set-Cookie` header.
+   *
+   * @throws ApiError if the cookie is too large for a browser
+   */
   begin(holder: Holder, renewAtMs?: number): string {
     return this.cookies.set('session', { ...this.#ticket(holder, sessionMs), renewAtMs }, sessionMs);
   }
 
-  /** Good once, for a minute, on any master. */
+  /** Returns a single-use code that any master accepts for one minute. */
   createCode(holder: Holder): string {
     return this.#seal.close('code', this.#ticket(holder, codeMs));
   }
@@ -60,20 +65,25 @@ export class Sessions {
     return ticket.holder;
   }
 
-  /** Takes the cookies out of the headers, so that no pod and no other API server sees them. Undefined: there is none, or it does not count. */
+  /**
+   * Removes the dashboard's cookies from the headers, so that they never reach a pod or an aggregated API server.
+   * Returns the session, or undefined if there is none or it is not valid for this request.
+   */
   take(headers: IncomingHttpHeaders): Session | undefined {
     const taken = this.cookies.take(headers);
     const isOwn = headers.upgrade === undefined ? isOwnPage(headers) : isOwnSocket(headers);
     return isOwn ? this.sessionIn(taken) : undefined;
   }
 
-  /** For requests of the dashboard's own page. */
+  /** Does not check the origin, so call it only for requests from the dashboard's own page. */
   sessionIn(taken: TakenCookies): Session | undefined {
     const session = taken('session') as Session | undefined;
     return session && session.endsMs > this.#clock.nowMs() && !this.#ended.has(session) ? session : undefined;
   }
 
-  /** On every master, also for who has copied the cookie. Resolves to the header that makes the browser forget it. */
+  /**
+   * Ends the session on every master, including copies of its cookie. Resolves to the header that clears the cookie.
+   */
   async end(session: Session | undefined): Promise<string> {
     if (session) await this.endTicket(session);
     return this.cookies.clear('session');
@@ -92,14 +102,15 @@ export class Sessions {
   }
 }
 
-/** Fetched by a page of this very origin. */
+/** Whether the request is a fetch by a same-origin page. */
 export function isOwnPage(headers: IncomingHttpHeaders): boolean {
   return headers['sec-fetch-site'] === 'same-origin' && headers['sec-fetch-dest'] === 'empty';
 }
 
 /**
- * A WebSocket that a page of this very origin opens. Not every browser sends Fetch Metadata with it, but all of them say the origin, which pages cannot
- * change. A name of somebody else that leads here (DNS rebinding) brings no cookie of ours.
+ * Whether the request is a WebSocket from a same-origin page. Not every browser sends Fetch Metadata for WebSockets,
+ * but all send the origin, which pages cannot change. DNS rebinding gains nothing, because another host name carries no
+ * session cookie.
  */
 export function isOwnSocket(headers: IncomingHttpHeaders): boolean {
   const { upgrade, origin, host, 'sec-fetch-site': site } = headers;

@@ -1,25 +1,31 @@
-/** One way to keep values, and how several of them serve one kind: the first writes, all of them read. */
+/** The cipher interface, and the list of ciphers for one kind: the first encrypts, and all can decrypt. */
 import { ApiError } from '../../api/status.ts';
 import type { Compare } from '../../store/types.ts';
 
-/** `context` is the key under which the value lies: a value that is moved to another key does not open there, where the cipher can tell. */
+/** `context` is the value's store key. Ciphers that authenticate it reject a value that was moved to another key. */
 export interface Cipher {
-  /** What its values begin with, such as `k8s:enc:aesgcm:v1:key1:`; empty for values that lie as they are. */
+  /** The prefix of this cipher's values, such as `k8s:enc:aesgcm:v1:key1:`. Empty for plaintext. */
   readonly prefix: string;
   seal(plain: Uint8Array, context: string): Uint8Array;
   /** `sealed` is the value without the prefix. @throws Error */
   open(sealed: Uint8Array, context: string): Uint8Array;
-  /** False for what it can still open but would write differently now. Absent: it is always so. */
+  /**
+   * False if the value can still be decrypted but would be encrypted differently now. If absent, values are always
+   * current.
+   */
   isCurrent?(sealed: Uint8Array): boolean;
-  /** What has to hold where a value that was just sealed stands in the log; else it is sealed anew. */
+  /** A comparison that must hold when the sealed value is committed. If it fails, the value is sealed again. */
   guard?(): Compare | undefined;
-  /** Has to be over before anything is sealed. Undefined: at once. */
+  /** Must complete before `seal` is called. Returns undefined if there is nothing to wait for. */
   prepare?(): Promise<void> | undefined;
-  /** Has to be over before `sealed` can be opened, where somebody else has to be asked for the key. Undefined: at once. */
+  /**
+   * Fetches the key for `sealed` from an external service, and must complete before `open`. Returns undefined if there
+   * is nothing to wait for.
+   */
   learn?(sealed: Uint8Array): Promise<void> | undefined;
 }
 
-/** JSON begins with a brace, so nothing that lies as it is looks like this. */
+/** Plaintext is JSON and starts with a brace, so it never has this prefix. */
 const encryptedStart = Buffer.from('k8s:enc:');
 
 export function isEncrypted(value: Uint8Array): boolean {
@@ -33,7 +39,7 @@ export class UndecryptableError extends ApiError {
   }
 }
 
-/** Of Kubernetes: "no encryption". */
+/** Kubernetes' `identity` provider, which does not encrypt. */
 export const identity: Cipher = {
   prefix: '',
   seal: (plain) => plain,
@@ -46,13 +52,13 @@ export function startsWith(value: Uint8Array, prefix: string): boolean {
   return true;
 }
 
-/** The ciphers of one kind: the first writes. */
+/** The ciphers of one kind. The first one encrypts new values. */
 export class CipherList {
   readonly #first: Cipher;
   readonly #readers: readonly Cipher[];
   readonly #mayWrite: () => boolean;
 
-  /** `mayWrite`: false as long as a master would not understand what is encrypted; then values lie as they are. */
+  /** `mayWrite` returns false while any master cannot read encrypted values. Values are then stored in plaintext. */
   constructor(ciphers: readonly Cipher[], mayWrite: () => boolean = () => true) {
     this.#first = ciphers[0] ?? identity;
     this.#readers = ciphers.filter(({ prefix }) => prefix !== '');
@@ -67,7 +73,11 @@ export class CipherList {
     return this.writer.seal(plain, context);
   }
 
-  /** What lies as it is can always be read. @throws ApiError InternalError */
+  /**
+   * Plaintext can always be read.
+   *
+   * @throws ApiError InternalError
+   */
   open(value: Uint8Array, context: string): Uint8Array {
     if (!isEncrypted(value)) return value;
     let cause: unknown;
@@ -91,12 +101,12 @@ export class CipherList {
     return cipher?.learn?.(value.subarray(cipher.prefix.length));
   }
 
-  /** Somebody outside has keys for it. */
+  /** Whether any cipher gets its keys from an external service. */
   get asksOthers(): boolean {
     return this.#readers.some((one) => one.learn !== undefined);
   }
 
-  /** Would it be written like this now? Of what may not be written yet: true. */
+  /** Whether the value is stored as it would be written now. Always true while encryption is not yet allowed. */
   isCurrent(value: Uint8Array): boolean {
     if (!this.#mayWrite()) return true;
     const { writer } = this;
@@ -105,7 +115,7 @@ export class CipherList {
   }
 }
 
-/** Up to the name of the key: `k8s:enc:aescbc:v1:key1:`. */
+/** Returns the prefix up to the key name, such as `k8s:enc:aescbc:v1:key1:`. */
 export function describePrefix(value: Uint8Array): string {
   const text = Buffer.from(value.subarray(0, 200)).toString('latin1');
   return /^k8s:enc:[^:]*:[^:]*:[^:]*:/.exec(text)?.[0] ?? 'no encryption';

@@ -1,6 +1,6 @@
 /**
- * Kubernetes' `EncryptionConfiguration` (apiserver.config.k8s.io/v1), checked by kube-apiserver's rules: which kinds are encrypted, by which providers. The
- * first provider of a kind writes, the others can be read.
+ * Parses Kubernetes' `EncryptionConfiguration` (apiserver.config.k8s.io/v1) with kube-apiserver's validation. It
+ * assigns providers to kinds. A kind's first provider encrypts, and the others only decrypt.
  */
 import { parseDurationMs } from '../../lib/duration.ts';
 import { readYaml } from '../../lib/yaml/index.ts';
@@ -37,7 +37,11 @@ const defaultKmsTimeoutMs = 3_000;
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** YAML or JSON. @throws Error that names the field; never a key */
+/**
+ * Parses YAML or JSON.
+ *
+ * @throws Error that names the invalid field, and never includes a key
+ */
 export function parseEncryptionConfiguration(text: string): readonly EncryptionRule[] {
   const file = fieldsOf(readYaml(text), 'the file');
   if (file.kind !== 'EncryptionConfiguration' || file.apiVersion !== apiVersion)
@@ -66,7 +70,7 @@ export function parseEncryptionConfiguration(text: string): readonly EncryptionR
   return rules;
 }
 
-/** Those for a kind: of the rules that name it, else of its group's, else of everything's. */
+/** Returns the providers of the rules that name the kind, else of its group's wildcard, else of the global wildcard. */
 export function providersFor(rules: readonly EncryptionRule[], kind: StoredKind): readonly Provider[] | undefined {
   const candidates = [kind, { group: kind.group, resource: '*' }, { group: '*', resource: '*' }];
   for (const candidate of candidates) {
@@ -76,7 +80,7 @@ export function providersFor(rules: readonly EncryptionRule[], kind: StoredKind)
   return undefined;
 }
 
-/** Equal for rules that encrypt the same kinds in the same way. Has no key in it. */
+/** Returns a string that is equal for equivalent rules. It contains no key material. */
 export function describeRules(rules: readonly EncryptionRule[]): string {
   const describe = (provider: Provider) => {
     if (provider.type === 'identity') return provider.type;
@@ -114,7 +118,7 @@ function kindOf(name: string, at: string): StoredKind {
   return kind;
 }
 
-/** Within one list. */
+/** Rejects duplicate and overlapping resources within one list. */
 function checkOverlap(names: readonly string[], at: string): void {
   if (new Set(names).size < names.length)
     throw new Error(`${at}: the same resource cannot be specified multiple times`);

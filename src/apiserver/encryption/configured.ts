@@ -1,4 +1,7 @@
-/** The ciphers of a configuration file, by kind. Keys that a provider holds are tried in their order; the first of all writes. */
+/**
+ * Builds the ciphers for each kind from a configuration file. Keys are tried in order, and the first key of the first
+ * provider encrypts.
+ */
 import { readFileSync, unwatchFile, watchFile } from 'node:fs';
 import type { Clock } from '../../lib/clock.ts';
 import { decodeText } from '../../lib/config/decode-text.ts';
@@ -36,7 +39,7 @@ export function readConfiguration(file: string): readonly EncryptionRule[] {
 }
 
 export interface RuleOptions {
-  /** Can be read whatever the rules say, and write where they say nothing. */
+  /** The ciphers that can always decrypt a kind. They also encrypt it if no rule applies. */
   readonly always: (kind: StoredKind) => readonly Cipher[];
   /** As in {@link CipherList}. */
   readonly mayWrite: () => boolean;
@@ -63,7 +66,10 @@ export function ciphersByRules(
   };
 }
 
-/** Tells what the file says whenever it has changed; what cannot be used is a problem, and the last good rules stay. */
+/**
+ * Calls `changed` with the new rules whenever the file changes. An invalid file is reported to `onProblem`, and the
+ * last valid rules stay in use.
+ */
 export function followConfiguration(
   file: string,
   changed: (rules: readonly EncryptionRule[]) => void,

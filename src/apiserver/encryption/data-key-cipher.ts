@@ -1,10 +1,11 @@
 /**
- * How Secrets are kept unless a configuration says otherwise: AES-256-GCM with the cluster's own data keys.
+ * The default cipher for Secrets: AES-256-GCM with the cluster's own data keys.
  *
- *   value = "k8s:enc:trimast:v1:" | id of the data key | ":" | salt (16 bytes) | nonce (12 bytes) | ciphertext | tag (16 bytes)
+ *   value = "k8s:enc:trimast:v1:" | id of the data key | ":" | salt (16 bytes) | nonce (12 bytes) | ciphertext | tag
+ *   (16 bytes)
  *
- * The key of a value is HMAC-SHA-256(data key, salt). A writer takes a new salt long before random nonces could repeat, so that no number of writes
- * wears a data key out. The key under which the value lies is authenticated with it.
+ * A value's encryption key is HMAC-SHA-256(data key, salt). A writer changes its salt long before random nonces could
+ * repeat, so a data key has no write limit. The value's store key is the additional authenticated data.
  */
 import { createCipheriv, createDecipheriv, createHmac } from 'node:crypto';
 import type { Cipher } from './cipher.ts';
@@ -19,7 +20,7 @@ const tagBytes = 16;
 const headBytes = idLength + 1 + saltBytes + nonceBytes;
 /** NIST SP 800-38D allows 2^32 random nonces for a key. */
 const maxValuesPerSalt = 2 ** 24;
-/** Derived keys that are remembered: one for every start of a master, mostly. */
+/** The maximum number of cached derived keys. There is usually one per start of a master. */
 const maxDerived = 1_000;
 
 interface Writer {
@@ -85,7 +86,7 @@ export function dataKeyCipher(ring: KeyRing, random: (size: number) => Uint8Arra
   };
 }
 
-/** Its first bytes, without a copy of them. */
+/** Decodes the first `length` bytes as Latin-1, without an intermediate copy. */
 function textOf({ buffer, byteOffset }: Uint8Array, length: number): string {
   return Buffer.from(buffer, byteOffset, length).toString('latin1');
 }

@@ -1,13 +1,14 @@
 /**
- * The record of the data keys, as it lies in the replicated state (JSON):
+ * The data keys record in the replicated state (JSON):
  *
- *   { "format": 1, "active": "ID", "keys": [{ "id": "ID", "madeAt": "TIME", "sealed": { "WRAPPING KEY'S ID": "BASE64" } }],
+ *   { "format": 1, "active": "ID", "keys": [{ "id": "ID", "madeAt": "TIME", "sealed": { "WRAPPING KEY'S ID": "BASE64" }
+ *   }],
  *     "files": { "WRAPPING KEY'S ID": "PATH" }, "firstUsedAt": { "WRAPPING KEY'S ID": "TIME" },
  *     "retired": ["WRAPPING KEY'S ID"], "tracksExports": true }
  *
- * One key writes, the others are there until nothing needs them any more. plan-rotation.ts chooses its wrapping keys. A wrapping is
- * 12 bytes nonce, 32 bytes key, 16 bytes tag (AES-256-GCM, bound to the id). `files` helps who restores a backup to find the wrapping key. Pure but for
- * random bytes.
+ * The active key encrypts, and the others are kept until no value needs them. plan-rotation.ts chooses the wrapping
+ * keys. A wrapped key is a 12-byte nonce, the 32-byte key and a 16-byte tag (AES-256-GCM, bound to the id). `files`
+ * helps a user find the wrapping key when restoring a backup. Pure except for random bytes.
  */
 import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto';
 import type { WrappingKey } from './wrapping-keys.ts';
@@ -37,7 +38,7 @@ const keyBytes = 32;
 const nonceBytes = 12;
 const tagBytes = 16;
 
-/** A record with one more key, which writes from now on. */
+/** Returns the record with a new active key. */
 export function withNewKey(
   record: DataKeysRecord | undefined,
   sealing: readonly WrappingKey[],
@@ -62,7 +63,7 @@ export function withoutRetired(record: DataKeysRecord | undefined, sealing: read
   return sealing.filter(({ id }, index) => index === 0 || !record?.retired?.includes(id));
 }
 
-/** `next`, with the time for each wrapping key that `before` does not know. */
+/** Returns `next` with a first-use time for each wrapping key that is not in `before`. */
 export function withFirstUse(before: DataKeysRecord | undefined, next: DataKeysRecord, nowMs: number): DataKeysRecord {
   const added = before ? Object.keys(next.files).filter((id) => !(id in before.files)) : [];
   if (added.length === 0) return next;
@@ -70,7 +71,11 @@ export function withFirstUse(before: DataKeysRecord | undefined, next: DataKeysR
   return { ...next, firstUsedAt: { ...next.firstUsedAt, ...times } };
 }
 
-/** The same keys, wrapped with those of `wanted` that are not retired as well. `undefined`: they are already. @throws Error when a key cannot be opened */
+/**
+ * Also wraps every data key with each non-retired key of `wanted`. Returns undefined if no wrapping is missing.
+ *
+ * @throws Error if a data key cannot be unwrapped
+ */
 export function withWrappings(
   record: DataKeysRecord,
   wanted: readonly WrappingKey[],
@@ -102,7 +107,7 @@ export function decodeDataKeys(value: Uint8Array): DataKeysRecord {
   return record;
 }
 
-/** @throws Error that says which wrapping keys would open it */
+/** @throws Error that names the wrapping keys that could unwrap the data key */
 export function openDataKey({ id, sealed }: DataKeyEntry, opening: readonly WrappingKey[]): Buffer {
   const fitting = opening.find((key) => sealed[key.id] !== undefined);
   if (!fitting)

@@ -1,4 +1,4 @@
-/** Which kinds are encrypted, by where their objects lie in the store. */
+/** Maps store keys to the ciphers of their kinds. */
 import { type KeyRange, prefixEnd } from '../../store/types.ts';
 import type { CipherList } from './cipher.ts';
 
@@ -8,21 +8,21 @@ export interface StoredKind {
   readonly resource: string;
 }
 
-/** Undefined: objects of this kind lie as they are. */
+/** Returns undefined if the kind is stored in plaintext. */
 export type CiphersOfKind = (kind: StoredKind) => CipherList | undefined;
 
 const root = '/registry/';
 
 export class EncryptedKinds {
   #choose: CiphersOfKind = () => undefined;
-  /** Somebody outside has keys for some of them. */
+  /** Whether any kind gets its keys from an external service. */
   asksOthers = false;
-  /** By {@link prefixOf}; there are as many as kinds. */
+  /** Keyed by {@link prefixOf}, so there is one entry per kind. */
   readonly #chosen = new Map<string, CipherList | undefined>();
-  /** The prefix that was asked for last: writes come in rows of one kind. */
+  /** The most recent prefix, cached because consecutive writes usually have the same kind. */
   #last: string | undefined;
 
-  /** Others from now on. */
+  /** Replaces the ciphers for all later calls. */
   use(choose: CiphersOfKind, asksOthers: boolean): void {
     this.asksOthers = asksOthers;
     this.#choose = choose;
@@ -41,7 +41,7 @@ export class EncryptedKinds {
     return ciphers;
   }
 
-  /** False: no value of the range is encrypted. */
+  /** Whether the range may contain encrypted values. */
   mayTouch({ key, end }: KeyRange): boolean {
     if (end === undefined) return this.ciphersFor(key) !== undefined;
     const prefix = prefixOf(key);
@@ -51,11 +51,11 @@ export class EncryptedKinds {
   }
 }
 
-/** `/registry/GROUP/RESOURCE/`; undefined for keys that are no objects. */
+/** Returns `/registry/GROUP/RESOURCE/`, or undefined if the key is not an object's. */
 export function prefixOf(key: string): string | undefined {
   if (!key.startsWith(root)) return undefined;
   const group = key.indexOf('/', root.length);
   const resource = group < 0 ? -1 : key.indexOf('/', group + 1);
-  // What is ours in there has no kind: members, ports, the data keys.
+  // Trimast's internal keys (members, node ports, data keys) have no kind.
   return resource < 0 || key.startsWith('trimast/', root.length) ? undefined : key.slice(0, resource + 1);
 }

@@ -1,7 +1,7 @@
 /**
- * The store as the API server sees it: values of the kinds that are encrypted are closed before they are proposed, and opened when somebody looks at
- * them. Log, snapshots, backups, the file of values and etcd's clients know only what is closed, and all replicas have the same bytes. Of other kinds
- * nothing is touched.
+ * The API server's view of the store. Values of encrypted kinds are encrypted before they are proposed, and decrypted
+ * lazily on read. The log, snapshots, backups, the value file and etcd clients see only ciphertext, which is identical
+ * on all replicas. Other kinds pass through.
  */
 
 import { GenerationalCache } from '../../lib/cache/generational-cache.ts';
@@ -28,9 +28,9 @@ import type { EncryptedKinds } from './encrypted-kinds.ts';
 import type { KeyLearner } from './key-learner.ts';
 import { SealedTransactions } from './sealed-transaction.ts';
 
-/** Of opened values that are kept, so that a list that is asked for again costs what it did without encryption. */
+/** The size of the cache of decrypted values, which makes a repeated list as cheap as without encryption. */
 const openedBudgetBytes = 8 * 1024 * 1024;
-/** Times that the data keys may change under a write before we give up. */
+/** The maximum number of attempts for a write that keeps conflicting with a change of the data keys. */
 const maxRaces = 8;
 
 const openedSlot = allocateEncodingSlot();
@@ -41,7 +41,7 @@ export class EncryptedStore implements ObjectStore {
   readonly #store: ObjectStore;
   readonly #kinds: EncryptedKinds;
   readonly #transactions: SealedTransactions;
-  /** By revision and key: a version itself would keep the memory around its value alive. */
+  /** Keyed by revision and key, because referencing the version would retain the buffer that contains its value. */
   readonly #opened = new GenerationalCache<string, Uint8Array>(openedBudgetBytes);
   readonly #shelf = new BufferArena();
 
@@ -110,7 +110,7 @@ export class EncryptedStore implements ObjectStore {
       try {
         shown = this.#showBatch(batch);
       } catch (error) {
-        // A list will say the same to whoever asks again.
+        // A client that lists again gets the same error.
         watch.cancel();
         handlers.onClose(new StoreError('unavailable', (error as Error).message, { cause: error }));
         return;
@@ -126,7 +126,7 @@ export class EncryptedStore implements ObjectStore {
       onEvents: (events, _revision, batch) => {
         const learning = this.#learner.learn(events);
         if (!learning) return tell(batch);
-        // Nothing comes while it is paused, so the order stays.
+        // A paused watch delivers no events, so their order is preserved.
         held = batch;
         watch.pause();
         void learning.then(() => {
@@ -159,7 +159,7 @@ export class EncryptedStore implements ObjectStore {
     const transactions = this.#transactions;
     for (let attempt = 1; ; attempt++) {
       const writers = [...transactions.writers(transaction)];
-      // Only where there is something to wait for: writes of one turn of the event loop share an entry of the log.
+      // Awaits only if necessary, so that the writes of one event loop turn still share a log entry.
       for (const writer of writers) {
         const prepared = writer.prepare?.();
         if (prepared) await prepared;
@@ -184,7 +184,10 @@ export class EncryptedStore implements ObjectStore {
     }
   }
 
-  /** One for all who watch the range. What cannot be opened throws here, where it can still be told. */
+  /**
+   * Decrypts a batch once for all its watchers. It does so eagerly, so that a failure is thrown where it can be
+   * reported.
+   */
   #showBatch(batch: WatchBatch): WatchBatch {
     const known = batch.encodings[openedSlot] as WatchBatch | undefined;
     if (known) return known;

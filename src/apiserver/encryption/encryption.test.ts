@@ -33,7 +33,7 @@ function secret(name: string, value = text) {
   };
 }
 
-/** `mayWrite` can be changed. */
+/** Tests can change `mayWrite` through the returned `state`. */
 async function createCluster({ mayWrite = true } = {}) {
   const raw = createMemoryStore();
   const state = { mayWrite };
@@ -143,7 +143,7 @@ describe('Encryption', () => {
     const { raw, encryption, open, client, lead, read, stored } = await createCluster();
     await client.create(resources.secrets, secret('s'));
     const before = (await encryption.status()).activeKey!;
-    // On another master than the one that leads.
+    // Rotates on a master that is not the leader.
     const after = await open().rotate();
     expect(after).not.toBe(before);
     const old = raw.store.revision;
@@ -179,7 +179,7 @@ describe('Encryption', () => {
       ).toBe(false);
     end();
 
-    // The next leader finds the note, and a master that was off follows it.
+    // The next leader finds the marker and does not repeat the work. A master that was down purges its log on start.
     const endNext = lead(open());
     await open().ready();
     await expect.poll(() => forgotten).toEqual([index, index, index]);

@@ -29,7 +29,10 @@ export function decodeExportedKeys(value: Uint8Array): ExportedKeys | undefined 
 
 const advice = 'Run "trimast backup keys FILE" on a master, and keep the old file for the older backups';
 
-/** Why the user's keys file would fail in a restore. `lastBackupAt` is the time of the newest scheduled backup. */
+/**
+ * Returns a warning if the user's keys file would fail in a restore. `lastBackupAt` is the time of the newest scheduled
+ * backup.
+ */
 export function exportWarning(
   record: DataKeysRecord,
   exported: ExportedKeys | undefined,

@@ -1,6 +1,6 @@
 /**
- * Encryption at rest: which kinds, with which keys, and the leader's work on what was stored before. Secrets are encrypted with data keys of the
- * cluster's own unless a configuration says otherwise (docs/security/encryption.md).
+ * Encryption at rest: selects the kinds and keys, and runs the leader's re-encryption of stored objects. By default,
+ * Secrets are encrypted with the cluster's own data keys (docs/security/encryption.md).
  */
 import { unwatchFile, watchFile } from 'node:fs';
 import type { LeaderContext } from '../../client/types.ts';
@@ -28,37 +28,37 @@ import { countForms, type KindCount } from './rewrite.ts';
 import { readWrappingKeys, type WrappingKeyFiles } from './wrapping-keys.ts';
 
 export interface EncryptionOptions {
-  /** As consensus keeps it. */
+  /** The underlying replicated store, which holds ciphertext. */
   readonly store: CompactableStore;
   /** Removes entries of the log up to this index from this master's disk. */
   readonly forgetLog?: ((index: number) => Promise<void>) | undefined;
   readonly keyFiles: WrappingKeyFiles;
-  /** Asks the other masters for their wrapping keys. Absent: there are no others. */
+  /** Queries the other masters for their wrapping keys. Absent if there are no other masters. */
   readonly askOthers?: (() => Promise<readonly OtherMaster[]>) | undefined;
   /** Kubernetes' `EncryptionConfiguration`. Absent: Secrets are encrypted, with the cluster's own keys. */
   readonly configurationFile?: string | undefined;
-  /** False as long as a master of the cluster would not understand what is encrypted. */
+  /** Returns false while any master cannot read encrypted values. */
   readonly mayWrite: () => boolean;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
 export interface EncryptionStatus {
-  /** False while values lie as they are because of a master of an earlier version. */
+  /** False while values are stored in plaintext because a master runs an earlier version. */
   readonly enabled: boolean;
   readonly kinds: readonly KindCount[];
-  /** The data key that writes, and those that are still needed. */
+  /** The data key that encrypts new values. `keys` lists all that are still needed. */
   readonly activeKey: string | undefined;
   readonly keys: readonly { readonly id: string; readonly madeAt: string }[];
   readonly warnings?: readonly string[];
 }
 
 const lookEveryMs = 1_000;
-/** Of plugins that a changed configuration does not name any more. */
+/** How long the KMS plugins of a replaced configuration stay open. */
 const drainMs = 10_000;
 
 export class Encryption {
-  /** For the API server and whoever reads objects. */
+  /** The decrypting view of the store, for the API server and other readers of objects. */
   readonly store: ObjectStore;
   readonly #options: EncryptionOptions;
   readonly #ring: KeyRing;
@@ -71,12 +71,12 @@ export class Encryption {
   #unwatch = () => {};
   #closePlugins = () => {};
 
-  /** @throws Error when a file with keys cannot be used */
+  /** @throws Error if a key file is unusable */
   constructor(options: EncryptionOptions) {
     const { store, keyFiles, configurationFile: file, clock, mayWrite, logger } = options;
     this.#options = options;
     this.#ring = new KeyRing({ store, clock, readWrappingKeys: () => readWrappingKeys(keyFiles) });
-    // Whoever leads closes the data keys with a new one before a master has to start with it.
+    // When a key file changes, the leader wraps the data keys with the new key, before a restarted master needs it.
     const changed = () => this.#onChange();
     const watched = [keyFiles.serviceAccountKeyFile, ...(keyFiles.keyFile === undefined ? [] : [keyFiles.keyFile])];
     for (const one of watched) watchFile(one, { interval: lookEveryMs, persistent: false }, changed);
@@ -87,7 +87,7 @@ export class Encryption {
     const always = ({ group, resource }: StoredKind) => (group === '' && resource === 'secrets' ? own : []);
     const use = (rules: readonly EncryptionRule[]) => {
       const { choose, asksOthers, close } = ciphersByRules(rules, { always, mayWrite, clock });
-      // What is on its way may still need them.
+      // Requests in flight may still need the old plugins.
       clock.setTimer(drainMs, this.#closePlugins);
       this.#closePlugins = close;
       this.#kinds.use(choose, asksOthers);
@@ -122,7 +122,11 @@ export class Encryption {
     };
   }
 
-  /** A new data key; the leader writes everything anew and then drops the old one. Returns the key's id. @throws Error */
+  /**
+   * Creates a new data key and returns its id. The leader then re-encrypts all values and drops the old key.
+   *
+   * @throws Error
+   */
   async rotate(warn?: (warning: string) => void): Promise<string> {
     if (!this.#options.mayWrite())
       throw new Error('a master of an earlier version is in the cluster, which cannot read what is encrypted');
@@ -132,7 +136,10 @@ export class Encryption {
     return id;
   }
 
-  /** The keys that this master would start with, the current one first. Undefined: its files cannot be read. */
+  /**
+   * Returns the IDs of the keys that this master would start with, the current one first, or undefined if its key files
+   * are unreadable.
+   */
   wrappingKeyIds(): string[] | undefined {
     try {
       return readWrappingKeys(this.#options.keyFiles).opening.map(({ id }) => id);
@@ -151,14 +158,17 @@ export class Encryption {
     await store.transact({ compare: [], success: [{ type: 'put', key: exportedKeysKey, value }] });
   }
 
-  /** Why the exported keys would fail in a restore. `lastBackupAt` is the time of the newest scheduled backup. */
+  /**
+   * Returns a warning if the exported keys would fail in a restore. `lastBackupAt` is the time of the newest scheduled
+   * backup.
+   */
   exportWarning(lastBackupAt?: string): string | undefined {
     const { record } = this.#ring;
     const item = this.#options.store.get(exportedKeysKey);
     return record && exportWarning(record, item && decodeExportedKeys(item.value), lastBackupAt);
   }
 
-  /** Resolves when what is stored can be read, as far as others have the keys and give them. */
+  /** Resolves once the keys of stored values have been requested from the KMS plugins. */
   ready(): Promise<void> {
     const { store, forgetLog, logger } = this.#options;
     if (forgetLog) this.#unfollowNote ??= followOldForms(store, forgetLog, logger);
@@ -173,7 +183,7 @@ export class Encryption {
     this.#unwatch();
   }
 
-  /** Why this master cannot read what is encrypted with the cluster's own keys; undefined: it can. */
+  /** Why this master cannot decrypt values with the cluster's own keys, or undefined if it can. */
   get problem(): string | undefined {
     try {
       if (this.#ring.record) this.#ring.active();
@@ -183,7 +193,7 @@ export class Encryption {
     }
   }
 
-  /** While this replica leads. */
+  /** Re-encrypts stale values for as long as this replica is the leader. */
   keepCurrent(context: LeaderContext): Promise<void> {
     const { store: raw, clock, logger, mayWrite } = this.#options;
     return keepCurrent(context, {

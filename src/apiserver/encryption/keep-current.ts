@@ -1,6 +1,6 @@
 /**
- * The leader's work on what is stored: it writes anew what was written before there was encryption or with an older key, has the older forms forgotten
- * (old-forms.ts), and drops data keys that nothing needs any more. A new leader begins again and finds what is left.
+ * The leader's re-encryption loop. It rewrites values that are in plaintext or under an old key, purges their old
+ * versions (old-forms.ts), and drops unused data keys. A new leader starts over and finds the remaining work.
  */
 import { delay } from '../../client/backoff.ts';
 import type { LeaderContext } from '../../client/types.ts';
@@ -13,7 +13,7 @@ import { type RewriteOptions, rewriteStale } from './rewrite.ts';
 export interface KeepCurrentOptions extends Omit<RewriteOptions, 'fenceTerm' | 'signal'> {
   readonly raw: CompactableStore;
   readonly ring: KeyRing;
-  /** As by {@link describeRules}, of the rules that count now. */
+  /** Describes the current rules, as {@link describeRules} does. */
   readonly rules: () => string;
   readonly mayWrite: () => boolean;
   readonly logger: Logger;
@@ -21,12 +21,12 @@ export interface KeepCurrentOptions extends Omit<RewriteOptions, 'fenceTerm' | '
   readonly onChange: (listener: () => void) => void;
 }
 
-/** Between two looks at everything while nothing has changed, and while something is still to be done. */
+/** The interval between full scans when idle. The shorter one below applies while work remains. */
 const idleMs = 10 * 60_000;
 const busyMs = 2_000;
 const failedMs = 30_000;
 
-/** Everything is as `key` writes it. */
+/** Records that a scan found no stale value while `key` was the active key. */
 interface Clean {
   readonly key: string | undefined;
 }

@@ -46,7 +46,10 @@ async function createCluster() {
       return false;
     }
   };
-  /** Leads until every data key is wrapped with `key`, and, if asked, only one is left. */
+  /**
+   * Runs the leader's loop until every data key is wrapped with `key` and, with `untilOneKey`, only one data key
+   * remains.
+   */
   const lead = async (name: string, key: string, { untilOneKey = false } = {}) => {
     const ending = new AbortController();
     void start(name).keepCurrent({ client: undefined as never, term: 1, signal: ending.signal });

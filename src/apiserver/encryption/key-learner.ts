@@ -1,6 +1,6 @@
 /**
- * Keys that a plugin holds are asked for when a value that needs them arrives, so that they are known when somebody reads it: reading is of this replica's
- * memory and waits for nobody. Costs nothing where no plugin is configured.
+ * Requests keys from KMS plugins as soon as a value that needs them is applied, because reads are synchronous and
+ * cannot wait for a plugin. Does nothing if no plugin is configured.
  */
 import type { Logger } from '../../lib/logger.ts';
 import { type KeyValue, type ObjectStore, prefixEnd, type WatchEvent } from '../../store/types.ts';
@@ -22,7 +22,10 @@ export class KeyLearner {
     this.#logger = logger;
   }
 
-  /** Resolves when all that is stored can be read, or the plugins have said why not. To be called again when the configuration has changed. */
+  /**
+   * Resolves when every key for the stored values has been fetched or has failed. Call it again after the configuration
+   * changes.
+   */
   async start(): Promise<void> {
     this.stop();
     if (!this.#kinds.asksOthers) return;
@@ -42,7 +45,7 @@ export class KeyLearner {
     this.#cancel = undefined;
   }
 
-  /** Undefined: all of it can be read. The promise never fails: whoever reads then is told what is wrong. */
+  /** Returns undefined if no key is pending. The promise never rejects: a later read reports the failure. */
   learn(events: readonly WatchEvent[]): Promise<void> | undefined {
     if (!this.#kinds.asksOthers) return undefined;
     for (const { current, previous } of events) {
@@ -52,7 +55,7 @@ export class KeyLearner {
     return this.settled();
   }
 
-  /** Undefined: nobody is being asked. */
+  /** Returns undefined if no key request is pending. */
   settled(): Promise<void> | undefined {
     return this.#asked.size === 0 ? undefined : Promise.all(this.#asked).then(() => undefined);
   }

@@ -1,6 +1,6 @@
 /**
- * The data keys as this replica knows them: read from the replicated state whenever their record has changed, so a key that another master made is
- * known here in the turn that applies it. The first write that needs one makes the first.
+ * This replica's data keys. They are reloaded from the replicated state whenever their record changes, so a key that
+ * another master created is available as soon as it is applied. The first encrypted write creates the first key.
  */
 import type { Clock } from '../../lib/clock.ts';
 import type { Compare, Store } from '../../store/types.ts';
@@ -19,7 +19,11 @@ import type { WrappingKeys } from './wrapping-keys.ts';
 
 export interface KeyRingOptions {
   readonly store: Pick<Store, 'get' | 'transact' | 'linearizable'>;
-  /** Reads the files anew. @throws Error */
+  /**
+   * Rereads the key files.
+   *
+   * @throws Error
+   */
   readonly readWrappingKeys: () => WrappingKeys;
   readonly clock: Clock;
 }
@@ -38,26 +42,30 @@ export class KeyRing {
   #record: DataKeysRecord | undefined;
   #opened = new Map<string, DataKey>();
 
-  /** @throws Error when the files of the wrapping keys cannot be used */
+  /** @throws Error if the wrapping key files are unusable */
   constructor(options: KeyRingOptions) {
     this.#options = options;
     this.#wrapping = options.readWrappingKeys();
   }
 
-  /** Undefined: nothing was encrypted yet. */
+  /** Undefined if nothing has been encrypted yet. */
   get record(): DataKeysRecord | undefined {
     this.#follow();
     return this.#record;
   }
 
-  /** The key that writes. @throws Error when there is none or this master cannot open it */
+  /**
+   * Returns the key that encrypts new values.
+   *
+   * @throws Error if there is none, or this master cannot unwrap it
+   */
   active(): DataKey {
     const { record } = this;
     if (!record) throw new Error('there is no data key yet');
     return this.find(record.active);
   }
 
-  /** @throws Error when it was dropped, or cannot be opened here */
+  /** @throws Error if the key was dropped, or this master cannot unwrap it */
   find(id: string): DataKey {
     this.#follow();
     const known = this.#opened.get(id);
@@ -69,13 +77,13 @@ export class KeyRing {
     return opened;
   }
 
-  /** True as long as the record is what it is now. */
+  /** Returns a comparison that holds while the record is unchanged. */
   guard(): Compare {
     this.#follow();
     return { key: dataKeysKey, target: 'modRevision', operator: '=', operand: this.#revision };
   }
 
-  /** Makes the first key where there is none. Undefined: there is one. */
+  /** Creates the first data key. Returns undefined if a key already exists. */
   prepare(): Promise<void> | undefined {
     return this.record ? undefined : this.#makeFirst();
   }
@@ -85,7 +93,11 @@ export class KeyRing {
     await this.change((record) => (record ? undefined : withNewKey(undefined, this.#wrapping.sealing, this.#now())));
   }
 
-  /** A new key writes from now on; the others can still be read. Returns its id. @throws Error */
+  /**
+   * Creates a new active key and returns its id. The older keys can still decrypt.
+   *
+   * @throws Error
+   */
   async rotate(others: readonly OtherMaster[] = [], warn?: (warning: string) => void): Promise<string> {
     this.#readFiles();
     let warning: string | undefined;
@@ -101,14 +113,14 @@ export class KeyRing {
     return changed!.active;
   }
 
-  /** Closes the data keys also with what this master's files have now. */
+  /** Also wraps the data keys with the keys that are currently in this master's files. */
   async keepWrapped(fenceTerm: number): Promise<void> {
     this.#readFiles();
     const { sealing, opening } = this.#wrapping;
     await this.change((record) => record && withWrappings(record, sealing, opening), fenceTerm);
   }
 
-  /** Keeps only the key that writes. */
+  /** Drops every data key except the active one. */
   async dropOthers(active: string, fenceTerm: number): Promise<void> {
     await this.change(
       (record) =>
@@ -117,7 +129,10 @@ export class KeyRing {
     );
   }
 
-  /** Decided where it stands in the log; tried again when somebody else was quicker. `undefined` leaves the record as it is. */
+  /**
+   * Updates the record with a compare-and-swap, and retries on conflict. If `plan` returns undefined, the record stays
+   * unchanged.
+   */
   async change(
     plan: (record: DataKeysRecord | undefined) => DataKeysRecord | undefined,
     fenceTerm?: number,
@@ -142,13 +157,16 @@ export class KeyRing {
     try {
       return openDataKey(entry, this.#wrapping.opening);
     } catch {
-      // The files may have another key since.
+      // The files may have gained a key since they were read.
       this.#readFiles();
       return openDataKey(entry, this.#wrapping.opening);
     }
   }
 
-  /** Keys that a file had when this master began still open: so the data keys can be closed with whatever replaced them. */
+  /**
+   * Keys that were removed from the files stay usable for unwrapping, so that the data keys can be rewrapped with their
+   * replacements.
+   */
   #readFiles(): void {
     const { sealing, opening } = this.#options.readWrappingKeys();
     const former = this.#wrapping.opening.filter((known) => opening.every(({ id }) => id !== known.id));

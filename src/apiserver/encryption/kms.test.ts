@@ -63,7 +63,7 @@ it('a plugin is asked once for each key, and never while somebody reads', async 
   await expect.poll(() => seen).toEqual(['{"a":1}', '{"a":2}']);
   expect(plugin.asked).toEqual({ status: 1, encrypt: 1, decrypt: 2 });
 
-  // One that starts when the plugin is down cannot read, says why, and can as soon as the plugin answers.
+  // A master that starts while the plugin is down reports why it cannot read, and recovers once the plugin responds.
   plugin.failure = 'sealed';
   const third = await master();
   expect(() => third.store.get(key)!.value).toThrow(/KMS plugin "test" has not opened its key yet/);

@@ -1,10 +1,11 @@
 /**
- * What was stored in another form, as plain text or with an older data key, is still in history, in the log and in snapshots when everything has been
- * written anew. Then whoever leads compacts the revisions that have it, and notes the entry of the log up to which no master keeps anything:
+ * Purges old forms of values. After re-encryption, plaintext and values under old data keys remain in history, the log
+ * and snapshots. The leader compacts those revisions, and writes a marker with the log index up to which every master
+ * must purge:
  *
- *   { "index": 1234, "rules": "..." }        0: there was nothing of the kind
+ *   { "index": 1234, "rules": "..." }        index 0: there were no old forms
  *
- * Every master follows the note, also one that was off when it was written.
+ * Every master acts on the marker, including one that was down when it was written.
  */
 import type { Logger } from '../../lib/logger.ts';
 import { type ObjectStore, prefixEnd, type Store, StoreError } from '../../store/types.ts';
@@ -16,7 +17,7 @@ export type CompactableStore = ObjectStore & Pick<Store, 'compact' | 'stateHash'
 
 interface Note {
   readonly index: number;
-  /** What was to be encrypted, and how; see {@link describeRules}. */
+  /** The encryption rules that were in effect. See {@link describeRules}. */
   readonly rules: string;
 }
 
@@ -25,7 +26,7 @@ function readNote(store: Pick<ObjectStore, 'get'>): Note | undefined {
   return item && (JSON.parse(Buffer.from(item.value).toString('utf8')) as Note);
 }
 
-/** Nothing has to be forgotten since these rules count, unless something was written anew. */
+/** Whether old forms have already been purged under these rules. */
 export function isNoted(store: Pick<ObjectStore, 'get'>, rules: string): boolean {
   return readNote(store)?.rules === rules;
 }
@@ -37,7 +38,11 @@ export interface ForgetOptions {
   readonly fenceTerm: number;
 }
 
-/** To be called when all that is current has the form in which it would be written now. @throws StoreError */
+/**
+ * Call it only when no current value is stale.
+ *
+ * @throws StoreError
+ */
 export async function forgetOldForms({ raw, kinds, rules, fenceTerm }: ForgetOptions): Promise<void> {
   const isComplete = raw.compactedRevision <= 1;
   const last = await lastReplaced(raw, kinds);
@@ -47,7 +52,7 @@ export async function forgetOldForms({ raw, kinds, rules, fenceTerm }: ForgetOpt
   await raw.transact({ compare: [], success: [{ type: 'put', key: oldFormsKey, value }] }, { fenceTerm });
 }
 
-/** The revision in which the last value of another form was replaced or deleted, as far as history goes back; 0: there is none. */
+/** Returns the last revision in the retained history that replaced or deleted a stale value, or 0 if there is none. */
 function lastReplaced(raw: ObjectStore, kinds: EncryptedKinds): Promise<number> {
   const { promise, resolve, reject } = Promise.withResolvers<number>();
   const range = { key: '/registry/', end: prefixEnd('/registry/') };
@@ -71,7 +76,7 @@ function lastReplaced(raw: ObjectStore, kinds: EncryptedKinds): Promise<number> 
   return promise;
 }
 
-/** Calls `forget` with the entry of each note, one after the other. The returned function ends that. */
+/** Calls `forget` with the log index of each marker, one call at a time. Returns a function that stops watching. */
 export function followOldForms(
   store: ObjectStore,
   forget: (index: number) => Promise<void>,

@@ -1,6 +1,6 @@
 /**
- * Chooses the wrapping keys of a new data key. Whoever holds a key that has ever wrapped a data key can read every
- * backup that uses that data key, so an old key must never wrap the new one. It may be left out only when every master
+ * Chooses the wrapping keys of a new data key. Anyone who holds a key that ever wrapped a data key can read every
+ * backup that uses that data key, so an old key should not wrap the new one. It can be omitted only when every master
  * is known to have its replacement. Pure.
  */
 import { type DataKeysRecord, withoutRetired } from './data-keys.ts';
@@ -8,13 +8,16 @@ import type { WrappingKey } from './wrapping-keys.ts';
 
 export interface OtherMaster {
   readonly name: string;
-  /** The IDs of its wrapping keys, in the order of its files. Undefined: it does not answer, or is too old to say. */
+  /**
+   * The IDs of the master's wrapping keys, in file order. Undefined if the master is unreachable or too old to report
+   * them.
+   */
   readonly keyIds: readonly string[] | undefined;
 }
 
 export interface Rotation {
   readonly wrapping: readonly WrappingKey[];
-  /** Why more keys than the first are used. */
+  /** Explains why keys other than the first are still used. */
   readonly warning?: string;
 }
 

@@ -2,7 +2,10 @@ import { randomFillSync } from 'node:crypto';
 
 const poolBytes = 4_096;
 
-/** Random bytes out of a pool: asking the system for a few of them costs as much as encrypting a Secret. Each is given out once. */
+/**
+ * Returns a source of pooled random bytes, because a system call for a few bytes costs as much as encrypting a Secret.
+ * No byte is returned twice.
+ */
 export function randomPool(): (size: number) => Uint8Array {
   const pool = Buffer.alloc(poolBytes);
   let used = poolBytes;

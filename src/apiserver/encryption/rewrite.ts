@@ -1,31 +1,33 @@
 /**
- * Brings what is stored into the form in which it would be written now: what was written before there was encryption, or with another key. One pass
- * over all kinds that are encrypted; whoever leads makes it, and the next leader finds by itself what is left. An object that somebody
- * changes meanwhile is left alone: it has the new form then.
+ * Re-encrypts values that are in plaintext or under an old key. The leader makes one pass over all encrypted kinds, and
+ * a new leader finds the remaining values by scanning again. An object that changes meanwhile is skipped, because that
+ * write already used the current key.
  */
 import type { Clock } from '../../lib/clock.ts';
 import { type KeyValue, type ObjectStore, prefixEnd, StoreError } from '../../store/types.ts';
 import { describePrefix } from './cipher.ts';
 import { type EncryptedKinds, prefixOf } from './encrypted-kinds.ts';
 
-/** Objects that are looked at in one turn of the event loop. */
+/** The number of objects examined per event loop turn. */
 const pageSize = 200;
-/** Written at a time, and the pause behind them: at most 200 writes a second, so that clients notice nothing. */
+/**
+ * The batch size and the pause after each batch: at most 200 writes per second, so that clients are not slowed down.
+ */
 const batchSize = 20;
 const pauseMs = 100;
 
 export interface KindCount {
-  /** As in `secrets`, `deployments.apps`. */
+  /** For example `secrets` or `deployments.apps`. */
   readonly kind: string;
   readonly objects: number;
-  /** By the way they are kept: `k8s:enc:aescbc:v1:key1:`, `no encryption`. */
+  /** Object counts by stored form, such as `k8s:enc:aescbc:v1:key1:` or `no encryption`. */
   readonly forms: Readonly<Record<string, number>>;
-  /** Would be written differently now. */
+  /** The number of objects that need re-encryption. */
   readonly stale: number;
 }
 
 export interface RewriteOptions {
-  /** As it is, and as its users see it. */
+  /** `raw` holds ciphertext, and `store` is its decrypting view. */
   readonly raw: ObjectStore;
   readonly store: ObjectStore;
   readonly kinds: EncryptedKinds;
@@ -34,7 +36,7 @@ export interface RewriteOptions {
   readonly signal: AbortSignal;
 }
 
-/** Every kind that something is stored of, as `/registry/GROUP/RESOURCE/`. */
+/** Yields the prefix `/registry/GROUP/RESOURCE/` of every kind that has stored objects. */
 export function* storedKinds(store: Pick<ObjectStore, 'range'>): Generator<string> {
   for (let key = '/registry/'; ; ) {
     const [first] = store.range({ key, end: prefixEnd('/registry/'), limit: 1, keysOnly: true, uncounted: true }).items;
@@ -45,7 +47,7 @@ export function* storedKinds(store: Pick<ObjectStore, 'range'>): Generator<strin
   }
 }
 
-/** Page by page, with a turn of the event loop between two. */
+/** Yields the items in pages, and lets the event loop run between them. */
 export async function* pages(store: Pick<ObjectStore, 'range'>, prefix: string): AsyncGenerator<readonly KeyValue[]> {
   for (let key = prefix; ; ) {
     const { items, more } = store.range({ key, end: prefixEnd(prefix), limit: pageSize, uncounted: true });
@@ -56,7 +58,7 @@ export async function* pages(store: Pick<ObjectStore, 'range'>, prefix: string):
   }
 }
 
-/** What there is of each kind that is encrypted, in this replica's memory. */
+/** Counts this replica's objects of each encrypted kind by stored form. */
 export async function countForms(store: Pick<ObjectStore, 'range'>, kinds: EncryptedKinds): Promise<KindCount[]> {
   const counts: KindCount[] = [];
   for (const prefix of [...storedKinds(store)]) {
@@ -81,11 +83,15 @@ export async function countForms(store: Pick<ObjectStore, 'range'>, kinds: Encry
 
 export interface Rewritten {
   readonly written: number;
-  /** Why some could not be written, by key. */
+  /** The error message for each key that could not be rewritten. */
   readonly failures: ReadonlyMap<string, string>;
 }
 
-/** One pass. @throws StoreError when this master does not lead any more or there is no majority */
+/**
+ * Makes one pass over the encrypted kinds.
+ *
+ * @throws StoreError if this master loses leadership or quorum
+ */
 export async function rewriteStale(options: RewriteOptions): Promise<Rewritten> {
   const { raw, kinds, clock, signal } = options;
   const failures = new Map<string, string>();
@@ -131,7 +137,7 @@ async function rewriteOne(
       { fenceTerm },
     );
   } catch (error) {
-    // It is as large as a value may be, and would be larger: the others go on.
+    // Encryption would push this value over the size limit. Record the failure and continue with the others.
     if (!(error instanceof StoreError && error.code === 'too-large')) throw error;
     failures.set(key, error.message);
   }

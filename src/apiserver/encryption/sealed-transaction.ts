@@ -1,4 +1,4 @@
-/** Transactions on their way into the store and out: what they put is closed, what they return is opened. */
+/** Encrypts the values that a transaction puts, and decrypts the values that it returns. */
 import type {
   KeyRange,
   KeyValue,
@@ -23,7 +23,7 @@ export class SealedTransactions {
     this.#show = show;
   }
 
-  /** Does it put, read or delete anything that may be encrypted? */
+  /** Whether the transaction puts, reads or deletes a key that may be encrypted. */
   concerns({ success, failure = [] }: Transaction): boolean {
     return [success, failure].some((branch) =>
       branch.some((one) => (one.type === 'transaction' ? this.concerns(one.transaction) : this.#touches(one))),
@@ -34,7 +34,7 @@ export class SealedTransactions {
     return this.#kinds.mayTouch(operation.type === 'put' ? { key: operation.key } : operation);
   }
 
-  /** The ciphers that will write. */
+  /** Returns the ciphers that will encrypt the transaction's puts. */
   writers({ success, failure = [] }: Transaction, found = new Set<Cipher>()): Set<Cipher> {
     for (const one of [...success, ...failure]) {
       if (one.type === 'transaction') this.writers(one.transaction, found);
@@ -44,7 +44,7 @@ export class SealedTransactions {
     return found;
   }
 
-  /** @throws StoreError invalid: it compares a value that nobody can compare */
+  /** @throws StoreError invalid if the transaction compares an encrypted value */
   seal({ compare, success, failure }: Transaction): Transaction {
     for (const one of compare)
       if (one.target === 'value' && this.#kinds.mayTouch(one))
@@ -60,7 +60,7 @@ export class SealedTransactions {
     return ciphers ? { ...operation, value: ciphers.seal(operation.value, operation.key) } : operation;
   }
 
-  /** What the caller of `transaction` is told. */
+  /** Returns the transaction's results with decrypted values. */
   open(transaction: Transaction, { succeeded, results }: Results): OperationResult[] {
     const operations = succeeded ? transaction.success : (transaction.failure ?? []);
     return results.map((result, index) => this.#openOne(operations[index]!, result));

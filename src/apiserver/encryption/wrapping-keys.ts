@@ -1,36 +1,36 @@
 /**
- * The keys that close the data keys. All masters share them already: they are derived from the private keys that sign service-account tokens, or
- * from the lines of a file of their own.
+ * The keys that wrap the data keys. They are derived from secrets that all masters already share: the service account
+ * signing keys, or the lines of a dedicated key file.
  */
 import { createPrivateKey, hkdfSync } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 
 export interface WrappingKey {
-  /** Says which one it is and nothing about it. */
+  /** Identifies the key without revealing it. */
   readonly id: string;
   /** 32 bytes, for AES-256-GCM. */
   readonly key: Buffer;
-  /** Where it was found. */
+  /** The file from which the key was derived. */
   readonly file: string;
 }
 
 export interface WrappingKeyFiles {
   readonly serviceAccountKeyFile: string;
-  /** One secret a line, at least 32 characters each. Absent: the service-account keys are used. */
+  /** One secret per line, at least 32 characters each. If absent, the service account keys are used. */
   readonly keyFile?: string | undefined;
 }
 
 export interface WrappingKeys {
   /** The keys that may wrap data keys, the current one first. */
   readonly sealing: readonly WrappingKey[];
-  /** All that can open one. */
+  /** All keys that can unwrap a data key. */
   readonly opening: readonly WrappingKey[];
 }
 
 const minSecretLength = 32;
 const privateKeyBlock = /-----BEGIN ([A-Z ]*PRIVATE KEY)-----[\s\S]+?-----END \1-----/g;
 
-/** @throws Error that names the file and says what is wrong with it */
+/** @throws Error that names the file and the problem */
 export function readWrappingKeys({ serviceAccountKeyFile, keyFile }: WrappingKeyFiles): WrappingKeys {
   const shared = wrappingKeysOf(readFileSync(serviceAccountKeyFile, 'utf8'), serviceAccountKeyFile);
   if (keyFile === undefined) return { sealing: shared, opening: shared };
@@ -38,7 +38,11 @@ export function readWrappingKeys({ serviceAccountKeyFile, keyFile }: WrappingKey
   return { sealing: own, opening: [...own, ...shared] };
 }
 
-/** Of a file of either kind. @throws Error */
+/**
+ * Derives the keys from a file with PEM private keys or with one secret per line.
+ *
+ * @throws Error
+ */
 export function wrappingKeysOf(text: string, name: string): WrappingKey[] {
   const pems = text.match(privateKeyBlock);
   if (pems) return pems.map((pem) => derive(privatePartOf(pem, name), name));
@@ -57,7 +61,7 @@ export function wrappingKeysOf(text: string, name: string): WrappingKey[] {
   return lines.map((line) => derive(Buffer.from(line, 'utf8'), name));
 }
 
-/** The number that makes the key, the same in whatever form the file has it. */
+/** Returns the private number `d`, which does not depend on the file's encoding of the key. */
 function privatePartOf(pem: string, name: string): Buffer {
   try {
     const { d } = createPrivateKey(pem).export({ format: 'jwk' });
@@ -68,7 +72,7 @@ function privatePartOf(pem: string, name: string): Buffer {
   }
 }
 
-/** HKDF (RFC 5869). Never to be changed: what is stored was closed with it. */
+/** HKDF (RFC 5869). This derivation must never change, because stored data keys are wrapped with its output. */
 function derive(secret: Buffer, file: string): WrappingKey {
   const part = (info: string, length: number) => Buffer.from(hkdfSync('sha256', secret, '', info, length));
   return {

@@ -1,4 +1,4 @@
-/** The FlowSchemas and PriorityLevelConfigurations that every cluster starts with, and how they are kept. */
+/** Creates and maintains the default FlowSchemas and PriorityLevelConfigurations. */
 import { readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { isReason } from '../../api/status.ts';
@@ -38,9 +38,13 @@ export function defaultConfig(): readonly DefaultObject[] {
   return objects;
 }
 
-/** Makes what is missing, and puts right what nobody has taken over. @throws ApiError */
+/**
+ * Creates missing objects, and resets the spec of those whose auto-update annotation is still true.
+ *
+ * @throws ApiError
+ */
 export async function ensureDefaultConfig(client: ApiClient): Promise<void> {
-  // Levels first: a schema names one.
+  // Priority levels come first, because schemas reference them.
   for (const kind of ['PriorityLevelConfiguration', 'FlowSchema'] as const) {
     const resource = kind === 'FlowSchema' ? flowSchemas : priorityLevels;
     const wanted = defaultConfig().filter((object) => object.kind === kind);

@@ -83,7 +83,7 @@ test('dealHand gives distinct queues, the same to the same flow', () => {
 });
 
 describe('a level without lenders', () => {
-  /** catch-all refuses at once; this one queues, with one seat. */
+  /** The catch-all level rejects immediately, so the tests use a queuing level with one seat. */
   beforeEach(async () => {
     const { client } = api;
     for (const { metadata } of (await client.list(flowSchemas)).items)
@@ -120,7 +120,7 @@ describe('a level without lenders', () => {
         ],
       },
     } as never);
-    // catch-all has the other half.
+    // The catch-all level gets the other seat.
     fairness = new Fairness({ store: api.store, clock, seats: 2 });
   });
 
@@ -176,7 +176,7 @@ describe('a level without lenders', () => {
 });
 
 test('a level that is full borrows idle seats, and gives them back', async () => {
-  // workload-low has 20 of 49 seats; what others lend comes on top.
+  // workload-low owns 20 of 49 seats, and can borrow more from other levels.
   const account = user('system:serviceaccount:a:x', 'system:serviceaccounts');
   /** Takes every seat that is available without waiting. */
   const fill = async (who: UserInfo) => {

@@ -1,6 +1,7 @@
 /**
- * API priority and fairness: every request falls under a FlowSchema, which names a priority level; it runs when the level has seats for it, waits in
- * one of the level's queues otherwise, or is refused with 429. A request that finds a seat costs one look through the schemas.
+ * API priority and fairness. Each request matches a FlowSchema, which names a priority level. The request runs if the
+ * level has free seats, and otherwise waits in one of the level's queues or is rejected with 429. If a seat is free,
+ * the only cost is one scan of the schemas.
  */
 import { ApiError } from '../../api/status.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -16,9 +17,9 @@ import { dispatched, observeLevels, readsInQueue, rejected, waited, writesInQueu
 import { PriorityLevel, type Waiting } from './priority-level.ts';
 import type { FlowSchema, PriorityLevelConfiguration } from './types.ts';
 
-/** Seats of all levels together, as upstream's two limits (400 and 200) add up. */
+/** The total number of seats: the sum of kube-apiserver's two in-flight limits (400 and 200). */
 const defaultSeats = 600;
-/** A request waits at most this long: a quarter of the time that upstream gives a request. */
+/** The longest wait in a queue: a quarter of kube-apiserver's request timeout. */
 const maxWaitMs = 15_000;
 const retrySeconds = 1;
 
@@ -29,10 +30,10 @@ export interface FairnessOptions {
 }
 
 export interface Admission {
-  /** Of the FlowSchema and the PriorityLevelConfiguration, for the response's headers. */
+  /** The UIDs of the FlowSchema and the PriorityLevelConfiguration, for the response headers. */
   readonly schemaUid: string;
   readonly levelUid: string;
-  /** For a seat. */
+  /** How long the request waited for a seat. */
   readonly waitedMs: number;
   /** Gives the seats back. */
   release(): void;
@@ -64,12 +65,12 @@ export class Fairness {
     observeLevels(() => this.#levels.values());
   }
 
-  /** Goes up with every change of the objects. */
+  /** A counter that increases whenever a schema or level changes. */
   get changes(): number {
     return this.#changes;
   }
 
-  /** Schemas, each with whether its level is missing. */
+  /** Returns each schema, and whether its priority level is missing. */
   schemas(): { readonly schema: FlowSchema; readonly dangling: boolean }[] {
     const levels = new Set([...this.#configurations.values()].map(({ metadata }) => metadata?.name));
     return [...this.#schemas.values()].map((schema) => ({
@@ -78,7 +79,11 @@ export class Fairness {
     }));
   }
 
-  /** `widthOf`: seats that the request takes; asked only where seats are limited. @throws ApiError TooManyRequests */
+  /**
+   * `widthOf` returns the number of seats that the request needs. It is called only for limited levels.
+   *
+   * @throws ApiError TooManyRequests
+   */
   async admit(user: UserInfo, info: RequestInfo, widthOf: () => number, signal: AbortSignal): Promise<Admission> {
     const { schema, level: configuration } = this.#flowOf(user, info);
     const about = { schemaUid: schema.metadata?.uid ?? '', levelUid: configuration.metadata?.uid ?? '' };
@@ -152,7 +157,7 @@ export class Fairness {
     });
   }
 
-  /** Own requests first; then those that may use seats which are free now. */
+  /** Dispatches the level's own requests first, then those of other levels that can borrow the freed seats. */
   #dispatch(level: PriorityLevel): void {
     if (level.waitingRequests > 0) level.dispatch(() => this.#lendable(level));
     for (const other of this.#levels.values()) {
@@ -160,7 +165,7 @@ export class Fairness {
     }
   }
 
-  /** Seats of others that are free, without those that are lent already. */
+  /** Returns the other levels' idle lendable seats, minus those already borrowed. */
   #lendable(borrower: PriorityLevel): number {
     let seats = 0;
     for (const level of this.#levels.values()) {
@@ -178,7 +183,7 @@ export class Fairness {
   #configure(): readonly Flow[] {
     const schemas = new Map<string, FlowSchema>();
     const configurations = new Map<string, PriorityLevelConfiguration>();
-    // The two that must always be, also before the objects are there.
+    // The two mandatory schemas and levels apply even before their objects exist.
     for (const object of defaultConfig()) {
       const { name } = object.metadata;
       if (!mandatory.has(name)) continue;
@@ -202,7 +207,7 @@ export class Fairness {
       if (level) level.limits = its;
       else this.#levels.set(name, new PriorityLevel(name, its));
     }
-    // Requests of a level that is gone still end in it; no new ones come.
+    // Requests that are already in a deleted level still finish there, but no new ones are assigned to it.
     for (const name of this.#levels.keys()) if (!limits.has(name)) this.#levels.delete(name);
   }
 }

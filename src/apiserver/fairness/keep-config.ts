@@ -1,4 +1,4 @@
-/** On the leader: the default objects, and the condition `Dangling` of FlowSchemas. */
+/** Runs on the leader. Maintains the default objects and the `Dangling` condition of FlowSchemas. */
 import { isReason } from '../../api/status.ts';
 import { delay } from '../../client/backoff.ts';
 import type { ApiClient, LeaderContext } from '../../client/types.ts';
@@ -10,7 +10,11 @@ import type { FlowSchema } from './types.ts';
 
 const checkMs = 2_000;
 
-/** Resolves once the default objects are there; goes on until the signal aborts. @throws ApiError */
+/**
+ * Resolves once the default objects exist, and keeps maintaining them until the signal aborts.
+ *
+ * @throws ApiError
+ */
 export async function startKeepingConfig(
   { client, signal }: LeaderContext,
   fairness: Fairness,

@@ -1,4 +1,4 @@
-/** How many seats each priority level has, from the shares that their objects name. Pure. */
+/** Computes each priority level's seats from the configured shares. Pure. */
 import type { LevelLimits } from './priority-level.ts';
 import type { PriorityLevelConfiguration } from './types.ts';
 

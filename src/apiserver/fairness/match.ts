@@ -1,4 +1,4 @@
-/** Which FlowSchema a request falls under. Pure. (Kubernetes, "API Priority and Fairness") */
+/** Matches requests to FlowSchemas (Kubernetes, "API Priority and Fairness"). Pure. */
 
 import type { RequestInfo, ResourceRequestInfo } from '../http/request-info.ts';
 import type { UserInfo } from '../types.ts';
@@ -12,7 +12,7 @@ import type {
 const any = '*';
 const accountPrefix = 'system:serviceaccount:';
 
-/** In the order in which they are tried. */
+/** Sorts schemas into matching order: by precedence, then by name. */
 export function inOrder(schemas: Iterable<FlowSchema>): FlowSchema[] {
   const precedence = ({ spec }: FlowSchema) => spec?.matchingPrecedence ?? 0;
   return [...schemas].sort((a, b) => precedence(a) - precedence(b) || (nameOf(a) < nameOf(b) ? -1 : 1));
@@ -68,7 +68,7 @@ function coversPath(rule: NonResourcePolicyRule, { verb, path }: { verb: string;
   );
 }
 
-/** What makes requests of one schema different flows. */
+/** Returns the value that separates a schema's requests into flows. */
 export function distinguisher({ spec }: FlowSchema, user: UserInfo, info: RequestInfo): string {
   switch (spec?.distinguisherMethod?.type) {
     case 'ByUser':

@@ -1,4 +1,4 @@
-/** Metrics of priority and fairness, under upstream's names. */
+/** Priority and fairness metrics, with the same names as in Kubernetes. */
 import { metrics } from '../../lib/metrics/registry.ts';
 import type { PriorityLevel } from './priority-level.ts';
 

@@ -1,18 +1,18 @@
 /**
- * One priority level: seats in use, and queues in which requests wait for seats. Of the queues that are not empty the one goes next that has been
- * given the least, so that flows share seats evenly however much each of them asks. Time comes from outside.
+ * One priority level: its seats in use, and the queues in which requests wait. The non-empty queue that has received
+ * the fewest seats goes next, so flows share seats evenly regardless of their request rate. The class uses no clock.
  */
 
 import { dealHand } from './shuffle-shard.ts';
 
 export interface LevelLimits {
-  /** Seats that are its own. */
+  /** The seats that the level owns. */
   readonly nominalSeats: number;
-  /** Of these, how many others may use while they are free. */
+  /** How many of its seats other levels may borrow while they are idle. */
   readonly lendableSeats: number;
-  /** Of others' seats, how many it may use. */
+  /** How many seats the level may borrow from others. */
   readonly borrowingLimit: number;
-  /** Undefined: what finds no seat is refused. */
+  /** If undefined, a request that finds no free seat is rejected. */
   readonly queuing?:
     | { readonly queues: number; readonly handSize: number; readonly queueLengthLimit: number }
     | undefined;
@@ -21,13 +21,13 @@ export interface LevelLimits {
 /** One request that waits. */
 export interface Waiting {
   readonly width: number;
-  /** Called once, when it may run. */
+  /** Called once, when the request may run. */
   start(): void;
 }
 
 interface Queue {
   readonly waiting: Waiting[];
-  /** Seats given so far, in the level's own count of what each queue was due. */
+  /** The queue's virtual time: its starting value plus the seats dispatched from it. */
   served: number;
 }
 
@@ -38,7 +38,7 @@ export class PriorityLevel {
   waitingSeats = 0;
   waitingRequests = 0;
   #queues = new Map<number, Queue>();
-  /** What the queue that went last had been given. */
+  /** The level's virtual time: the `served` value of the queue that was dispatched last. */
   #served = 0;
 
   constructor(name: string, limits: LevelLimits) {
@@ -46,7 +46,7 @@ export class PriorityLevel {
     this.limits = limits;
   }
 
-  /** Seats of its own that others may use now. */
+  /** The number of this level's seats that others may borrow now. */
   get idleLendable(): number {
     const { nominalSeats, lendableSeats } = this.limits;
     return Math.max(0, Math.min(lendableSeats, nominalSeats - this.inUse - this.waitingSeats));
@@ -56,14 +56,17 @@ export class PriorityLevel {
     return Math.max(0, this.inUse - this.limits.nominalSeats);
   }
 
-  /** Whether `width` seats are to be had; `lendable`: what others lend now, in all. One that is wider than all there is runs alone. */
+  /**
+   * Whether `width` seats are available. `lendable` returns the seats that other levels can lend now. A request that is
+   * wider than the level runs alone.
+   */
   fits(width: number, lendable: () => number): boolean {
     const { nominalSeats, borrowingLimit } = this.limits;
     if (this.inUse + width <= nominalSeats || this.inUse === 0) return true;
     return this.inUse + width <= nominalSeats + Math.min(borrowingLimit, lendable() + this.borrowed);
   }
 
-  /** False: there is no room to wait. */
+  /** Returns false if the level does not queue, or the flow's queues are full. */
   enqueue(flow: string, request: Waiting): boolean {
     const { queuing } = this.limits;
     if (!queuing) return false;
@@ -74,7 +77,7 @@ export class PriorityLevel {
     if (length(shortest) >= queuing.queueLengthLimit) return false;
     let queue = this.#queues.get(shortest);
     if (!queue) {
-      // Who was away has nothing saved up.
+      // A queue starts at the current virtual time, so an idle flow accumulates no credit.
       queue = { waiting: [], served: this.#served };
       this.#queues.set(shortest, queue);
     }
@@ -84,7 +87,7 @@ export class PriorityLevel {
     return true;
   }
 
-  /** It waits no more. */
+  /** Removes a waiting request from its queue. */
   drop(request: Waiting): void {
     for (const [index, queue] of this.#queues) {
       const at = queue.waiting.indexOf(request);
@@ -95,7 +98,7 @@ export class PriorityLevel {
     }
   }
 
-  /** Starts what can be started. */
+  /** Starts waiting requests while seats are available. */
   dispatch(lendable: () => number): void {
     for (;;) {
       let next: [number, Queue] | undefined;

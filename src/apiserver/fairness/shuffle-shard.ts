@@ -1,6 +1,6 @@
 /**
- * Deals each flow a hand of queues by its hash: two flows share all of their queues only by a rare accident, so that a flow that floods its
- * hand leaves others at least one queue that is short. Pure.
+ * Shuffle sharding: assigns each flow a hand of queues from its hash. Two flows rarely share all their queues, so a
+ * flow that floods its hand almost always leaves the others a short queue. Pure.
  */
 import { createHash } from 'node:crypto';
 
@@ -11,7 +11,7 @@ export function dealHand(flow: string, queues: number, handSize: number): number
     const left = BigInt(queues - dealt);
     let card = Number(value % left);
     value /= left;
-    // The card counts among those that are left.
+    // `card` is an index among the remaining queues, so skip those already dealt.
     for (const earlier of [...hand].sort((a, b) => a - b)) if (card >= earlier) card++;
     hand.push(card);
   }

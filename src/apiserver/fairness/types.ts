@@ -1,4 +1,4 @@
-/** The API's own types under the names that this folder uses. */
+/** Re-exports the flow control API types under the names used in this directory. */
 export type {
   FlowSchema,
   NonResourcePolicyRule,

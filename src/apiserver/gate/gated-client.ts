@@ -1,4 +1,4 @@
-/** An in-process client whose calls pass the gate as the REST requests that they stand for. */
+/** An in-process client whose calls pass through the gate like the equivalent REST requests. */
 
 import type { GroupVersionResource, TypedObject } from '../../api/types.ts';
 import { resources } from '../../api/types.ts';
@@ -9,7 +9,10 @@ import { admitWatch, watchUnavailable } from './admit-watch.ts';
 import { type Call, endTrail, type Gate, jsonBody } from './index.ts';
 
 export interface GatedCaller extends Omit<Call, 'info'> {
-  /** A remote caller waits for its turn, and its watches are counted. The master's own loops are only audited. */
+  /**
+   * True for remote callers, which are subject to fairness queues and watch limits. The master's own controllers are
+   * only audited.
+   */
   readonly isLimited: boolean;
 }
 
@@ -91,7 +94,7 @@ export function gatedClient(client: ApiClient, gate: Gate, caller: GatedCaller):
   };
 }
 
-/** `body` and the result go to the audit log if its policy asks for them. */
+/** `body` and the result are written to the audit log if its policy includes them. */
 export async function perform<T>(
   gate: Gate,
   caller: GatedCaller,

@@ -1,6 +1,6 @@
 /**
- * What every entrance of a master shares: revocation, access rules, per-user limits and the audit log. An entrance
- * finds out who calls, in the way of its protocol, and then passes this gate.
+ * The checks that all of a master's listeners share: revocation, access rules, per-user limits and auditing. Each
+ * listener authenticates the caller with its own protocol, and then passes the call through this gate.
  */
 import { randomUUID } from 'node:crypto';
 import { ApiError } from '../../api/status.ts';
@@ -15,17 +15,19 @@ import type { UserInfo } from '../types.ts';
 import { type Connection, OpenConnections } from './open-connections.ts';
 import { type AccessRule, requireRule } from './rules.ts';
 
-/** A revoked caller's connections stay this long, so that the answer to its own removal still reaches it. */
+/** A revoked caller's connections stay open this long, so that it still receives the response to its own removal. */
 export const closeAfterMs = 500;
-/** Calls in progress that are not API requests. A node has a few streams, and a call for each pod that starts. */
+/**
+ * The limits on concurrent calls that are not API requests. A node has a few streams, and one call per starting pod.
+ */
 const defaultCallLimits = { total: 100_000, perUser: 2_000 };
 
 export interface GateOptions {
-  /** Absent: nobody is revoked. */
+  /** If absent, revocation is not checked. */
   readonly revocations?: Revocations | undefined;
   /** Absent: nothing is audited. */
   readonly auditor?: Auditor | undefined;
-  /** Absent: nothing waits for its turn. */
+  /** If absent, requests are never queued. */
   readonly fairness?: Fairness | undefined;
   /** Absent: watches are always served. */
   readonly serving?: Serving | undefined;
@@ -37,12 +39,12 @@ export interface GateOptions {
 export interface Call {
   readonly user: UserInfo;
   readonly info: RequestInfo;
-  /** IP address. Absent: inside this master. */
+  /** The caller's IP address. Absent for in-process callers. */
   readonly source?: string | undefined;
   readonly userAgent?: string | undefined;
 }
 
-/** Ends a call that has passed, with an HTTP status code or with what it threw. Only the first end counts. */
+/** Ends an admitted call with an HTTP status code or the error that it threw. Later calls have no effect. */
 export type EndCall = (outcome: number | Error) => void;
 
 export class Gate {
@@ -50,7 +52,7 @@ export class Gate {
   readonly auditor: Auditor | undefined;
   readonly fairness: Fairness | undefined;
   readonly serving: Serving | undefined;
-  /** Shared by all entrances, so that a user's limit holds for their sum. */
+  /** Shared by all listeners, so that a user's limit applies to the total. */
   readonly watches: WatchSeats;
   readonly #calls: WatchSeats;
   readonly #clock: Pick<Clock, 'nowMs'>;
@@ -73,7 +75,7 @@ export class Gate {
     if (connection) this.#connections.add(connection, credential);
     const problem = this.revocations?.problem(credential);
     if (problem !== undefined) {
-      // A client shows a new certificate only on a new connection.
+      // Closes the connection, because a client can present a new certificate only on a new one.
       if (connection) this.closeRevokedConnections();
       throw new RevokedError(problem);
     }
@@ -85,7 +87,7 @@ export class Gate {
       );
   }
 
-  /** To be called when revocations or the masters have changed. */
+  /** Call it when the revocations or the set of masters have changed. */
   closeRevokedConnections(): void {
     this.#closing ??= setTimeout(() => {
       this.#closing = undefined;
@@ -93,7 +95,11 @@ export class Gate {
     }, closeAfterMs).unref();
   }
 
-  /** For a route that is not an API resource. A refusal is audited too. @throws ApiError */
+  /**
+   * Admits a call to a route that is not an API resource. Rejections are audited too.
+   *
+   * @throws ApiError
+   */
   enter(call: Call, rule: AccessRule | undefined, connection?: Connection): EndCall {
     const trail = this.audit(call);
     let release: (() => void) | undefined;
@@ -113,7 +119,7 @@ export class Gate {
     };
   }
 
-  /** Undefined: the audit log does not want this call. */
+  /** Returns undefined if the call is not audited. */
   audit({ user, info, source, userAgent }: Call): AuditTrail | undefined {
     return this.auditor?.begin({
       auditId: randomUUID(),
@@ -121,7 +127,7 @@ export class Gate {
       requestUri: info.path,
       caller: user,
       impersonated: undefined,
-      // A socket for both families says `::ffff:10.0.0.1`.
+      // A dual-stack socket reports an IPv4 address as `::ffff:10.0.0.1`.
       sourceIps: source ? [source.replace(/^::ffff:/, '')] : [],
       userAgent,
     });

@@ -9,7 +9,7 @@ export interface Connection {
 }
 
 export class OpenConnections {
-  /** For each holder the oldest credential: if any is revoked, that one is. */
+  /** The oldest credential of each holder, because it is revoked whenever a newer one is. */
   readonly #used = new Map<Connection, Map<string, Credential>>();
 
   add(connection: Connection, credential: Credential): void {

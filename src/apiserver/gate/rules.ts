@@ -1,13 +1,13 @@
-/** Who may use a route that is not an API resource. Every such route declares one of these rules. Pure. */
+/** Access rules for routes that are not API resources. Every such route declares one. Pure. */
 import { ApiError } from '../../api/status.ts';
 import { identities, type UserInfo } from '../types.ts';
 
 export type AccessRule =
-  /** Whoever reaches the port. */
+  /** Any client that can reach the port. */
   | 'public'
   /** The handler checks a join token in the body. */
   | 'join-token'
-  /** The handler asks the authorizer about each object. */
+  /** The handler authorizes each object. */
   | 'rbac'
   /** The handler checks that the caller is the member in question, or an administrator. */
   | 'self'
@@ -29,7 +29,11 @@ const requirements: Readonly<Record<AccessRule, { readonly who: string; readonly
   'etcd-client': { who: 'etcd client', groups: ['trimast:etcd-clients', ...administrators] },
 };
 
-/** A route without a rule is closed to everybody. @throws ApiError Forbidden */
+/**
+ * A route without a rule rejects every caller.
+ *
+ * @throws ApiError Forbidden
+ */
 export function requireRule(user: UserInfo, rule: AccessRule | undefined, route: string): void {
   if (rule === undefined) throw new ApiError('Forbidden', `${route} has no access rule, so nobody may use it`);
   const needed = requirements[rule];

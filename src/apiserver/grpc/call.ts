@@ -1,4 +1,4 @@
-/** The caller's side of a call: messages as fast as they are taken, then how it ended. */
+/** One incoming gRPC call. It writes response messages with backpressure, and then the final status. */
 import type { Http2ServerRequest, Http2ServerResponse } from 'node:http2';
 import type { Readable } from 'node:stream';
 import { grpcCodes, statusMetadataKey } from '../../api/grpc-codes.ts';
@@ -9,7 +9,10 @@ import { frameOf } from './frames.ts';
 import type { WriteHeaders } from './rest-form.ts';
 
 export const contentType = 'application/grpc';
-/** The reason of every signal: to make one for each call, with a stack, costs more than the rest of its end. */
+/**
+ * The abort reason that all calls share. Creating an error with a stack trace per call would dominate the cost of
+ * ending it.
+ */
 const over = new DOMException('the call is over', 'AbortError');
 const succeeded = { 'grpc-status': String(grpcStatus.ok) };
 const longestTimeoutMs = 2 ** 31 - 1;
@@ -27,7 +30,7 @@ export class Call {
     const encoding = String(request.headers['grpc-encoding'] ?? 'identity');
     if (encoding !== 'identity') {
       response.setHeader('grpc-accept-encoding', acceptedEncodings);
-      // Readers report a failure. One that comes after they have left concerns nobody.
+      // Readers report errors themselves. An error after they have finished is ignored.
       this.body = decompressed(request, encoding).on('error', () => undefined);
       response.once('close', () => this.body.destroy());
     }
@@ -61,17 +64,17 @@ export class Call {
     this.#response.off('close', listener);
   }
 
-  /** What REST has as `Warning` headers. */
+  /** Sends the warnings that REST would send as `Warning` headers. */
   warn(warnings: unknown): void {
     if (Array.isArray(warnings) && !this.isOver) this.#response.addTrailers({ warning: warnings.join(', ') });
   }
 
-  /** Resolves when the caller takes more, or is gone. */
+  /** Resolves when the client can accept more data, or has disconnected. */
   async write(message: Uint8Array): Promise<void> {
     await this.writeFrames(frameOf(message));
   }
 
-  /** Whole messages; undefined: the caller takes more at once. */
+  /** Writes framed messages. Returns undefined if the client can accept more data immediately. */
   writeFrames(frames: Buffer): Promise<void> | undefined {
     if (this.isOver || frames.length === 0) return undefined;
     this.begin();
@@ -90,7 +93,7 @@ export class Call {
     });
   }
 
-  /** The one answer, and the end. */
+  /** Sends the single response message and ends the call. */
   reply(message: Uint8Array): void {
     this.#finish(succeeded, frameOf(message));
   }
@@ -107,7 +110,7 @@ export class Call {
     });
   }
 
-  /** Tells the caller that its call is under way. */
+  /** Sends the response headers, which tell the client that the call has started. */
   begin(): void {
     if (!this.isOver && !this.#response.headersSent) this.#response.writeHead(200, { 'content-type': contentType });
   }

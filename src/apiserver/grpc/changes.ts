@@ -1,4 +1,4 @@
-/** Events of watches as calls tell them, each a message such as `PodChange`. */
+/** Encodes watch events as gRPC messages, such as `PodChange`. */
 import { encodeMessage, messageWithin } from '../../api/codec/protobuf/encode.ts';
 import type { ResourceDefinition } from '../../api/definition.ts';
 import { ChangeType } from '../../gen/trimast/call/v1/call_pb.ts';
@@ -9,16 +9,20 @@ import { frameHead } from './frames.ts';
 
 const writer = new ProtoWriter();
 
-/** Those who watch the same are told one after the other, so that these are made once. */
+/** Caches the last encoded batch. Watchers of the same range are notified consecutively, so they share it. */
 let last: { batch: readonly WatchRecord[]; definition: ResourceDefinition; frames: Buffer } | undefined;
 
-/** Ready to be sent. @throws ApiError that an event tells */
+/**
+ * Returns the framed messages for a batch.
+ *
+ * @throws ApiError if the batch contains an ERROR event
+ */
 export function changeFrames(definition: ResourceDefinition, batch: readonly WatchRecord[]): Buffer {
   if (last?.definition === definition && tellsTheSame(last.batch, batch)) return last.frames;
   writer.begin();
   for (const event of batch) {
     const object = objectOf(definition, event);
-    // The type takes two bytes, and the object's field begins with one.
+    // The type field takes two bytes, and the tag of the object field takes one.
     writer.raw(frameHead(3 + varintBytes(object.length) + object.length));
     writer.explicitNumber(1, ChangeType[event.type as keyof typeof ChangeType]);
     writer.bytes(2, object);

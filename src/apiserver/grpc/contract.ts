@@ -1,6 +1,7 @@
 /**
- * The contracts of the typed calls as data, made from the tables of kinds: the messages of all kinds as they are on Kubernetes' wire, and a service for each
- * group-version. `proto/trimast/api` is printed from it (tools/kinds/generate-grpc.ts), and reflection tells it.
+ * Describes the typed gRPC API as data, derived from the kind tables: each kind's messages in Kubernetes' wire format,
+ * and one service per group version. Reflection serves it, and tools/kinds/generate-grpc.ts generates
+ * `proto/trimast/api` from it.
  */
 import { findMessage, type MessageField } from '../../api/codec/protobuf/messages.ts';
 import type { ResourceDefinition } from '../../api/definition.ts';
@@ -11,17 +12,17 @@ import { type Method, methodsOf, requests } from './methods.ts';
 export interface ContractField {
   readonly number: number;
   readonly name: string;
-  /** A scalar's name, or a message's full one. */
+  /** The name of a scalar type, or the full name of a message. */
   readonly type: string;
-  /** `map`: from texts. `optional`: zero is not absence. */
+  /** `map` has string keys. `optional` distinguishes a zero value from absence. */
   readonly label?: 'repeated' | 'optional' | 'map' | undefined;
-  /** Where it is not the one that protobuf makes of the name. */
+  /** Set only if it differs from protobuf's default JSON name. */
   readonly jsonName?: string | undefined;
   readonly says?: string | undefined;
 }
 
 export interface ContractMessage {
-  /** Within its package. */
+  /** The name without the package. */
   readonly name: string;
   readonly fields: readonly ContractField[];
   readonly says?: string | undefined;
@@ -29,10 +30,10 @@ export interface ContractMessage {
 
 export interface ContractFile {
   readonly package: string;
-  /** As others import it. */
+  /** The import path. */
   readonly path: string;
   readonly imports: readonly string[];
-  /** Of its one service; none: it has messages only. */
+  /** The methods of the file's only service. Empty if the file has only messages. */
   readonly calls: readonly Method[];
   readonly messages: readonly ContractMessage[];
 }
@@ -40,7 +41,7 @@ export interface ContractFile {
 const meta = 'trimast.api.meta.v1';
 const extensions = 'trimast.api.apiextensions.v1';
 
-/** Types that have a form of their own in JSON. */
+/** Types with a custom JSON representation. */
 const special: Readonly<Record<string, string>> = {
   quantity: `${meta}.Quantity`,
   intOrString: `${meta}.IntOrString`,
@@ -55,7 +56,7 @@ const special: Readonly<Record<string, string>> = {
 
 const schemaProps = { number: 1, name: 'schema', type: `${extensions}.JSONSchemaProps` };
 
-/** Their messages. */
+/** The messages for those types, by package. */
 const specialMessages: Readonly<Record<string, readonly ContractMessage[]>> = {
   [meta]: [
     {
@@ -107,13 +108,13 @@ const specialMessages: Readonly<Record<string, readonly ContractMessage[]>> = {
   ],
 };
 
-/** A file for each package. */
+/** Returns one file per package. */
 export function contractFiles(definitions: readonly ResourceDefinition[]): ContractFile[] {
   const methods = definitions.flatMap(methodsOf);
   return [...messagesByPackage(methods)].map(([name, messages]) => fileOf(name, [...messages].sort(), methods));
 }
 
-/** Definitions of all messages that the calls need. */
+/** Returns the schema names of all messages that the methods need, by package. */
 function messagesByPackage(methods: readonly Method[]): Map<string, Set<string>> {
   const packages = new Map<string, Set<string>>();
   const visit = (definition: string) => {
@@ -147,7 +148,7 @@ function fileOf(name: string, definitions: readonly string[], methods: readonly 
   return { package: name, path: pathOf(name), imports: [...used].sort().map(pathOf), calls, messages };
 }
 
-/** Full name of the message that a call takes. */
+/** Returns the full name of a method's request message. */
 export function inputOf({ sends, request }: Method): string {
   return sends ? messageOf(sends) : `${requests}.${request}`;
 }
@@ -208,5 +209,5 @@ function snakeCase(text: string): string {
     .toLowerCase();
 }
 
-/** As protobuf makes JSON names. */
+/** Converts a field name to protobuf's default JSON name. */
 export const camelCase = (text: string): string => text.replace(/_(.)/g, (_, letter: string) => letter.toUpperCase());

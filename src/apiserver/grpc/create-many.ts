@@ -1,6 +1,6 @@
 /**
- * A stream of creates (`CreateMany...`). Each object goes the way of a create of its own; what came together is under way together, and its answers
- * leave in one write.
+ * Serves a stream of creates (`CreateMany...`). Each object takes the path of a single create. Objects that arrive
+ * together are processed concurrently, and their responses are sent in one write.
  */
 
 import { ApiError } from '../../api/status.ts';
@@ -10,7 +10,7 @@ import type { Call } from './call.ts';
 import { toldOf, writeFailure } from './failure.ts';
 import { framesOf, MessageReader, tooLarge } from './frames.ts';
 
-/** Of one call; the rest waits with the caller. */
+/** The limits on in-flight creates per call. Beyond them, reading from the client pauses. */
 const maxUnderWay = 256;
 const maxUnderWayBytes = 8 * 1024 * 1024;
 
@@ -22,23 +22,27 @@ interface Asked {
 export class CreateMany {
   readonly #call: Call;
   readonly #create: (message: Uint8Array) => Promise<Uint8Array>;
-  /** In the order in which they came. */
+  /** The in-flight creates, in arrival order. */
   readonly #underWay: Asked[] = [];
   #underWayBytes = 0;
   #answersWait = false;
-  /** The caller has to take answers first. */
+  /** True while the client is not reading responses fast enough. */
   #blocked = false;
-  /** No more objects are begun. With the reason, if it is none of the caller's. */
+  /** Set once no more objects are accepted. `error` is absent if the client ended the stream normally. */
   #ended: { readonly error?: ApiError } | undefined;
   readonly #over = Promise.withResolvers<void>();
 
-  /** `create` resolves to an answer; it throws only for what cannot be read. */
+  /** `create` resolves to the response message. A rejection is sent as that object's failure. */
   constructor(call: Call, create: (message: Uint8Array) => Promise<Uint8Array>) {
     this.#call = call;
     this.#create = create;
   }
 
-  /** Resolves when all objects are answered, or the caller is gone. `closing`: this server ends. @throws ApiError */
+  /**
+   * Resolves when every object has a response, or the client has disconnected. `closing` aborts on server shutdown.
+   *
+   * @throws ApiError
+   */
   async run(closing: AbortSignal): Promise<void> {
     const request = this.#call.body;
     const reader = new MessageReader();
@@ -52,7 +56,7 @@ export class CreateMany {
       }
     };
     request.on('data', (chunk: Buffer) => {
-      // Whoever has heard the end may have sent more before.
+      // The client may have sent more data before it learned that the call ended.
       if (this.#ended) return;
       guarded(() => {
         for (const message of reader.take(chunk)) this.#begin(message);
@@ -104,7 +108,7 @@ export class CreateMany {
     else this.#over.resolve();
   }
 
-  /** With those that are ready in the same turn. */
+  /** Defers the write, to batch the responses that become ready in the same event loop turn. */
   #answerSoon(): void {
     if (this.#answersWait || this.#blocked) return;
     this.#answersWait = true;

@@ -1,4 +1,4 @@
-/** The contracts as file descriptors, as a compiler makes them of the `.proto` files; for reflection. */
+/** Builds file descriptors for reflection, identical to those that a compiler generates from the `.proto` files. */
 import { create } from '@bufbuild/protobuf';
 import {
   type DescriptorProto,
@@ -52,7 +52,7 @@ function messageOf(fullName: string, { name, fields }: ContractMessage): Descrip
       number: field.number,
       label: field.label === 'repeated' || field.label === 'map' ? Label.REPEATED : Label.OPTIONAL,
       jsonName: field.jsonName ?? camelCase(field.name),
-      // Each of them is the only one of a choice that nobody sees.
+      // Each proto3 optional field is the only member of a synthetic oneof.
       ...(field.label === 'optional' && { oneofIndex: optional.indexOf(field), proto3Optional: true }),
     })),
     nestedType: fields.filter(({ label }) => label === 'map').map(entryOf),
@@ -64,12 +64,12 @@ function typeOf(fullName: string, field: ContractField): { type: Type; typeName?
   if (field.label === 'map') return { type: Type.MESSAGE, typeName: `${fullName}.${entryName(field)}` };
   const scalar = scalars[field.type];
   if (scalar) return { type: scalar };
-  // The only one that is a choice of names.
+  // ChangeType is the only enum.
   const type = field.type === `${requests}.ChangeType` ? Type.ENUM : Type.MESSAGE;
   return { type, typeName: `.${field.type}` };
 }
 
-/** What the entries of a map are on the wire. */
+/** Returns the synthetic message for the entries of a map field. */
 function entryOf(field: ContractField) {
   const entry = { label: Label.OPTIONAL };
   return {

@@ -1,4 +1,7 @@
-/** The example clients of docs/integrate/grpc.md as users run them, while their connections break. Pods and the Deployment's status are played here. */
+/**
+ * Runs the example clients of docs/integrate/grpc.md as users do, while breaking their connections. The test simulates
+ * the pods and the Deployment's status.
+ */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -20,7 +23,7 @@ import { pod } from '../testing/test-api.ts';
 
 const examples = join(import.meta.dirname, '../../../examples/typed-grpc');
 const namespace = 'default';
-/** Go and Maven, where they are asked for, fetch what they need first. */
+/** Go and Maven, if enabled, must download their dependencies first. */
 const timeout = 20 * 60_000;
 
 const streaming: StreamingProxy = {
@@ -109,7 +112,7 @@ test('the client of the npm package does, too', async () => {
   const client = new RunningClient({ command: [process.execPath, program, name] }, [], { KUBECONFIG: kubeconfig });
   const revisions = await changeWhileBreaking(client, name, 1);
   await client.ended;
-  // The first is its creation.
+  // The first revision is the Deployment's creation.
   expect(client.revisions.slice(1)).toEqual(revisions);
 });
 

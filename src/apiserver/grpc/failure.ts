@@ -1,9 +1,9 @@
-/** Failures within a stream that goes on: `trimast.call.v1.Failure`. */
+/** Encodes `trimast.call.v1.Failure`, which reports an error without ending the stream. */
 import { grpcCodes } from '../../api/grpc-codes.ts';
 import { ApiError } from '../../api/status.ts';
 import type { ProtoWriter } from '../../lib/lean-grpc/index.ts';
 
-/** What the caller hears of anything that was thrown while its message was read. */
+/** Converts an error that was thrown while reading a message into the ApiError for the client. */
 export function toldOf(error: unknown): ApiError {
   return error instanceof ApiError ? error : new ApiError('BadRequest', `the message cannot be read: ${String(error)}`);
 }

@@ -3,7 +3,7 @@ import type { Readable } from 'node:stream';
 import { ApiError } from '../../api/status.ts';
 
 export const headBytes = 5;
-/** A request is no larger than a body of REST. */
+/** The same limit as for a REST body. */
 export const maxMessageBytes = 3 * 1024 * 1024;
 
 export function frameOf(message: Uint8Array): Buffer {
@@ -16,13 +16,13 @@ export function frameOf(message: Uint8Array): Buffer {
 
 const head = Buffer.alloc(headBytes);
 
-/** What stands before a message of this length. Holds until the next is asked for. */
+/** Returns the frame header for a message of this length. The buffer is valid until the next call. */
 export function frameHead(bytes: number): Buffer {
   head.writeUInt32BE(bytes, 1);
   return head;
 }
 
-/** Several, one after the other. */
+/** Frames several messages into one buffer. */
 export function framesOf(messages: readonly Uint8Array[]): Buffer {
   if (messages.length === 1) return frameOf(messages[0]!);
   const frames = Buffer.allocUnsafe(messages.reduce((sum, { length }) => sum + headBytes + length, 0));
@@ -36,16 +36,20 @@ export function framesOf(messages: readonly Uint8Array[]): Buffer {
   return frames;
 }
 
-/** Messages out of chunks of any size. */
+/** Reassembles messages from chunks of any size. */
 export class MessageReader {
   #parts: Buffer[] = [];
   #bytes = 0;
-  /** Of the parts, before there is anything to read in them. */
+  /** The number of buffered bytes needed before parsing can continue. */
   #neededBytes = headBytes;
-  /** Left of a message that is passed over. */
+  /** The remaining bytes of an oversized message that is being skipped. */
   #passedOverBytes = 0;
 
-  /** Undefined stands for one that is too large. @throws ApiError */
+  /**
+   * Returns the completed messages, with undefined in place of an oversized one.
+   *
+   * @throws ApiError
+   */
   take(chunk: Buffer): (Buffer | undefined)[] {
     const passed = Math.min(chunk.length, this.#passedOverBytes);
     this.#passedOverBytes -= passed;
@@ -72,13 +76,21 @@ export class MessageReader {
     return messages;
   }
 
-  /** Nothing will follow. @throws ApiError */
+  /**
+   * Marks the end of the input.
+   *
+   * @throws ApiError if the last message is incomplete
+   */
   end(): void {
     if (this.#bytes + this.#passedOverBytes > 0) throw new ApiError('BadRequest', 'the last message is incomplete');
   }
 }
 
-/** The messages of a request, as they come. @throws ApiError */
+/**
+ * Yields the messages of a request as they arrive.
+ *
+ * @throws ApiError
+ */
 export async function* messagesOf(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer, undefined> {
   const reader = new MessageReader();
   for await (const chunk of chunks)
@@ -89,15 +101,19 @@ export async function* messagesOf(chunks: AsyncIterable<Buffer>): AsyncGenerator
   reader.end();
 }
 
-/** The only one. @throws ApiError */
+/**
+ * Reads the single message of a request.
+ *
+ * @throws ApiError
+ */
 export async function readMessage(request: Readable): Promise<Buffer> {
   const chunks: Buffer[] = [];
   let bytes = 0;
-  // An iterator would cost as much as all the rest.
+  // Uses events, because an async iterator would double the cost.
   await new Promise<void>((resolve, reject) => {
     request.on('data', (chunk: Buffer) => {
       bytes += chunk.length;
-      // What is too large is read to its end, so that the caller hears of it.
+      // An oversized request is read to its end, so that the client receives the error.
       if (bytes <= headBytes + maxMessageBytes) chunks.push(chunk);
       else chunks.length = 0;
     });

@@ -1,4 +1,4 @@
-/** Calls as stock gRPC libraries make them, from the published `.proto` files. */
+/** Tests calls from a stock gRPC library, using the published `.proto` files. */
 import { readFileSync } from 'node:fs';
 import type { Duplex } from 'node:stream';
 import { text } from 'node:stream/consumers';
@@ -42,7 +42,7 @@ afterAll(async () => {
   await http.stop();
 });
 
-/** Says what it hears in capitals, and ends with 3 when it has heard all. */
+/** A fake exec that echoes its input in upper case, and exits with code 3 at the end of the input. */
 const shouting: StreamingProxy = {
   handleLog: async () => undefined,
   handleLogUpgrade: async () => undefined,
@@ -63,7 +63,7 @@ const shouting: StreamingProxy = {
   },
 };
 
-/** Answers in capitals once it has heard all; nobody listens on port 81. */
+/** A fake port that echoes its complete input in upper case. Port 81 has no listener. */
 async function answeringPort(socket: Duplex): Promise<void> {
   socket.write('HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: SPDY/3.1\r\n\r\n');
   const session = new SpdySession(socket, {
@@ -97,7 +97,7 @@ test('an object is created, read, changed, scaled and deleted', async () => {
   const key = { namespace: 'default', name: 'web' };
   const made = await call(apps, 'CreateDeployment', deployment('web', 2));
   expect(made).toMatchObject({ metadata: { name: 'web', generation: '1' }, spec: { replicas: 2 } });
-  // Zero is a number of replicas, and not the absence of one.
+  // Zero replicas must not be treated as an absent field.
   const none = await call(apps, 'UpdateDeployment', deployment('web', 0));
   expect(none.spec.replicas).toBe(0);
   const patch = JSON.stringify({ spec: { replicas: 3 } });
@@ -228,7 +228,7 @@ test('the audit log says the same of a call as of the REST request that it stand
   await http.call('POST', path, { body: wrong });
   await http.call('GET', `${path}/noted`, { as: 'eve' });
   await http.call('DELETE', `${path}/noted`);
-  // It is written when the client has its answer.
+  // The audit event is written after the client has received the response.
   await expect.poll(() => audited.length).toBe(6);
   const rest = audited.splice(0);
   const key = { namespace: 'default', name: 'noted' };

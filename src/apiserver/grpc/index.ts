@@ -1,6 +1,6 @@
 /**
- * gRPC at the API server's own address: a call for each verb of each built-in kind (`proto/trimast/api`). Every call is carried out as the request to
- * the REST API that it stands for, so who may do what, whose turn it is, what is noted and what admission says is the same for both.
+ * Typed gRPC on the API server's port, with a method for each verb of each built-in kind (`proto/trimast/api`). Every
+ * call runs as the equivalent REST request, so authorization, fairness, auditing and admission are identical.
  */
 import { setMaxListeners } from 'node:events';
 import type { Http2ServerRequest, Http2ServerResponse } from 'node:http2';
@@ -44,7 +44,7 @@ export interface GrpcCallsOptions {
   readonly api: ResourceApi;
   /** The REST API. */
   readonly requests: Pick<RequestHandler, 'serve' | 'upgrade' | 'perform'>;
-  /** What `/readyz` says. */
+  /** Returns the result of `/readyz`. */
   readonly isReady: () => Promise<boolean>;
   /** Aborts when this server shuts down. */
   readonly closing: AbortSignal;
@@ -52,13 +52,13 @@ export interface GrpcCallsOptions {
 
 export class GrpcCalls {
   readonly #options: GrpcCallsOptions;
-  /** By path, made with the first call. */
+  /** The methods by path, built on the first call. */
   #methods: ReadonlyMap<string, Method> | undefined;
   readonly #standard: StandardServices;
 
   constructor(options: GrpcCallsOptions) {
     this.#options = options;
-    // Each stream that stands hears of it.
+    // Every open stream adds a listener.
     setMaxListeners(0, options.closing);
     this.#standard = new StandardServices({
       definitions: () => this.#definitions,
@@ -74,7 +74,7 @@ export class GrpcCalls {
     });
   }
 
-  /** Custom resources have no messages. */
+  /** Excludes custom resources, which have no protobuf messages. */
   get #definitions(): readonly ResourceDefinition[] {
     return this.#options.api.registry.definitions.filter(({ custom }) => !custom);
   }
@@ -127,7 +127,7 @@ export class GrpcCalls {
   #createMany(method: Method, call: Call): Promise<void> {
     const { api, requests, closing } = this.#options;
     const asking = askingOf(call);
-    // All of them hear of the caller's end.
+    // Every in-flight create listens to this signal.
     setMaxListeners(0, asking.signal);
     const create = (message: Uint8Array) => {
       const warnings = new Set<string>();
@@ -156,7 +156,7 @@ export class GrpcCalls {
           watch: { maxDelayMs: delayMs, encode: changeFrames },
           chunk: (bytes) => call.writeFrames(bytes),
         });
-        // Masters end long watches, so that watchers spread again when one was restarted.
+        // Masters end long watches, so that watchers rebalance after a master restarts.
         throw new ApiError('ServiceUnavailable', 'the watch has ended: resume from the last resource_version');
       }
       case 'log':
@@ -181,13 +181,17 @@ export class GrpcCalls {
     return Buffer.concat(chunks);
   }
 
-  /** Resolves when the answer is taken to its end. @throws ApiError */
+  /**
+   * Resolves when the whole response has been consumed.
+   *
+   * @throws ApiError
+   */
   async #ask(call: Call, rest: RestRequestOptions, reader: AnswerReader, isStream?: boolean): Promise<void> {
     const answer = await this.#answerOf(call, rest, reader, isStream);
     if (answer.isFailure) throw failureOf(answer.failure);
   }
 
-  /** The same, whatever the answer is. */
+  /** Like the method above, but returns a failed response instead of throwing. */
   async #answerOf(call: Call, rest: RestRequestOptions, reader: AnswerReader, isStream = false): Promise<RestAnswer> {
     const answer = new RestAnswer(reader);
     const response = isStream ? new StreamedAnswer(answer) : answer;

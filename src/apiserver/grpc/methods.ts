@@ -1,4 +1,4 @@
-/** The calls that each kind has, and what of REST they stand for. The `.proto` files are made from this table. */
+/** The gRPC methods of each kind and their REST equivalents. The `.proto` files are generated from this table. */
 import { hasProtobufForm } from '../../api/codec/protobuf/messages.ts';
 import type { ResourceDefinition } from '../../api/definition.ts';
 import { messageOf, pluralOf, serviceOf } from '../../api/grpc-names.ts';
@@ -8,37 +8,37 @@ export type Verb =
   | 'list'
   | 'watch'
   | 'create'
-  /** Objects as they come; each is answered. */
+  /** A stream of objects, with one response for each. */
   | 'create-many'
   | 'update'
   | 'patch'
   | 'apply'
   | 'delete'
-  /** Something is done with the object, such as an eviction. */
+  /** An action on the object, such as an eviction. */
   | 'act'
   | 'log'
-  /** A command: both sides go on sending. */
+  /** Exec or attach, streaming in both directions. */
   | 'process'
   /** A connection to a port. */
   | 'port';
 
 export interface Method {
-  /** `/SERVICE/NAME`, as calls name it. */
+  /** The gRPC path, `/SERVICE/NAME`. */
   readonly path: string;
   readonly service: string;
   readonly name: string;
   readonly verb: Verb;
   readonly definition: ResourceDefinition;
   readonly subresource?: string | undefined;
-  /** Definition of the object that is sent; absent: `request` is. */
+  /** The schema of the object that the client sends. If absent, the client sends `request`. */
   readonly sends?: string | undefined;
-  /** Of `trimast.call.v1`. */
+  /** The name of a request message in `trimast.call.v1`. */
   readonly request?: string | undefined;
-  /** Name of the message that comes back. */
+  /** The name of the response message. */
   readonly response: string;
-  /** It comes again and again. */
+  /** Whether the server streams responses. */
   readonly streams: boolean;
-  /** What is sent does, too. */
+  /** Whether the client streams requests. */
   readonly takesMany: boolean;
   readonly says: string;
 }

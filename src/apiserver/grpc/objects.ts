@@ -1,4 +1,7 @@
-/** Kubernetes' protobuf bodies and gRPC's messages: the same objects, the former in an envelope that names their kind. */
+/**
+ * Converts between gRPC messages and Kubernetes' protobuf bodies, which wrap the same message in an envelope that names
+ * its kind.
+ */
 import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import { varintBytes } from '../../lib/lean-grpc/index.ts';
 
@@ -22,7 +25,7 @@ export function inEnvelope(apiVersion: string, kind: string, object: Uint8Array)
   return envelope;
 }
 
-/** By kind: what stands before the length of an object. */
+/** Caches, per kind, the envelope bytes that precede the object's length. */
 const heads = new Map<string, Buffer>();
 
 function headOf(apiVersion: string, kind: string): Buffer {
@@ -42,13 +45,17 @@ export function withoutEnvelope(body: Uint8Array): Uint8Array {
   return fieldOf(body.subarray(magic.length), 2);
 }
 
-/** From the metadata, which is the first field of every kind. @throws Error for what is no message */
+/**
+ * Reads the name from the metadata, which is field 1 of every kind.
+ *
+ * @throws Error if the message is malformed
+ */
 export function nameOf(object: Uint8Array): ObjectName {
   const metadata = fieldOf(object, 1);
   return { name: textOf(metadata, 1), namespace: textOf(metadata, 3) };
 }
 
-/** Of a list: where the next page begins; empty after the last one. */
+/** Returns a list's continue token, which is empty on the last page. */
 export function continueOf(list: Uint8Array): string {
   return textOf(fieldOf(list, 1), 3);
 }
@@ -61,7 +68,7 @@ function textOf(bytes: Uint8Array, number: number): string {
   return Buffer.from(fieldOf(bytes, number)).toString('utf8');
 }
 
-/** The last one with this number, as it stands there. */
+/** Returns the raw bytes of the last field with this number. */
 function fieldOf(bytes: Uint8Array, number: number): Uint8Array {
   const reader = new BinaryReader(bytes);
   let found: Uint8Array = nothing;

@@ -1,6 +1,6 @@
 /**
- * Calls about one object, as services make them most: they take the way of a REST request, without being written as one and read again. Rights, seats,
- * audit log and metrics see the same.
+ * A fast path for get, create and update of a single object, the most common calls. It follows the REST path without
+ * serializing an HTTP request. Authorization, fairness, auditing and metrics are the same.
  */
 import type { Http2ServerRequest } from 'node:http2';
 import { fromBinary } from '@bufbuild/protobuf';
@@ -26,9 +26,9 @@ const verbs = new Set(['get', 'create', 'update']);
 export const isOfOneObject = ({ verb, subresource }: Method): boolean =>
   verbs.has(verb) && subresources.has(subresource);
 
-/** What is the same for all objects of a call. */
+/** The request data that all objects of a call share. */
 export interface Asking {
-  /** Its headers and connection say who asks. */
+  /** Its headers and connection identify the caller. */
   readonly request: Http2ServerRequest;
   readonly signal: AbortSignal;
   readonly options: WriteRequestOptions;
@@ -40,7 +40,11 @@ export function askingOf({ request, signal, headers }: Call): Asking {
   return { request, signal, options: { dryRun, fieldManager: headers['field-manager'], userAgent } };
 }
 
-/** Resolves to what `answerOf` makes of the object. @throws ApiError */
+/**
+ * Runs the call, and resolves to the result of `answerOf` for the object.
+ *
+ * @throws ApiError
+ */
 export async function carryOutOne(
   api: ResourceApi,
   requests: Pick<RequestHandler, 'perform'>,

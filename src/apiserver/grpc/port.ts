@@ -1,4 +1,4 @@
-/** Connections to ports of pods: carried to the API's own port-forward, in the protocol that kubectl speaks there (SPDY/3.1). */
+/** Bridges gRPC port forwarding to the REST API's port-forward, using kubectl's protocol (SPDY/3.1). */
 import { duplexPair } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { fromBinary } from '@bufbuild/protobuf';
@@ -16,7 +16,11 @@ const maxPort = 65_535;
 const protocol = 'portforward.k8s.io';
 const broken = 'the connection to the pod broke';
 
-/** Resolves when the port has said all, or the caller is gone. @throws ApiError */
+/**
+ * Resolves when the pod has closed the connection, or the client has disconnected.
+ *
+ * @throws ApiError
+ */
 export async function forwardPort(method: Method, call: Call, upgrade: Upgrade): Promise<void> {
   const inputs = messagesOf(call.body);
   const first = await inputs.next();
@@ -30,11 +34,11 @@ export async function forwardPort(method: Method, call: Call, upgrade: Upgrade):
     const headers = { port: String(start.value.port), requestid: '0' };
     const errors = session.openStream({ ...headers, streamtype: 'error' });
     const data = session.openStream({ ...headers, streamtype: 'data' });
-    // Whoever reads them is told; but the caller may go on sending when nobody reads any more.
+    // Readers see errors themselves. This handler covers writes that fail after reading has finished.
     for (const stream of [errors, data]) stream.on('error', () => undefined);
     errors.end();
     const said = text(errors).catch(() => '');
-    // What the caller still sends when the port has said all is of no use.
+    // Input that arrives after the pod has closed the connection is discarded.
     giveInput(inputs, data).catch(() => data.destroy());
     const lost = await giveOutput(data, call);
     const failure = (await said).trim();
@@ -45,7 +49,7 @@ export async function forwardPort(method: Method, call: Call, upgrade: Upgrade):
   }
 }
 
-/** @throws ApiError as the API says it */
+/** @throws ApiError from the REST API */
 async function connect(
   { definition, subresource }: Method,
   { namespace, name, port }: PortStart,
@@ -61,7 +65,7 @@ async function connect(
     throw new ApiError('ServiceUnavailable', broken);
   });
   const { rest } = await Promise.race([readHead(near), refused]);
-  // From now on, the streams tell that it is over.
+  // From here on, the streams report the end of the connection.
   refused.catch(() => undefined);
   if (rest.length > 0) near.unshift(rest);
   return new SpdySession(near, { role: 'client' });
@@ -76,7 +80,7 @@ async function giveInput(inputs: AsyncIterable<Buffer>, data: SpdyStream): Promi
   data.end();
 }
 
-/** True: it broke off. */
+/** Returns true if the stream failed. */
 async function giveOutput(data: SpdyStream, call: Call): Promise<boolean> {
   try {
     for await (const bytes of data.iterator({ destroyOnReturn: false })) await call.write(message(1, bytes as Buffer));

@@ -1,6 +1,6 @@
 /**
- * Commands in containers: what comes and goes on a call is carried to the API's own exec and attach, as a WebSocket within this process
- * (`v5.channel.k8s.io`: the first byte of a message names its channel).
+ * Bridges gRPC exec and attach to the REST API through an in-process WebSocket. In `v5.channel.k8s.io`, the first byte
+ * of each message names its channel.
  */
 import { duplexPair } from 'node:stream';
 import { fromBinary, toBinary } from '@bufbuild/protobuf';
@@ -20,11 +20,15 @@ import { askForUpgrade, readHead, type Upgrade } from './upgraded.ts';
 
 const channels = { stdin: 0, stdout: 1, stderr: 2, error: 3, resize: 4, close: 255 } as const;
 const protocol = 'v5.channel.k8s.io';
-/** Waiting for the container to read; then the caller waits, too. */
+/** The limit on input that the container has not read yet. Beyond it, reading from the client pauses. */
 const maxBufferedBytes = 1024 * 1024;
 const drainPollMs = 20;
 
-/** Resolves when the command has ended, or the caller is gone. @throws ApiError */
+/**
+ * Resolves when the command has exited, or the client has disconnected.
+ *
+ * @throws ApiError
+ */
 export async function runProcess(method: Method, call: Call, upgrade: Upgrade): Promise<void> {
   const inputs = messagesOf(call.body);
   const first = await inputs.next();
@@ -35,7 +39,7 @@ export async function runProcess(method: Method, call: Call, upgrade: Upgrade): 
   const close = () => socket.terminate();
   call.onOver(close);
   const output = takeOutput(socket, call);
-  // What the caller still sends when the command has ended is of no use.
+  // Input that arrives after the command has exited is discarded.
   giveInput(inputs, socket).catch(() => socket.terminate());
   const outcome = await output;
   call.offOver(close);
@@ -52,13 +56,13 @@ function urlOf({ definition, subresource }: Method, start: ProcessStart): string
   const query = new URLSearchParams({ stdout: 'true' });
   if (start.container) query.set('container', start.container);
   if (start.stdin) query.set('stdin', 'true');
-  // A terminal has one output.
+  // A terminal has no separate stderr.
   query.set(start.tty ? 'tty' : 'stderr', 'true');
   for (const argument of start.command) query.append('command', argument);
   return `${resourcePath(definition, start.namespace, start.name, subresource)}?${query}`;
 }
 
-/** @throws ApiError as the API says it */
+/** @throws ApiError from the REST API */
 function connect(call: Call, url: string, upgrade: Upgrade): Promise<WebSocket> {
   const [near, far] = duplexPair();
   return new Promise((resolve, reject) => {
@@ -69,7 +73,7 @@ function connect(call: Call, url: string, upgrade: Upgrade): Promise<WebSocket> 
     socket.once('open', () => resolve(socket));
     socket.on('error', (error) => reject(new ApiError('ServiceUnavailable', error.message)));
     const ask = async (): Promise<void> => {
-      // What the WebSocket asks for; the API gets a request of ours instead.
+      // Reads the WebSocket client's handshake, and passes the API an equivalent request with the caller's identity.
       const { text, rest } = await readHead(far);
       const headers = {
         upgrade: 'websocket',
@@ -115,7 +119,7 @@ async function giveInput(inputs: AsyncIterable<Buffer>, socket: WebSocket): Prom
   if (socket.readyState === WebSocket.OPEN) send(channels.close, Buffer.from([channels.stdin]));
 }
 
-/** @throws ApiError when there was no command that ended */
+/** @throws ApiError if the Status reports a failure other than an exit code */
 function exitCodeOf(outcome: Status): number {
   if (outcome.status === 'Success') return 0;
   const exit = outcome.details?.causes?.find(({ reason }) => reason === 'ExitCode');

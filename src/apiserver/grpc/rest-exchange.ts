@@ -1,6 +1,7 @@
 /**
- * A request to the REST API that stands for a call, and its answer. To the API server they look like those of a client, so that rights, fairness,
- * audit log and metrics are the same; but they are no streams of Node.js, which would cost more than much of the request.
+ * The in-process REST request and response for a gRPC call. The API server handles them like a client's, so
+ * authorization, fairness, auditing and metrics are the same. They are not Node.js streams, whose overhead would be a
+ * large part of the request's cost.
  */
 import { EventEmitter } from 'node:events';
 import type { IncomingHttpHeaders, OutgoingHttpHeader } from 'node:http';
@@ -11,7 +12,7 @@ import type { OwnWatch } from '../http/encode.ts';
 
 export interface RestRequestOptions {
   readonly method: string;
-  /** With the query. */
+  /** The path and query. */
   readonly url: string;
   readonly accept: string;
   readonly body?: Uint8Array | undefined;
@@ -20,7 +21,7 @@ export interface RestRequestOptions {
 
 const nothing = Buffer.alloc(0);
 
-/** Of the call, they are about its own form. */
+/** Headers that describe the gRPC transport and are not forwarded. */
 const notPassedOn = /^(:|te$|accept|content-|grpc-)/;
 
 export class RestRequest {
@@ -29,7 +30,7 @@ export class RestRequest {
   readonly headers: IncomingHttpHeaders = {};
   readonly rawHeaders: string[];
   readonly socket: Http2ServerRequest['socket'];
-  /** Tells whose connection it is. */
+  /** Identifies the caller's connection. */
   readonly stream: Http2ServerRequest['stream'];
   readonly httpVersionMajor = 2;
   readonly httpVersion = '2.0';
@@ -47,35 +48,38 @@ export class RestRequest {
     this.#body = body;
   }
 
-  /** Its body, as a stream gives it. */
+  /** Yields the body, as a stream would. */
   *[Symbol.iterator](): Generator<Uint8Array> {
     if (this.#body) yield this.#body;
   }
 
-  /** Nothing is left behind in a connection. */
+  /** Does nothing, because there is no unread data to drain. */
   resume(): this {
     return this;
   }
 }
 
 export interface AnswerReader {
-  /** Absent: events come as REST has them in protobuf. */
+  /** A custom encoding for watch events. If absent, events use REST's protobuf encoding. */
   readonly watch?: OwnWatch;
-  /** The answer is a stream that stands, though nothing may have come yet. */
+  /** Called when a streaming response has started, possibly before any data. */
   begun?(): void;
-  /** Of an answer that is no failure. Called for the next chunk once this one is taken. */
+  /** Receives the body of a successful response. The next chunk follows once the returned promise resolves. */
   chunk(bytes: Buffer): void | Promise<void>;
 }
 
-/** As far as the API server uses a response. `close` is its last event; whoever writes waits for `drain` when `write` says so. */
+/**
+ * The subset of a response that the API server uses. `close` is its last event. A writer must wait for `drain` if
+ * `write` returns false.
+ */
 export class RestAnswer extends EventEmitter {
   statusCode = 200;
   headersSent = false;
   writableEnded = false;
   destroyed = false;
-  /** That of the reader, but that an event which tells a failure ends the answer. */
+  /** The reader's watch encoding, wrapped so that an ERROR event ends the response. */
   readonly ownWatch: OwnWatch | undefined;
-  /** What the reader failed with, or that the answer broke off. */
+  /** The reader's error, or the reason why the response was interrupted. */
   error: unknown;
   readonly #headers = new Map<string, OutgoingHttpHeader>();
   readonly #reader: AnswerReader;
@@ -102,7 +106,7 @@ export class RestAnswer extends EventEmitter {
     return this.statusCode >= 400;
   }
 
-  /** What is no success is kept whole: it is a Status. */
+  /** The buffered body of a failed response, which is a Status. */
   get failure(): Buffer {
     return Buffer.concat(this.#failure);
   }
@@ -183,7 +187,7 @@ export class RestAnswer extends EventEmitter {
   }
 }
 
-/** For whom it has to be a stream of Node.js. It has the same head. */
+/** Wraps a RestAnswer for code that needs a real Node.js stream. The status and headers are shared. */
 export class StreamedAnswer extends Writable {
   readonly #answer: RestAnswer;
 

@@ -1,4 +1,4 @@
-/** What a call is in REST: method, path, query and body. */
+/** Translates a gRPC call into a REST method, path, query and body. */
 import { fromBinary } from '@bufbuild/protobuf';
 import { decodeProtobuf } from '../../api/codec/protobuf/decode.ts';
 import { asksForDryRun, headerSwitch } from '../../api/header-switch.ts';
@@ -38,7 +38,7 @@ const propagationPolicies: Readonly<Partial<Record<PropagationPolicy, string>>> 
   [PropagationPolicy.ORPHAN]: 'Orphan',
 };
 
-/** Options of a write, which are headers of a call. */
+/** The options of a write, which gRPC calls send as headers. */
 export type WriteHeaders = {
   readonly 'field-manager'?: string | undefined;
   readonly 'dry-run'?: string | undefined;
@@ -46,7 +46,11 @@ export type WriteHeaders = {
   readonly 'zero-fields'?: string | undefined;
 };
 
-/** Refuses headers that a call would otherwise ignore at the caller's cost. @throws ApiError BadRequest */
+/**
+ * Rejects headers that the method does not support, because ignoring them could harm the caller.
+ *
+ * @throws ApiError BadRequest
+ */
 export function checkHeaders({ verb, name }: Method, headers: WriteHeaders): void {
   if (verb === 'get' || verb === 'list' || verb === 'watch' || verb === 'log') return;
   headerSwitch('force', headers.force);
@@ -56,7 +60,11 @@ export function checkHeaders({ verb, name }: Method, headers: WriteHeaders): voi
     throw new ApiError('BadRequest', `zero-fields: not supported by ${name}, only by Apply calls`);
 }
 
-/** `page`: of a list, where it begins. @throws ApiError BadRequest */
+/**
+ * `page` is the continue token of a list.
+ *
+ * @throws ApiError BadRequest
+ */
 export function restForm(
   method: Method,
   request: Uint8Array,
@@ -81,7 +89,7 @@ export function restForm(
     case 'list': {
       const { namespace, pageSize, ...selection } = fromBinary(ListRequestSchema, request);
       const limit = pageSize > 0 ? Math.min(pageSize, maxPageSize) : maxPageSize;
-      // A page that goes on knows its revision.
+      // A continue token already contains the revision.
       const resourceVersion = page ? '' : selection.resourceVersion;
       return at('GET', { namespace }, listQuery({ ...selection, resourceVersion, limit, continue: page }));
     }
@@ -152,7 +160,7 @@ export function restForm(
   }
 }
 
-/** Without one the path would be that of all objects. */
+/** Requires a name, because the path would otherwise address the whole collection. */
 export function named<T extends { readonly name: string }>(key: T): T {
   if (key.name === '') throw new ApiError('BadRequest', 'name: Required value');
   return key;
@@ -172,7 +180,7 @@ export function bodyOf({ definition, sends = definition.schema }: Method, object
   return { body: inEnvelope(apiVersion, kind, object), contentType: protobufType };
 }
 
-/** Of the few kinds that are sent to others: their groups have no domain. */
+/** Works only for subresource bodies such as Scale and Eviction, whose groups have no domain. */
 function apiVersionOfSchema(schema: string): string {
   const [, version = '', group = ''] = schema.split('.').reverse();
   return group === 'core' ? version : `${group}/${version}`;

@@ -1,6 +1,6 @@
 /**
- * The roles and bindings that every cluster starts with, and how they are kept: what is missing is added again whenever a master begins
- * to lead, unless an object says `rbac.authorization.kubernetes.io/autoupdate: "false"` (Kubernetes, "Auto-reconciliation").
+ * The default roles and bindings of every cluster. Each new leader restores missing objects, rules and subjects, except
+ * in objects annotated with `rbac.authorization.kubernetes.io/autoupdate: "false"` (Kubernetes, "Auto-reconciliation").
  */
 import { readFileSync } from 'node:fs';
 import type {
@@ -65,7 +65,7 @@ export function policyObject(entry: DefaultPolicyObject): PolicyObject {
   };
 }
 
-/** What to do so that `current` gives at least what `wanted` gives. Pure. */
+/** The change that makes `current` grant at least what `wanted` grants. */
 export type PolicyStep =
   | { readonly type: 'create' | 'update'; readonly object: PolicyObject }
   /** A binding's role cannot be changed. */

@@ -1,6 +1,7 @@
 /**
- * Nobody gives away what they do not have: who writes a role must hold all its rules (or the verb `escalate` on it), who writes a
- * binding must hold all rules of the role (or the verb `bind` on it). Kubernetes, "Privilege escalation prevention and bootstrapping".
+ * Prevents privilege escalation. The author of a role must hold all its rules, or the verb `escalate` on it. The author
+ * of a binding must hold all rules of the role, or the verb `bind` on it (Kubernetes, "Privilege escalation prevention
+ * and bootstrapping").
  */
 import type { ClusterRole, Role, RoleBinding } from '../../../api/generated/types/rbac-v1.ts';
 import type { KubernetesObject } from '../../../api/types.ts';
@@ -16,7 +17,7 @@ const fullAuthority: readonly PolicyRule[] = [
   { verbs: ['*'], nonResourceURLs: ['*'] },
 ];
 
-/** Most missing rules that a refusal lists. */
+/** The maximum number of missing rules that an error lists. */
 const maxListed = 20;
 
 export function escalationCheck(policy: RbacPolicy, authorizer: SyncAuthorizer): AdmissionPlugin {
@@ -69,7 +70,7 @@ function refuseUncovered(policy: RbacPolicy, request: AdmissionRequest, wanted: 
   );
 }
 
-/** As `{APIGroups:[""], Resources:["pods"], Verbs:["get"]}`, the form that kubectl's users know. */
+/** Formats a rule as Kubernetes does: `{APIGroups:[""], Resources:["pods"], Verbs:["get"]}`. */
 function describe({ apiGroups, resources, resourceNames, nonResourceURLs, verbs }: PolicyRule): string {
   const parts: [string, readonly string[] | undefined][] = [
     ['APIGroups', apiGroups],
@@ -98,7 +99,7 @@ function may(
   }).allowed;
 }
 
-/** What the garbage collector does: owners and finalizers only. */
+/** Whether the update changes only owner references and finalizers, as the garbage collector does. */
 function onlyCleanUp({ operation, object, oldObject }: AdmissionRequest): boolean {
   if (operation !== 'UPDATE' || !object || !oldObject) return false;
   const rest = ({ metadata, ...others }: KubernetesObject) => {

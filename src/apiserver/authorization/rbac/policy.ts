@@ -1,6 +1,6 @@
 /**
- * Roles and bindings as they stand in the store, indexed by subject. Follows the store event by event: as fresh as this replica's
- * memory, and a request looks only at the bindings of its own user and groups.
+ * An index of the stored roles and bindings by subject. A watch keeps it as current as this replica. A request examines
+ * only the bindings of its user and groups.
  */
 import type {
   ClusterRole,
@@ -29,20 +29,20 @@ export const rbacResources = {
 } as const;
 
 interface Binding {
-  /** Undefined: counts everywhere. */
+  /** Undefined for a ClusterRoleBinding. */
   readonly namespace: string | undefined;
   readonly roleRef: RoleRef;
   readonly subjects: readonly string[];
 }
 
-/** What one binding gives: the rules, or the word on why it gives none. */
+/** The rules that one binding grants, or a message saying that its role is missing. */
 export type Grant = { readonly rules: readonly PolicyRule[]; readonly by: () => string } | { readonly missing: string };
 
 export class RbacPolicy {
   readonly #store: Pick<Store, 'range' | 'watch' | 'revision'>;
   readonly #rules = new Map<string, readonly PolicyRule[]>();
   readonly #bindings = new Map<string, Binding>();
-  /** `<namespace or nothing>|<subject>` -> store keys of bindings. */
+  /** Maps `<namespace or empty>|<subject>` to the store keys of bindings. */
   readonly #bySubject = new Map<string, Set<string>>();
   #watches: Watch[] = [];
 
@@ -51,7 +51,7 @@ export class RbacPolicy {
     this.#load();
   }
 
-  /** What the user's bindings give: cluster-wide ones, and those of `namespace` if one is named. */
+  /** Yields the grants of the user's cluster-wide bindings, and of the bindings in `namespace` if it is given. */
   *grants(user: UserInfo, namespace: string | undefined): Generator<Grant> {
     const keys = subjectKeys(user);
     for (const scope of namespace ? ['', namespace] : ['']) {
@@ -66,7 +66,7 @@ export class RbacPolicy {
     return [...this.grants(user, namespace)].flatMap((grant) => ('rules' in grant ? grant.rules : []));
   }
 
-  /** Those in which somebody has bound a role to the user or a group of theirs. */
+  /** Returns the namespaces that have a RoleBinding for the user or one of the user's groups. */
   namespacesOf(user: UserInfo): string[] {
     const keys = new Set(subjectKeys(user));
     const scopes = [...this.#bySubject.keys()].flatMap((slot) => {
@@ -76,7 +76,7 @@ export class RbacPolicy {
     return [...new Set(scopes)].sort();
   }
 
-  /** What a binding to `roleRef` would give. */
+  /** Returns the rules that a binding to `roleRef` would grant. */
   rulesOf(roleRef: RoleRef, namespace: string | undefined): readonly PolicyRule[] | undefined {
     if (roleRef.kind === 'ClusterRole')
       return this.#rules.get(objectKey(rbacResources.clusterRoles, undefined, roleRef.name));
@@ -102,7 +102,7 @@ export class RbacPolicy {
         onEvents: (events) => {
           for (const event of events) this.#apply(event);
         },
-        // The state was replaced by a snapshot: what it says now counts.
+        // A snapshot replaced the state, so rebuild the index.
         onClose: () => queueMicrotask(() => this.#load()),
       });
     });
@@ -158,7 +158,7 @@ function subjectKeyOf(subject: Subject, bindingNamespace: string | undefined): s
   }
 }
 
-/** A binding in upstream's words. */
+/** Describes a binding in Kubernetes' wording. */
 function described(key: string, roleRef: RoleRef, namespace: string | undefined, subject: string): string {
   const name = key.slice(key.lastIndexOf('/') + 1);
   const binding = namespace === undefined ? `ClusterRoleBinding "${name}"` : `RoleBinding "${name}/${namespace}"`;

@@ -1,4 +1,4 @@
-/** Allows what a role that is bound to the caller allows. */
+/** Allows a request if a role bound to the caller allows it. */
 import type { Attributes, Authorizer, Decision } from '../../types.ts';
 import type { RbacPolicy } from './policy.ts';
 import { ruleAllows } from './rules.ts';

@@ -125,7 +125,7 @@ test('coverage of rules: what is not held is named piece by piece', () => {
   expect(uncovered([readPods], [{ verbs: ['get', 'watch'], apiGroups: [''], resources: ['pods'] }])).toEqual([
     { verbs: ['watch'], apiGroups: [''], resources: ['pods'] },
   ]);
-  // A rule for some names does not cover one for all, nor two rules a star.
+  // A rule for some names does not cover a rule for all names, and a list of verbs does not cover `*`.
   const some: PolicyRule = { ...readPods, resourceNames: ['a', 'b'] };
   expect(uncovered([some], [readPods])).toHaveLength(4);
   expect(uncovered([readPods], [some])).toEqual([]);

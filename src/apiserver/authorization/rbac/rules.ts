@@ -1,4 +1,7 @@
-/** What a rule of RBAC allows, and whether a set of rules covers another. Pure (Kubernetes, "Using RBAC Authorization"). */
+/**
+ * Decides whether an RBAC rule allows a request, and whether one set of rules covers another. Pure (Kubernetes, "Using
+ * RBAC Authorization").
+ */
 import type { PolicyRule } from '../../../api/generated/types/rbac-v1.ts';
 import type { Attributes, UserInfo } from '../../types.ts';
 
@@ -38,12 +41,12 @@ function urlMatches(patterns: readonly string[], path: string): boolean {
   );
 }
 
-/** The rules of `wanted` that `owned` does not cover, split up so that each names one thing. */
+/** Returns the rules of `wanted` that `owned` does not cover, split into single permissions. */
 export function uncovered(owned: readonly PolicyRule[], wanted: readonly PolicyRule[]): PolicyRule[] {
   return wanted.flatMap(breakDown).filter((one) => !owned.some((rule) => covers(rule, one)));
 }
 
-/** One verb, one group, one resource, one name (or one URL) each. */
+/** Splits a rule into rules that each have one verb, group, resource and name, or one verb and URL. */
 function breakDown(rule: PolicyRule): PolicyRule[] {
   const parts: PolicyRule[] = [];
   for (const verb of rule.verbs) {
@@ -70,7 +73,7 @@ function covers(rule: PolicyRule, part: PolicyRule): boolean {
   return part.resourceNames !== undefined && rule.resourceNames.includes(part.resourceNames[0]!);
 }
 
-/** Who a binding is for, as it is looked up. */
+/** Returns the index keys for the user and the user's groups. */
 export function subjectKeys(user: UserInfo): string[] {
   return [`user:${user.name}`, ...user.groups.map((group) => `group:${group}`)];
 }

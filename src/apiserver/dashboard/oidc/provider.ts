@@ -11,16 +11,16 @@ import type { OidcConfig } from '../../authentication/oidc.ts';
 
 const timeoutMs = 10_000;
 const maxAnswerBytes = 1024 * 1024;
-/** The provider's description is read again after this time. */
+/** The provider's discovery document is fetched again after this time. */
 const freshMs = 10 * 60_000;
-/** Asked for where the provider has them: names for the claims, and a refresh token. */
+/** Requested if the provider supports them. They provide the name and group claims, and a refresh token. */
 const wantedScopes = ['profile', 'email', 'groups', 'offline_access'];
 
 type Fetch = (url: string, request: oauth.CustomFetchOptions<string, URLSearchParams | undefined>) => Promise<Response>;
 
 export interface GivenTokens {
   readonly idToken: string;
-  /** Absent: the provider gives none, or the one before goes on. */
+  /** Absent if the provider issues none, or the previous one stays valid. */
   readonly refreshToken: string | undefined;
 }
 
@@ -41,7 +41,11 @@ export class Provider {
     this.#clock = clock;
   }
 
-  /** Where the browser goes. `request`: what is asked for, beside client and scopes. @throws ApiError */
+  /**
+   * Returns the authorization URL for the browser. `request` holds the parameters other than client and scopes.
+   *
+   * @throws ApiError
+   */
   async signInAddress(request: Readonly<Record<string, string>>): Promise<string> {
     const { authorization_endpoint: endpoint = '', scopes_supported: supported = [] } = await this.#describe();
     const scope = ['openid', ...wantedScopes.filter((one) => supported.includes(one))].join(' ');
@@ -51,7 +55,7 @@ export class Provider {
     return address.href;
   }
 
-  /** @throws ApiError Unauthorized with the provider's words */
+  /** @throws ApiError Unauthorized with the provider's error message */
   async tokensFor({ grant_type: grantType = '', ...grant }: Readonly<Record<string, string>>): Promise<GivenTokens> {
     const server = await this.#describe();
     const client = { client_id: this.clientId };

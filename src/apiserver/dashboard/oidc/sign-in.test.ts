@@ -35,7 +35,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-/** A browser with its cookies, at the address that the provider sends users back to. */
+/** Simulates a browser with a cookie jar at the provider's redirect address. */
 function browser(host = 'localhost:6443') {
   const jar = new Map<string, string>();
   const ask = async (method: string, path: string, body?: object) => {

@@ -1,9 +1,9 @@
 /**
- * Signing in to the dashboard at an OpenID Connect provider: code flow with PKCE, and the refresh token for what comes after. Any master can begin it, end
- * it and renew: what has to be remembered is in sealed cookies.
+ * Dashboard sign-in through an OpenID Connect provider: the authorization code flow with PKCE, and a refresh token for
+ * renewal. All state is in sealed cookies, so any master can begin, finish or renew a sign-in.
  *
- * The provider sends the browser back to `/ui/signed-in`, which is the dashboard's page like any other. The page hands code and state over itself, with a
- * request that only it can make; a request from the provider's page would come without cookies.
+ * The provider redirects the browser to `/ui/signed-in`, which serves the dashboard's page. The page then submits the
+ * code and state itself, because a request from the provider's page would carry no cookies.
  */
 
 import { randomUUID } from 'node:crypto';
@@ -24,13 +24,13 @@ import type { TakenCookies } from '../sealed-cookies.ts';
 import { type Sessions, sessionMs } from '../sessions.ts';
 import { type GivenTokens, Provider } from './provider.ts';
 
-/** For a user who looks for a password. */
+/** Long enough for a user to look up a password. */
 const signInMs = 10 * 60_000;
-/** Of the life of an ID token: then there is time to try again. */
+/** The fraction of an ID token's lifetime after which it is renewed. The rest leaves time for retries. */
 const renewalShare = 3 / 4;
 const returnPath = '/ui/signed-in';
 
-/** While the browser is at the provider. */
+/** The state of a sign-in while the browser is at the provider. */
 interface Begun {
   readonly endsMs: number;
   readonly issuer: string;
@@ -47,7 +47,7 @@ interface Renewal extends Ticket {
 }
 
 export interface OidcSignInOptions {
-  /** Those without `dashboard` are left out. */
+  /** Issuers without `dashboard` are ignored. */
   readonly issuers: readonly OidcConfig[];
   readonly sessions: Sessions;
   readonly authenticator: Pick<Authenticator, 'authenticateToken'>;
@@ -71,7 +71,11 @@ export class OidcSignIn {
     return [...this.#providers.keys()];
   }
 
-  /** `host`: at which the browser sees this master. @throws ApiError */
+  /**
+   * `host` is the address at which the browser reaches this master.
+   *
+   * @throws ApiError
+   */
   async begin(issuer: unknown, host: string | undefined): Promise<{ location: string; cookie: string }> {
     const provider = this.#provider(issuer);
     const address = `https://${host}`;
@@ -93,7 +97,11 @@ export class OidcSignIn {
     return { location, cookie: this.#options.sessions.cookies.set('sign-in', begun, signInMs) };
   }
 
-  /** Headers `Set-Cookie` of the new session. @throws ApiError */
+  /**
+   * Returns the `Set-Cookie` headers of the new session.
+   *
+   * @throws ApiError
+   */
   async finish(taken: TakenCookies, { code, state }: { code: string; state: string }): Promise<string[]> {
     const begun = taken('sign-in') as Begun | undefined;
     if (!begun || begun.endsMs <= this.#options.clock.nowMs() || begun.state !== state)
@@ -109,7 +117,11 @@ export class OidcSignIn {
     return [...session, this.#options.sessions.cookies.clear('sign-in')];
   }
 
-  /** The same for a session whose token ends soon, or has ended. @throws ApiError */
+  /**
+   * Renews a session whose token is about to expire or has expired, and returns the `Set-Cookie` headers.
+   *
+   * @throws ApiError
+   */
   async renew(taken: TakenCookies): Promise<string[]> {
     const { sessions, clock } = this.#options;
     const renewal = taken('renewal') as Renewal | undefined;
@@ -125,13 +137,13 @@ export class OidcSignIn {
     );
   }
 
-  /** Nobody renews with it any more, here or at the provider. Resolves to the header that makes the browser forget it. */
+  /** Revokes the refresh token here and at the provider. Resolves to the header that clears its cookie. */
   async end(taken: TakenCookies): Promise<string[]> {
     const { sessions } = this.#options;
     const renewal = taken('renewal') as Renewal | undefined;
     if (!renewal) return [];
     await sessions.endTicket(renewal);
-    // Whoever wants to leave does not wait for the provider, and leaves also while it is away.
+    // Sign-out does not wait for the provider, so that it also works while the provider is down.
     this.#providers
       .get(renewal.issuer)
       ?.revoke(renewal.refreshToken)

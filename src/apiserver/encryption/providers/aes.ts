@@ -6,7 +6,7 @@ const blockBytes = 16;
 const nonceBytes = 12;
 const tagBytes = 16;
 
-/** `k8s:enc:aescbc:v1:NAME:` | IV (16 bytes) | ciphertext, padded as in PKCS #7. Nothing tells whether it was changed. */
+/** `k8s:enc:aescbc:v1:NAME:` | IV (16 bytes) | ciphertext, padded as in PKCS #7. The value is not authenticated. */
 export function aesCbc(name: string, key: Uint8Array): Cipher {
   const algorithm = `aes-${key.length * 8}-cbc`;
   return {
@@ -23,7 +23,7 @@ export function aesCbc(name: string, key: Uint8Array): Cipher {
   };
 }
 
-/** `k8s:enc:aesgcm:v1:NAME:` | nonce (12 bytes) | ciphertext | tag (16 bytes); the key in the store is authenticated. */
+/** `k8s:enc:aesgcm:v1:NAME:` | nonce (12 bytes) | ciphertext | tag (16 bytes). The store key is authenticated too. */
 export function aesGcm(name: string, key: Uint8Array): Cipher {
   const prefix = `k8s:enc:aesgcm:v1:${name}:`;
   return {
@@ -33,7 +33,7 @@ export function aesGcm(name: string, key: Uint8Array): Cipher {
   };
 }
 
-/** Nonce, ciphertext, tag. */
+/** Returns nonce | ciphertext | tag. */
 export function sealGcm(key: Uint8Array, plain: Uint8Array, context: string): Buffer {
   const nonce = randomBytes(nonceBytes);
   const cipher = createCipheriv(gcmOf(key), key, nonce);
@@ -43,7 +43,7 @@ export function sealGcm(key: Uint8Array, plain: Uint8Array, context: string): Bu
   return Buffer.concat([nonce, content, cipher.getAuthTag()]);
 }
 
-/** @throws Error when it was changed, moved, or closed with another key */
+/** @throws Error if the value was modified, moved to another store key, or encrypted with another key */
 export function openGcm(key: Uint8Array, sealed: Uint8Array, context: string): Buffer {
   if (sealed.length < nonceBytes + tagBytes) throw new Error('it is cut short');
   const decipher = createDecipheriv(gcmOf(key), key, sealed.subarray(0, nonceBytes));

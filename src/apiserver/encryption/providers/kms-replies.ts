@@ -13,7 +13,7 @@ export function statusProblem({ healthz, version, keyId }: StatusResponse): stri
   return sizeProblem('key ID', Buffer.byteLength(keyId), maxKeyIdBytes);
 }
 
-/** `statusKeyId`: the key that the plugin's status has named. */
+/** `statusKeyId` is the key ID from the plugin's status. */
 export function encryptProblem(
   { ciphertext, keyId, annotations }: EncryptResponse,
   statusKeyId: string,

@@ -1,7 +1,7 @@
 /**
- * Kubernetes' provider `kms`, version 2. A plugin beside the master closes the seed from which this master derives the keys of its values, once per start
- * and once per key of the plugin; the closed seed is stored with each value. Values of other masters can be read as soon as the plugin has opened their
- * seed: {@link KmsCipher.learn}.
+ * Kubernetes' `kms` provider, version 2. This master derives each value's key from a seed, which a local plugin
+ * encrypts once per start and per plugin key. The encrypted seed is stored with each value. Values from other masters
+ * become readable once the plugin has decrypted their seed: see {@link KmsCipher.learn}.
  */
 import { createHmac, randomBytes, randomUUID } from 'node:crypto';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
@@ -21,7 +21,10 @@ import { encryptProblem, statusProblem } from './kms-replies.ts';
 
 const infoBytes = 32;
 const seedBytes = 32;
-/** As kube-apiserver: the plugin is asked again after a minute, and without an answer nothing is written any more after three. */
+/**
+ * As in kube-apiserver, the plugin's status is rechecked after one minute, and writes fail after three minutes without
+ * a response.
+ */
 const askAgainMs = 60_000;
 const maxSilenceMs = 3 * 60_000;
 
@@ -38,7 +41,7 @@ export class KmsCipher implements Cipher {
   readonly #provider: KmsProvider;
   readonly #client: GrpcClient<typeof KeyManagementService>;
   readonly #clock: Clock;
-  /** Opened seeds and keys, by what the plugin made of them. */
+  /** Decrypted seeds and keys, keyed by their ciphertext and key ID. */
   readonly #sources = new Map<string, Uint8Array>();
   readonly #asking = new Map<string, Promise<void>>();
   #current: Current | undefined;
@@ -49,7 +52,7 @@ export class KmsCipher implements Cipher {
     this.#provider = provider;
     this.#clock = clock;
     const address = targetOf(provider.endpoint);
-    // There is no TLS over a socket of this machine, and no proxy.
+    // The socket is local, so the client uses neither TLS nor a proxy.
     this.#client = new GrpcClient(KeyManagementService, address, grpc.credentials.createInsecure(), {
       'grpc.enable_http_proxy': 0,
       'grpc.default_authority': 'localhost',
@@ -67,7 +70,7 @@ export class KmsCipher implements Cipher {
       this.#refreshing = undefined;
     });
     if (silentMs >= maxSilenceMs) return this.#refreshing;
-    // The next write says so, if it goes on.
+    // If the failure persists, a later write reports it.
     this.#refreshing.catch(() => undefined);
     return undefined;
   }
@@ -97,7 +100,11 @@ export class KmsCipher implements Cipher {
     return !this.#current || fromBinary(EncryptedObjectSchema, value).keyId === this.#current.sealed.keyId;
   }
 
-  /** Has the plugin open what the value was closed with. Undefined: that is known. @throws Error when the plugin does not */
+  /**
+   * Has the plugin decrypt the value's seed or key. Returns undefined if it is already cached.
+   *
+   * @throws Error if the plugin fails
+   */
   learn(value: Uint8Array): Promise<void> | undefined {
     const object = fromBinary(EncryptedObjectSchema, value);
     const name = nameOf(object);
@@ -116,7 +123,7 @@ export class KmsCipher implements Cipher {
     const { plaintext } = await this.#ask(
       this.#client.unary(KeyManagementService.method.decrypt, request, this.#options()),
     );
-    // It would be remembered, and no later reply could correct it.
+    // An empty result would be cached, and no later response could correct it.
     if (plaintext.length === 0) throw this.#failure('it returned an empty plaintext');
     return plaintext;
   }
@@ -141,7 +148,7 @@ export class KmsCipher implements Cipher {
       annotations: answer.annotations,
       encryptedDekSourceType: EncryptedDekSourceType.HKDF_SHA256_XNONCE_AES_GCM_SEED,
     };
-    // The next start can read what is written only if the plugin gives this seed back.
+    // Verifies the round trip, because after a restart the values are readable only if the plugin returns this seed.
     if (!seed.equals(await this.#decrypt(sealed))) throw this.#failure('it does not decrypt what it has encrypted');
     this.#sources.set(nameOf(sealed), seed);
     this.#current = { seed, sealed, confirmedAtMs };

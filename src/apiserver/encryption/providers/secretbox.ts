@@ -23,12 +23,12 @@ export function secretbox(name: string, key: Uint8Array): Cipher {
   };
 }
 
-/** Tag and ciphertext. */
+/** Returns tag | ciphertext. */
 export function sealBox(key: Uint8Array, nonce: Uint8Array, plain: Uint8Array): Buffer {
   return Buffer.from(xsalsa20poly1305(key, nonce).encrypt(plain));
 }
 
-/** @throws Error when it was changed or closed with another key */
+/** @throws Error if the value was modified or encrypted with another key */
 export function openBox(key: Uint8Array, nonce: Uint8Array, sealed: Uint8Array): Buffer {
   if (nonce.length < nonceBytes || sealed.length < tagBytes) throw new Error('it is cut short');
   try {

@@ -1,4 +1,4 @@
-/** A KMS plugin (version 2) as a small program of tests: its key can be changed, and it can be made to fail. */
+/** A KMS v2 plugin for tests. Its key can be changed, and it can be made to fail. */
 import { createCipheriv, createDecipheriv, createHash, randomBytes } from 'node:crypto';
 import * as grpc from '@grpc/grpc-js';
 import { KeyManagementService } from '../../../gen/kubernetes/kms/v2/kms_pb.ts';
