@@ -12,7 +12,7 @@ import { createTestApi } from './testing/test-api.ts';
 const classes = async ({ client }: Awaited<ReturnType<typeof createTestApi>>) =>
   (await client.list(resources.storageClasses)).items.map(({ metadata }) => metadata?.name);
 
-test('a new cluster has the class "local", and who deletes it is not given it again', async () => {
+test('a new cluster has the StorageClass "local", which is not recreated after deletion', async () => {
   const cluster = await createTestApi({ policy: true });
   expect(await classes(cluster)).toEqual(['local']);
   await cluster.client.delete(resources.storageClasses, { name: 'local' });
@@ -20,7 +20,7 @@ test('a new cluster has the class "local", and who deletes it is not given it ag
   expect(await classes(cluster)).toEqual([]);
 });
 
-test('a cluster that is older gets no class', async () => {
+test('an existing cluster gets no StorageClass', async () => {
   const cluster = await createTestApi();
   await cluster.client.create(resources.namespaces, { metadata: { name: 'kube-system' } });
   await ensureBootstrapObjects(cluster.client);
@@ -35,7 +35,7 @@ const snapshotOf = (source: VolumeSnapshot['spec']['source']): VolumeSnapshot =>
   spec: { source },
 });
 
-test('a new cluster knows snapshots from its first moment, with a class for its own disks', async () => {
+test('a new cluster has the snapshot kinds and a snapshot class for local volumes', async () => {
   const { client } = await createTestApi({ policy: true });
   const { items } = await client.list(snapshotResources.classes);
   expect(items).toMatchObject([{ metadata: { name: 'local' }, driver: 'local.trimast.io', deletionPolicy: 'Delete' }]);
@@ -50,7 +50,7 @@ test('a new cluster knows snapshots from its first moment, with a class for its 
   );
 });
 
-test('an older cluster gets the kinds of snapshots, but not over those that somebody has installed', async () => {
+test('an existing cluster gets the snapshot CRDs, without overwriting those already installed', async () => {
   const { client } = await createTestApi();
   await client.create(resources.namespaces, { metadata: { name: 'kube-system' } });
   const [first, ...others] = snapshotDefinitions;
@@ -65,7 +65,7 @@ test('an older cluster gets the kinds of snapshots, but not over those that some
   );
 });
 
-test('the kind LogPipeline of an earlier version learns new fields, once', async () => {
+test('an outdated LogPipeline CRD is updated, and a current one is left unchanged', async () => {
   const { client } = await createTestApi({ policy: true });
   const name = logPipelineDefinition.metadata!.name!;
   const read = () => client.get<CustomResourceDefinition>(definitions, { name });

@@ -31,7 +31,7 @@ test('a pod on a node stays, marked with its grace period, until its node remove
   await expect(get()).rejects.toSatisfy((error) => isReason(error, 'NotFound'));
 });
 
-test('a grace period under way can be shortened, not prolonged', async () => {
+test('a running grace period can be shortened but not extended', async () => {
   const { client, clock, get } = await boundPod();
   await client.delete(resources.pods, key, { gracePeriodSeconds: 20 });
   clock.advance(5_000);
@@ -52,14 +52,14 @@ test('a second delete changes nothing', async () => {
   expect(store.revision).toBe(before);
 });
 
-test('a pod that no node has is removed at once', async () => {
+test('an unscheduled pod is removed at once', async () => {
   const { client } = await createTestApi();
   await client.create(resources.pods, pod('a'));
   await client.delete(resources.pods, key);
   await expect(client.get(resources.pods, key)).rejects.toSatisfy((error) => isReason(error, 'NotFound'));
 });
 
-test('a namespace terminates, and goes when its spec finalizers are taken through /finalize', async () => {
+test('a namespace stays Terminating until /finalize removes its spec finalizers', async () => {
   const { client } = await createTestApi();
   await client.create(resources.namespaces, namespace('work'));
   await client.delete(resources.namespaces, { name: 'work' });
@@ -71,7 +71,7 @@ test('a namespace terminates, and goes when its spec finalizers are taken throug
   );
 });
 
-test('namespaces that a cluster needs cannot be deleted', async () => {
+test('system namespaces cannot be deleted', async () => {
   const { client } = await createTestApi();
   await expect(client.delete(resources.namespaces, { name: 'default' })).rejects.toThrow('may not be deleted');
 });

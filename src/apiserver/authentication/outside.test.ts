@@ -68,7 +68,7 @@ function token(claims: object, options: { issuer?: string; kid?: string | undefi
     .sign(keys.privateKey);
 }
 
-test('OIDC: a token of the provider names its user and groups; others are not its business', async () => {
+test('OIDC: a token yields its user and groups, and tokens of other issuers are ignored', async () => {
   await provider('/.well-known');
   const config: OidcConfig = {
     issuer: url,
@@ -90,7 +90,7 @@ test('OIDC: a token of the provider names its user and groups; others are not it
   );
 });
 
-test('OIDC: a key that is new at the provider is fetched', async () => {
+test('OIDC: fetches a new key from the provider', async () => {
   await provider('/.well-known');
   const clock = new ManualClock(Date.now());
   const known = oidcTokens({ issuer: url, audiences: ['cluster'], caFile }, clock);
@@ -102,7 +102,7 @@ test('OIDC: a key that is new at the provider is fetched', async () => {
   expect(await known(await token({}), undefined)).toBeDefined();
 });
 
-test('OIDC: while the provider is away, its keys count; they are read again when it is back', async () => {
+test('OIDC: uses cached keys while the provider is down, and refreshes them when it is back', async () => {
   await provider('/.well-known');
   const clock = new ManualClock(Date.now());
   const known = oidcTokens({ issuer: url, audiences: ['cluster'], caFile }, clock);
@@ -117,7 +117,7 @@ test('OIDC: while the provider is away, its keys count; they are read again when
   expect(await known(await later(), undefined)).toBeDefined();
 });
 
-test('OIDC: the provider’s clock may be a little ahead, and a token may leave open which key it is', async () => {
+test('OIDC: tolerates slight clock skew, and a token without a key ID', async () => {
   await provider('/.well-known');
   const second = { ...(await exportJWK((await generateKeyPair('RS256')).publicKey)), alg: 'RS256', use: 'sig' };
   const first = { ...(await exportJWK(keys.publicKey)), alg: 'RS256', use: 'sig' };
@@ -136,7 +136,7 @@ test('OIDC: the provider’s clock may be a little ahead, and a token may leave 
   await expect(known(await token({ nbf: now + 90 }, { kid: undefined }), undefined)).rejects.toThrow('nbf');
 });
 
-test('oidcUser: claims, prefixes and what is required', () => {
+test('oidcUser applies the username claim, prefixes and required claims', () => {
   const config = { issuer: 'https://i', audiences: ['a'] };
   expect(oidcUser({ ...config, usernameClaim: 'email' }, { email: 'a@b' }).name).toBe('a@b');
   expect(oidcUser({ ...config, usernamePrefix: '-' }, { sub: 'x' }).name).toBe('x');
@@ -150,7 +150,7 @@ test('oidcUser: claims, prefixes and what is required', () => {
   expect(() => oidcUser(config, {})).toThrow('no claim sub');
 });
 
-test('a token webhook is asked once, and believed for a while', async () => {
+test("caches the token webhook's response for the configured time", async () => {
   const clock = new ManualClock();
   const known = webhookTokens({ url, caFile, cacheSeconds: 60 }, ['api'], clock);
   answer = (_, { kind, spec }) =>
@@ -171,14 +171,14 @@ test('a token webhook is asked once, and believed for a while', async () => {
   await expect(known('good', undefined)).rejects.toThrow('the token webhook did not answer');
 });
 
-test('a webhook that has a moment’s trouble is asked again', async () => {
+test('retries a webhook after a transient failure', async () => {
   answer = () => ({ status: { authenticated: true, user: { username: 'jane' } } });
   const known = webhookTokens({ url, caFile }, ['api'], systemClock);
   troubles.push('reset', 500, 429);
   expect((await known('good', undefined))?.user.name).toBe('jane');
 });
 
-test('an authorization webhook allows, denies for good, or has no opinion', async () => {
+test('an authorization webhook can allow, deny or have no opinion', async () => {
   const clock = new ManualClock();
   const attributes = {
     user: { name: 'jane', groups: ['dev'] },
@@ -216,6 +216,6 @@ test('an authorization webhook allows, denies for good, or has no opinion', asyn
   expect(await ask({ failurePolicy: 'Deny' })).toEqual({ allowed: false, reason: '' });
 });
 
-test('nothing is asked in plain text', () => {
+test('rejects a webhook URL that is not https', () => {
   expect(() => webhookTokens({ url: 'http://x' }, [], systemClock)).toThrow('"http://x" is no https URL');
 });

@@ -19,7 +19,7 @@ test.each([
 test.each([
   [true, 365 * 24 * 3_600],
   [false, 3_607],
-])("with extendTokens: %s, a pod's token lives %i s", async (extendTokens, seconds) => {
+])("with extendTokens: %s, a pod's token is valid for %i s", async (extendTokens, seconds) => {
   const { api, client } = await createTestApi({ extendTokens });
   await client.create(resources.pods, pod('a'));
   const spec = { expirationSeconds: 3_607, boundObjectRef: { apiVersion: 'v1', kind: 'Pod', name: 'a' } };

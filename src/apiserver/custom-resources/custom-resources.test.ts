@@ -30,7 +30,7 @@ async function serve(api: Awaited<ReturnType<typeof createTestApi>>, definition:
 
 const count = { type: 'integer', minimum: 1, default: 2 } as const;
 
-it('a kind is served from the moment its definition is established, and not after', async () => {
+it('a kind is served only while its CRD is established', async () => {
   const api = await createTestApi();
   const { client } = api;
   await client.create(customResourceDefinitions, definitionOf(specOf({ count })) as never);
@@ -53,7 +53,7 @@ it('a kind is served from the moment its definition is established, and not afte
   await expect(client.create(things, thing({}))).rejects.toThrow('while custom resource definition is terminating');
 });
 
-it('operators name their finalizers as they like', async () => {
+it('custom resources accept finalizer names without a path', async () => {
   const api = await createTestApi();
   await serve(api, definitionOf(specOf({ count })));
   const named = { ...thing({}), metadata: { ...key, finalizers: ['cleanup.example.com'] } };
@@ -61,7 +61,7 @@ it('operators name their finalizers as they like', async () => {
   expect(created.metadata?.finalizers).toEqual(['cleanup.example.com']);
 });
 
-it('status, generation and scale have endpoints of their own', async () => {
+it('supports the status and scale subresources, and tracks the generation', async () => {
   const api = await createTestApi();
   const { client } = api;
   const schema = specOf({ count });
@@ -84,7 +84,7 @@ it('status, generation and scale have endpoints of their own', async () => {
   expect(await client.get(things, key)).toMatchObject({ spec: { count: 5 }, metadata: { generation: 2 } });
 });
 
-it('versions are one object; a schema that changes later counts when it is read', async () => {
+it('all versions serve the same object, and a later schema change applies on read', async () => {
   const api = await createTestApi();
   const { client } = api;
   const definition = definitionOf(specOf({ count }));
@@ -104,7 +104,7 @@ it('versions are one object; a schema that changes later counts when it is read'
   expect((await client.list<KubernetesObject>(things)).items[0]?.spec).toEqual({ count: 5, late: 'x' });
 });
 
-it('policies change custom resources by their schema, in whichever version they come', async () => {
+it("mutating policies use a custom resource's schema, in any request version", async () => {
   const api = await createTestApi({ policy: true, mutatingAdmissionPolicies: true });
   const definition = definitionOf(specOf({ count, list: { type: 'array', items: { type: 'string' } } }));
   definition.spec.versions.push(versionOf('v2', specOf({ count })));
@@ -139,7 +139,7 @@ it('policies change custom resources by their schema, in whichever version they 
   );
 });
 
-it('rules decide, transition rules by what was there', async () => {
+it('enforces CEL validation rules, including transition rules', async () => {
   const api = await createTestApi();
   const { client } = api;
   const rules = [
@@ -153,7 +153,7 @@ it('rules decide, transition rules by what was there', async () => {
   await expect(shrink).rejects.toThrow('spec: Invalid value: there were 5');
 });
 
-it('fields are selected by what the version shows', async () => {
+it('field selectors match the fields of the served version', async () => {
   const api = await createTestApi();
   const { client } = api;
   await serve(api, definitionOf(specOf({ count }), { selectableFields: [{ jsonPath: '.spec.count' }] }));
@@ -172,7 +172,7 @@ it('fields are selected by what the version shows', async () => {
   expect(seen).toEqual(['ADDED', 'DELETED', 'ADDED']);
 });
 
-it('server-side apply knows lists like maps and who owns what', async () => {
+it('server-side apply merges map-type lists and tracks field ownership', async () => {
   const api = await createTestApi();
   const { client } = api;
   const item = { type: 'object', required: ['k'], properties: { k: { type: 'string' }, v: { type: 'integer' } } };

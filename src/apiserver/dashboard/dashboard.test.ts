@@ -31,7 +31,7 @@ async function cookieFor(body: object): Promise<string> {
 const session = (cookie: string, headers: Record<string, string> = ownPage) =>
   http.call('GET', '/ui/session', { as: 'none', headers: { ...headers, cookie } });
 
-test('anybody gets the page, which nobody may frame and which loads nothing from elsewhere', async () => {
+test('serves the page without credentials, with a policy that forbids framing and external resources', async () => {
   const page = await http.call('GET', '/ui/list/pods?namespace=a', { as: 'none' });
   expect([page.status, page.text, page.headers['cache-control']]).toEqual([200, '<p>hello', 'no-cache, private']);
   expect(page.headers['content-security-policy']).toContain("default-src 'none'; script-src 'self'");
@@ -46,7 +46,7 @@ test('anybody gets the page, which nobody may frame and which loads nothing from
   expect((await http.call('PUT', '/ui/x', { as: 'none' })).status).toBe(405);
 });
 
-test('who opens the page is shown at once what is theirs; no other page can ask for that', async () => {
+test("opening the page returns the user's pre-rendered view, which other pages cannot request", async () => {
   const cookie = await cookieFor({ token: await tokenOf('viewer') });
   const opened = { 'sec-fetch-site': 'none', 'sec-fetch-mode': 'navigate', 'sec-fetch-dest': 'document' };
   const open = (headers: object, path = '/ui/') => http.call('GET', path, { as: 'none', headers: { ...headers } });
@@ -71,13 +71,13 @@ test('who opens the page is shown at once what is theirs; no other page can ask 
   expect((await open({ ...opened, cookie }, '/api/v1/pods')).body.message).toContain('User "system:anonymous"');
 });
 
-test('no text ends the block of data in the page', () => {
+test('text in the embedded data cannot close its script element', () => {
   const hostile = '</script><script>hurt()</script><!--';
   const [, json] = /^<script type="application\/json" id="sent-along">([^<]*)<\/script>$/.exec(dataBlock({ hostile }))!;
   expect(JSON.parse(json!)).toEqual({ hostile });
 });
 
-test('a token signs in; the cookie is hidden from scripts, and ends on sign-out wherever it was copied to', async () => {
+test('signing in with a token sets an HttpOnly cookie, and signing out invalidates every copy of it', async () => {
   const token = await tokenOf('robot');
   const { headers } = await signIn({ token });
   expect(headers['set-cookie']![0]).toMatch(
@@ -94,7 +94,7 @@ test('a token signs in; the cookie is hidden from scripts, and ends on sign-out 
   expect((await pods()).body.message).toContain('User "system:anonymous"');
 });
 
-test('a session ends with its token', async () => {
+test('a session ends when its token becomes invalid', async () => {
   const cookie = await cookieFor({ token: await tokenOf('shortlived') });
   await http.call('DELETE', `${accounts}/shortlived`);
   expect((await session(cookie)).status).toBe(401);
@@ -109,7 +109,7 @@ test('a wrong token is refused with the reason', async () => {
   expect((await signIn([])).status).toBe(400);
 });
 
-test('a code signs in as whoever asked for it, once', async () => {
+test('a code signs in as the user who requested it, and works only once', async () => {
   const { code } = (await http.call('POST', '/ui/codes')).body;
   const tries = await Promise.all([1, 2, 3].map(() => signIn({ code })));
   expect(tries.map(({ status }) => status).sort()).toEqual([201, 401, 401]);
@@ -124,7 +124,7 @@ test('a code signs in as whoever asked for it, once', async () => {
   expect((await session(cookie.replace(/=.*/, `=${second}`))).status).toBe(401);
 });
 
-test('a code for a token holds the token, so that it ends with it', async () => {
+test('a session from a code that was requested with a token ends when the token becomes invalid', async () => {
   const headers = { authorization: `Bearer ${await tokenOf('caller')}` };
   const { code } = (await http.call('POST', '/ui/codes', { as: 'none', headers })).body;
   const cookie = await cookieFor({ code });
@@ -133,7 +133,7 @@ test('a code for a token holds the token, so that it ends with it', async () => 
   expect((await session(cookie)).status).toBe(401);
 });
 
-test('other origins, other ports of the same host and pages that are opened get nothing from the cookie', async () => {
+test('ignores the cookie for other origins, other ports of the same host and navigations', async () => {
   const { code } = (await http.call('POST', '/ui/codes')).body;
   const cookie = await cookieFor({ code });
   const others = [
@@ -154,7 +154,7 @@ test('other origins, other ports of the same host and pages that are opened get 
   expect((await session(cookie)).status).toBe(200);
 });
 
-test('who has a role in a namespace is told which, though they may not list namespaces', async () => {
+test('the session lists the namespaces where the user has a role, without permission to list namespaces', async () => {
   const token = await tokenOf('visitor');
   const roleRef = { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: 'view' };
   const subjects = [{ kind: 'ServiceAccount', name: 'visitor', namespace: 'default' }];
@@ -179,7 +179,7 @@ function openSocket(path: string, headers: Record<string, string>): Promise<stri
   });
 }
 
-test('the cookie counts for WebSockets of the own page, and of no other origin', async () => {
+test("accepts the cookie only for WebSockets from the dashboard's origin", async () => {
   const { code } = (await http.call('POST', '/ui/codes')).body;
   const cookie = await cookieFor({ code });
   const host = `127.0.0.1:${http.server.port}`;
@@ -209,7 +209,7 @@ test('the cookie counts for WebSockets of the own page, and of no other origin',
   );
 });
 
-test('the cookie does not count behind kubectl proxy, where pages of pods share the origin', async () => {
+test('ignores the cookie behind kubectl proxy, where pages served by pods share the origin', async () => {
   const cookie = await cookieFor({ code: (await http.call('POST', '/ui/codes')).body.code });
   const headers = { ...ownPage, cookie, 'x-forwarded-for': '127.0.0.1' };
   expect((await http.call('GET', '/ui/session', { as: 'eve', headers })).body).toMatchObject({ user: 'eve' });
@@ -218,7 +218,7 @@ test('the cookie does not count behind kubectl proxy, where pages of pods share 
   expect((await session(cookie, headers)).body).toMatchObject({ user: 'kubernetes-admin' });
 });
 
-test('a browser runs nothing that the API returns', async () => {
+test('API responses are sandboxed, so a browser runs no script in them', async () => {
   const { headers } = await http.call('GET', '/version', { headers: { 'sec-fetch-dest': 'document' } });
   expect(headers['content-security-policy']).toMatch(/^sandbox/);
 });

@@ -4,7 +4,7 @@ import { admin, configMap, createTestApi, namespace, pod } from '../testing/test
 import type { UserInfo } from '../types.ts';
 import { findObjects } from './find-objects.ts';
 
-test('objects are found by a part of their name, in kinds and namespaces that one may list', async () => {
+test('finds objects by part of their name, only in kinds and namespaces that the user may list', async () => {
   const { api, store, client } = await createTestApi({ policy: true });
   await client.create(resources.namespaces, namespace('web-shop'));
   await client.create(resources.configMaps, configMap('my-web'));

@@ -25,7 +25,7 @@ const node = (name: string, status: 'True' | 'Unknown' = 'True') =>
 
 const waiting = { containerStatuses: [{ name: 'main', state: { waiting: { reason: 'CrashLoopBackOff' } } }] };
 
-test('a node has what its pods requested, without those that have ended; the fullest comes first', () => {
+test("sums each node's requests without terminated pods, and sorts the fullest node first", () => {
   const sums = sumUp([pod('one', 'Running'), pod('two', 'Pending'), pod('over', 'Succeeded')]);
   const used = [{ metadata: { name: 'n2' }, usage: { cpu: '3500000000n', memory: '1024Ki' } }];
   const nodes = describeNodes([node('n1'), node('n2'), node('gone', 'Unknown')], sums, used);
@@ -42,7 +42,7 @@ test('a node has what its pods requested, without those that have ended; the ful
   });
 });
 
-test('pods are summed up anew when there is another list of them', async () => {
+test('recomputes the sums when the pod list changes', async () => {
   vi.useFakeTimers({ toFake: ['performance'] });
   const { api, client } = await createTestApi({});
   let pods = [pod('crashing', 'Running', waiting)];
@@ -57,7 +57,7 @@ test('pods are summed up anew when there is another list of them', async () => {
   vi.useRealTimers();
 });
 
-test('who may see one namespace is told of its pods only', async () => {
+test('a user with access to one namespace sees only its pods', async () => {
   const { api, client, clientFor } = await createTestApi({ policy: true });
   const { roles, roleBindings } = rbacResources;
   await client.create(resources.namespaces, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'a' } });

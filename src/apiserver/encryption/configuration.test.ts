@@ -22,7 +22,7 @@ describe('the providers of kube-apiserver', () => {
     ['aescbc', '', 'secrets'],
     ['aesgcm', 'apps', 'deployments'],
     ['secretbox', 'batch', 'jobs'],
-  ])('%s opens what kube-apiserver closed, and what it closes itself', (provider, group, resource) => {
+  ])('%s decrypts values from kube-apiserver and its own', (provider, group, resource) => {
     const ciphers = ciphersFor(file('configuration.yaml'), group, resource);
     const key = kubernetes.key!;
     const open = (value: Uint8Array) => Buffer.from(ciphers.open(value, key)).toString();
@@ -35,7 +35,7 @@ describe('the providers of kube-apiserver', () => {
     expect(() => open(theirs.subarray(0, -1))).toThrow('cannot be decrypted');
   });
 
-  it('the first provider writes, the others are read and written anew', () => {
+  it('the first provider writes, and values of the others are readable but stale', () => {
     const second = file('configuration.yaml').replace('- aescbc', '- identity: {}\n      - aescbc');
     const ciphers = ciphersFor(second, '', 'secrets');
     const theirs = Buffer.from(kubernetes.aescbc!, 'base64');

@@ -69,7 +69,7 @@ async function createCluster({ mayWrite = true } = {}) {
 const encoded = Buffer.from(text).toString('base64');
 
 describe('Encryption', () => {
-  it('keeps Secrets encrypted in the log and in the state, and others as they are', async () => {
+  it('encrypts Secrets in the log and the state, and leaves other kinds in plaintext', async () => {
     const { client, stored, logged, read } = await createCluster();
     await client.create(resources.secrets, secret('s'));
     await client.create(resources.configMaps, configMap('c', { a: 'plain as day' }));
@@ -127,7 +127,7 @@ describe('Encryption', () => {
     expect(await touch()).toBe(rewritten);
   });
 
-  it('encrypts what is there once all masters can read it', async () => {
+  it('encrypts existing Secrets once all masters can read them', async () => {
     const { state, client, lead, stored, read, encryption } = await createCluster({ mayWrite: false });
     await client.create(resources.secrets, secret('s'));
     expect(stored()).toContain(encoded);
@@ -139,7 +139,7 @@ describe('Encryption', () => {
     expect(await read()).toBe(text);
   });
 
-  it('writes everything with a new key, and drops the old one when history does not need it any more', async () => {
+  it('re-encrypts everything with a new key, and drops the old key once history no longer needs it', async () => {
     const { raw, encryption, open, client, lead, read, stored } = await createCluster();
     await client.create(resources.secrets, secret('s'));
     const before = (await encryption.status()).activeKey!;
@@ -156,7 +156,7 @@ describe('Encryption', () => {
     expect(await read()).toBe(text);
   });
 
-  it('has the log forgotten up to where plain text was, by every master and once', async () => {
+  it('every master purges its log once, up to the last plaintext entry', async () => {
     const { raw, state, client, lead, open, stored, forgotten } = await createCluster({ mayWrite: false });
     await client.create(resources.secrets, secret('s'));
     await client.create(resources.secrets, secret('gone'));
@@ -187,7 +187,7 @@ describe('Encryption', () => {
     endNext();
   });
 
-  it('has nothing forgotten where nothing was plain, nor compacts', async () => {
+  it('neither purges the log nor compacts if nothing was stored in plaintext', async () => {
     const { raw, client, lead, open, forgotten } = await createCluster();
     await client.create(resources.secrets, secret('s'));
     await open().ready();
@@ -207,7 +207,7 @@ describe('Encryption', () => {
     encryption.close();
   });
 
-  it('says what is missing when the key of the cluster is another one', async () => {
+  it('reports the mismatch when the master has a different wrapping key', async () => {
     const { client, open } = await createCluster();
     await client.create(resources.secrets, secret('s'));
     writeFileSync(join(dir, 'service-account.key'), createServiceAccountKey());

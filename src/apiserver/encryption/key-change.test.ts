@@ -66,7 +66,7 @@ async function createCluster() {
 }
 
 describe('a change of the wrapping key', () => {
-  it('ends with a data key that the old key does not open, also while the files still hold it', async () => {
+  it('ends with a data key that the old key cannot unwrap, even while the files still hold the old key', async () => {
     const { giveAll, lead, rotate, opens, start, record } = await createCluster();
     giveAll(newKey, oldKey);
     await lead('a', newKey);
@@ -80,7 +80,7 @@ describe('a change of the wrapping key', () => {
     expect(Buffer.from(start('b').store.get(secretKey)!.value).toString()).toBe('{}');
   }, 30_000);
 
-  it('keeps the old key for a master that lacks the new one, and says so', async () => {
+  it('keeps the old key for a master that lacks the new one, and warns', async () => {
     const { give, rotate, start } = await createCluster();
     give('a', newKey, oldKey);
     expect(await rotate()).toMatch(/older key still opens.*b does not have the new key first/);
@@ -88,7 +88,7 @@ describe('a change of the wrapping key', () => {
     expect((await start('a').status()).warnings?.join()).toContain('encryption rotate');
   });
 
-  it('keeps the old key while a master does not answer, but does not bring a retired key back', async () => {
+  it('keeps the old key while a master is unreachable, but does not restore a retired key', async () => {
     const { giveAll, state, rotate, opens } = await createCluster();
     giveAll(newKey, oldKey);
     state.isSecondUp = false;
@@ -101,7 +101,7 @@ describe('a change of the wrapping key', () => {
     expect([opens(oldKey), opens(newKey)]).toEqual([false, true]);
   });
 
-  it('refuses a data key that another master could not open', async () => {
+  it('refuses a data key that another master could not unwrap', async () => {
     const { give, rotate, record } = await createCluster();
     const before = record();
     give('a', thirdKey);
@@ -109,7 +109,7 @@ describe('a change of the wrapping key', () => {
     expect(record()).toEqual(before);
   });
 
-  it('can be taken back by putting the old key first', async () => {
+  it('can be reverted by putting the old key first', async () => {
     const { giveAll, rotate, lead, start } = await createCluster();
     giveAll(newKey, oldKey);
     await lead('a', newKey);
@@ -122,7 +122,7 @@ describe('a change of the wrapping key', () => {
 });
 
 describe('the exported keys', () => {
-  it('are reported from the rotation that retires them until the next export', async () => {
+  it('cause a warning from the rotation that retires them until the next export', async () => {
     const { giveAll, rotate, start } = await createCluster();
     await start('a').recordExport(idsOf(oldKey));
     expect(await rotate()).toBe('');
@@ -134,7 +134,7 @@ describe('the exported keys', () => {
     expect(start('b').exportWarning()).toBeUndefined();
   });
 
-  it('are reported after a key change if no export is recorded', async () => {
+  it('cause a warning after a key change if no export is recorded', async () => {
     const { giveAll, rotate, start } = await createCluster();
     expect(start('a').exportWarning()).toBeUndefined();
     giveAll(newKey, oldKey);
@@ -151,7 +151,7 @@ describe('the exported keys', () => {
     expect(start('a').exportWarning(lastBackupAt)).toBeUndefined();
   });
 
-  it('are reported if they are newer than the newest backup', async () => {
+  it('cause a warning if they are newer than the newest backup', async () => {
     const { giveAll, rotate, start, state, lead } = await createCluster();
     state.nowMs = Date.parse('2026-02-01T00:00:00Z');
     giveAll(newKey, oldKey);

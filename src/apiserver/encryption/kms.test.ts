@@ -34,7 +34,7 @@ const put = (value: string) => ({
   success: [{ type: 'put' as const, key, value: Buffer.from(value) }],
 });
 
-it('a plugin is asked once for each key, and never while somebody reads', async () => {
+it('calls the plugin once per key, and never during a read', async () => {
   const { store } = createMemoryStore();
   const master = async () => {
     const encryption = new Encryption({

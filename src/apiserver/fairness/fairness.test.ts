@@ -56,13 +56,13 @@ test.each([
     'workload-high',
   ],
   [user('system:serviceaccount:a:x', 'system:serviceaccounts'), pods, 'service-accounts', 'workload-low'],
-])('the default schemas put %j on %j under %s', async (who, what, schema, level) => {
+])('the default schemas classify user %j with request %j as %s', async (who, what, schema, level) => {
   const admission = await fairness.admit(who, what, one, never);
   expect([await nameOf(admission.schemaUid), await nameOf(admission.levelUid)]).toEqual([schema, level]);
   admission.release();
 });
 
-test('levels share the seats by their shares, and lend what is idle', () => {
+test('divides seats among levels by their shares, and computes the lendable seats', () => {
   const level = (name: string, shares: number, lendablePercent: number) => ({
     metadata: { name },
     spec: { type: 'Limited', limited: { nominalConcurrencyShares: shares, lendablePercent } },
@@ -72,7 +72,7 @@ test('levels share the seats by their shares, and lend what is idle', () => {
   expect(limits.get('b')).toMatchObject({ nominalSeats: 25, lendableSeats: 0, queuing: undefined });
 });
 
-test('dealHand gives distinct queues, the same to the same flow', () => {
+test('dealHand returns distinct queues, and the same ones for the same flow', () => {
   for (let flow = 0; flow < 200; flow++) {
     const hand = dealHand(`flow ${flow}`, 16, 6);
     expect(new Set(hand).size).toBe(6);
@@ -124,7 +124,7 @@ describe('a level without lenders', () => {
     fairness = new Fairness({ store: api.store, clock, seats: 2 });
   });
 
-  test('requests wait, and flows take turns however much one of them asks', async () => {
+  test('queued flows take turns, regardless of how many requests each has', async () => {
     const order: string[] = [];
     const first = await fairness.admit(user('greedy'), pods, one, never);
     const run = async (name: string) => {
@@ -141,7 +141,7 @@ describe('a level without lenders', () => {
     expect(order).toHaveLength(5);
   });
 
-  test('a full hand of queues is a 429, and so is waiting too long', async () => {
+  test("responds with 429 when the flow's queues are full or the wait times out", async () => {
     const { release } = await fairness.admit(user('a'), pods, one, never);
     const waiting = Array.from({ length: 8 }, () =>
       fairness.admit(user('a'), pods, one, never).catch((error) => error),
@@ -156,7 +156,7 @@ describe('a level without lenders', () => {
     (await fairness.admit(user('a'), pods, one, never)).release();
   });
 
-  test('who goes away gives its place up', async () => {
+  test('a cancelled request leaves its queue', async () => {
     const { release } = await fairness.admit(user('a'), pods, one, never);
     const gone = new AbortController();
     const waiting = fairness.admit(user('a'), pods, one, gone.signal);
@@ -166,7 +166,7 @@ describe('a level without lenders', () => {
     (await fairness.admit(user('a'), pods, one, never)).release();
   });
 
-  test('one that is wider than all there is runs alone', async () => {
+  test('a request that is wider than the level runs alone', async () => {
     const { release } = await fairness.admit(user('a'), pods, () => 10, never);
     const waiting = fairness.admit(user('b'), pods, one, never);
     clock.advance(1_000);
@@ -202,7 +202,7 @@ test('a level that is full borrows idle seats, and gives them back', async () =>
   expect(await seatsOfNodes()).toBe(before);
 });
 
-test('the leader keeps the default objects, and says which schemas dangle', async () => {
+test('the leader restores the default objects and marks dangling schemas', async () => {
   const { client } = api;
   await startKeepingConfig({ client, term: 1, signal: ended.signal }, fairness, clock, silentLogger);
   await client.delete(priorityLevels, { name: 'workload-low' });
@@ -223,7 +223,7 @@ test('the leader keeps the default objects, and says which schemas dangle', asyn
   expect(await client.get(priorityLevels, { name: 'workload-low' })).toBeDefined();
 });
 
-test('over HTTP: the headers name schema and level, and a full house is a 429 with Retry-After', async () => {
+test('over HTTP, headers name the schema and level, and a rejection is a 429 with Retry-After', async () => {
   const full: Fairness = Object.assign(Object.create(Fairness.prototype), {
     admit: () => Promise.reject(new ApiError('TooManyRequests', 'no', { retryAfterSeconds: 1 })),
   });

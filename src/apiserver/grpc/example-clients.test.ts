@@ -97,7 +97,7 @@ test.for(Object.keys(clients))('%s sees each change once', { timeout }, async (n
   expect(again.output).toContain(`run in ${name}-2\n`);
 });
 
-test('the client of the npm package does, too', async () => {
+test("the npm package's client sees each change once", async () => {
   const name = 'package';
   const kubeconfig = join(http.pki.path, 'kubeconfig');
   const cluster = { server: `https://localhost:${port}`, 'certificate-authority': http.pki.files('admin').caFile };

@@ -112,7 +112,7 @@ test('an object is created, read, changed, scaled and deleted', async () => {
   });
 });
 
-test('apply owns what it sets, a dry run changes nothing, and warnings come along', async () => {
+test('apply owns the fields it sets, a dry run changes nothing, and warnings are returned', async () => {
   const dryRun = { 'field-manager': 'tests', 'dry-run': 'true' };
   await call(apps, 'ApplyDeployment', deployment('applied', 1), dryRun);
   await expect(call(apps, 'GetDeployment', { namespace: 'default', name: 'applied' })).rejects.toThrow('not found');
@@ -135,7 +135,7 @@ test.each(['True', 'All', '1', 'ture', ''])('dry-run: "%s" never writes', async 
   expect((await call(apps, 'GetDeployment', key)).metadata.name).toBe(key.name);
 });
 
-test('a list comes in pages of one moment, and a watch goes on from there', async () => {
+test('a list returns pages of one revision, and a watch continues from it', async () => {
   for (const name of ['a', 'b', 'c'])
     await call('core.v1.CoreService', 'CreateConfigMap', {
       metadata: { name, namespace: 'default', labels: { of: 'list' } },
@@ -157,7 +157,7 @@ test('a list comes in pages of one moment, and a watch goes on from there', asyn
   ]);
 });
 
-test('a watch without a revision begins with what there is', async () => {
+test('a watch without a revision starts with the existing objects', async () => {
   await call('core.v1.CoreService', 'CreateConfigMap', {
     metadata: { name: 'there', namespace: 'default', labels: { of: 'watch' } },
   });
@@ -169,7 +169,7 @@ test('a watch without a revision begins with what there is', async () => {
   await expect(expired.toArray()).rejects.toMatchObject({ code: grpc.status.INVALID_ARGUMENT });
 });
 
-test('rights are those of the caller, and what is wrong is said with its fields', async () => {
+test("enforces the caller's permissions, and reports invalid fields", async () => {
   const eve = new TypedClient(http, 'eve');
   const forbidden = call(apps, 'CreateDeployment', deployment('hers'), {}, eve);
   await expect(forbidden).rejects.toMatchObject({ code: grpc.status.PERMISSION_DENIED });
@@ -183,7 +183,7 @@ test('rights are those of the caller, and what is wrong is said with its fields'
   await expect(call(apps, 'GetDeployment', {})).rejects.toMatchObject({ code: grpc.status.INVALID_ARGUMENT });
 });
 
-test('a command runs with input, output and exit code, for those who may', async () => {
+test('exec carries input, output and the exit code, and requires permission', async () => {
   await http.client.create(resources.pods, pod('shell', 'n1'));
   const run = (as: TypedClient, name: string) => {
     const running = as.both('core.v1.CoreService', 'ExecInPod');
@@ -215,7 +215,7 @@ test('a log that cannot be read fails with its own code', async () => {
   eve.close();
 });
 
-test('the audit log says the same of a call as of the REST request that it stands for', async () => {
+test('a call is audited like the equivalent REST request', async () => {
   const path = '/api/v1/namespaces/default/configmaps';
   const object = (name: string) => ({ metadata: { name, namespace: 'default' } });
   const wrong = { metadata: { name: 'Größe', namespace: 'default' } };
@@ -247,7 +247,7 @@ test('the audit log says the same of a call as of the REST request that it stand
   expect(audited.map(told)).toEqual(rest.map(told));
 });
 
-test('a port of a pod is a stream of bytes, whose ends are told both ways', async () => {
+test('port forwarding streams bytes and propagates the end of the stream in both directions', async () => {
   await http.client.create(resources.pods, pod('serving', 'n1'));
   const connect = (port: number, as = client) => {
     const connection = as.both('core.v1.CoreService', 'ForwardPortOfPod');
@@ -270,7 +270,7 @@ test('a port of a pod is a stream of bytes, whose ends are told both ways', asyn
   eve.close();
 });
 
-test('reflection tells what the published files say', async () => {
+test('the reflection descriptors match the published .proto files', async () => {
   const files = published.file.filter(({ name }) => name.startsWith('trimast/api'));
   const told = contractFiles(createKindRegistry({ mutatingAdmissionPolicies: true }).definitions).map(descriptorOf);
   const plain = (file: FileDescriptorProto) =>
@@ -279,7 +279,7 @@ test('reflection tells what the published files say', async () => {
   expect(byName(told)).toEqual(byName(files));
 });
 
-test('reflection and health answer as everywhere, and a watch of health goes on', async () => {
+test('serves the standard reflection and health services, and keeps a health watch open', async () => {
   const { path, requestSerialize, responseDeserialize } = methodDefinition(
     ServerReflection.method.serverReflectionInfo,
   );
@@ -330,7 +330,7 @@ test('reflection and health answer as everywhere, and a watch of health goes on'
   nobody.close();
 });
 
-test('what is no message, and a call that is not there, is refused with a sentence', async () => {
+test('rejects a malformed message and an unknown method with a clear error', async () => {
   const raw = (path: string, bytes: Buffer) =>
     new Promise((resolve, reject) =>
       client.makeUnaryRequest(

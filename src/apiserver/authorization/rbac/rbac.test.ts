@@ -55,7 +55,7 @@ function asks(user: string, verb: string, what: string, rest: Partial<Attributes
 const readPods: PolicyRule = { verbs: ['get', 'list'], apiGroups: [''], resources: ['pods', 'pods/log'] };
 const ann = [{ kind: 'User', name: 'ann' }];
 
-test('a cluster role counts everywhere when bound to the cluster, in one namespace when bound there', async () => {
+test('a cluster role applies everywhere through a ClusterRoleBinding, and in one namespace through a RoleBinding', async () => {
   await put('ClusterRole', 'reader', { rules: [readPods] });
   await put('RoleBinding', 'b', { roleRef: { kind: 'ClusterRole', name: 'reader' }, subjects: ann }, 'one');
   expect(asks('ann', 'get', 'pods', { namespace: 'one' })).toBe(true);
@@ -67,7 +67,7 @@ test('a cluster role counts everywhere when bound to the cluster, in one namespa
   expect(asks('bob', 'get', 'pods', { namespace: 'two' })).toBe(false);
 });
 
-test('what a rule matches', async () => {
+test('rules match wildcards, subresources, resource names and non-resource URLs', async () => {
   const rules: PolicyRule[] = [
     { verbs: ['*'], apiGroups: ['*'], resources: ['*/scale'] },
     { verbs: ['get'], apiGroups: [''], resources: ['secrets'], resourceNames: ['mine'] },
@@ -89,7 +89,7 @@ test('what a rule matches', async () => {
   expect(asks('ann', 'post', '/logs/a/b')).toBe(false);
 });
 
-test('groups and service accounts are subjects, of the binding namespace by default', async () => {
+test("groups and service accounts can be subjects, and an account defaults to the binding's namespace", async () => {
   await put('Role', 'r', { rules: [readPods] }, 'one');
   const subjects = [
     { kind: 'Group', name: 'devs' },
@@ -120,7 +120,7 @@ test('the index follows changes and deletions, and names a role that is missing'
   expect(asks('bob', 'get', 'pods')).toBe(false);
 });
 
-test('coverage of rules: what is not held is named piece by piece', () => {
+test('uncovered lists each missing permission separately', () => {
   expect(uncovered([readPods], [{ verbs: ['get'], apiGroups: [''], resources: ['pods/log'] }])).toEqual([]);
   expect(uncovered([readPods], [{ verbs: ['get', 'watch'], apiGroups: [''], resources: ['pods'] }])).toEqual([
     { verbs: ['watch'], apiGroups: [''], resources: ['pods'] },
@@ -135,7 +135,7 @@ test('coverage of rules: what is not held is named piece by piece', () => {
   ).toEqual([{ verbs: ['get'], nonResourceURLs: ['/c'] }]);
 });
 
-test('default roles: everybody may discover, the unknown only see versions and health', async () => {
+test('default roles allow discovery for authenticated users, and only version and health for anonymous ones', async () => {
   await putDefaults();
   expect(asks('ann', 'get', '/apis/apps/v1')).toBe(true);
   expect(asks('ann', 'get', '/metrics')).toBe(false);
@@ -145,7 +145,7 @@ test('default roles: everybody may discover, the unknown only see versions and h
   expect(asks('', 'get', '/api', anonymous)).toBe(false);
 });
 
-test('default policy: what is missing is added, what was added by hand is left, autoupdate=false is respected', () => {
+test('the default policy restores missing rules, keeps added ones and respects autoupdate=false', () => {
   const role = policyObject({ kind: 'ClusterRole', name: 'r', rules: [readPods] });
   expect(planPolicy(role, undefined)).toEqual({ type: 'create', object: role });
   expect(planPolicy(role, role)).toBeUndefined();

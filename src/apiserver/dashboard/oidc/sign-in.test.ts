@@ -57,7 +57,7 @@ function browser(host = 'localhost:6443') {
   return { jar, ask, begin, comeBack };
 }
 
-test('a user signs in at the provider, by code and PKCE, and is who its token says', async () => {
+test('a user signs in with an authorization code and PKCE, and gets the identity in the ID token', async () => {
   const { ask, begin, comeBack, jar } = browser();
   expect((await ask('GET', '/ui/issuers')).body).toEqual({ issuers: [issuer.url] });
   const asked = await begin();
@@ -72,7 +72,7 @@ test('a user signs in at the provider, by code and PKCE, and is who its token sa
   expect([...jar.keys()].map((name) => name.replace(/^__Host-trimast-\w{8}/, ''))).toEqual(['', '-renewal']);
 });
 
-test('a session is renewed with the refresh token, also after its own token; each is good once', async () => {
+test('a single-use refresh token renews the session, even after the session has expired', async () => {
   const { ask, begin, comeBack, jar } = browser();
   await comeBack(await begin());
   const before = new Map(jar);
@@ -93,7 +93,7 @@ test('a session is renewed with the refresh token, also after its own token; eac
   delete issuer.claims.sub;
 });
 
-test('signing out ends renewing, here and at the provider, also for who has copied the cookies', async () => {
+test('signing out revokes the refresh token here and at the provider, also for copied cookies', async () => {
   const { ask, begin, comeBack, jar } = browser();
   issuer.refreshTokens.clear();
   await comeBack(await begin());
@@ -106,7 +106,7 @@ test('signing out ends renewing, here and at the provider, also for who has copi
   await expect.poll(() => issuer.refreshTokens.size).toBe(0);
 });
 
-test('only who began a sign-in ends it, and only with its own answer', async () => {
+test('only the browser that started a sign-in can complete it, and only with the matching response', async () => {
   const ann = browser();
   const eve = browser();
   const asked = await ann.begin();
@@ -127,7 +127,7 @@ test('only who began a sign-in ends it, and only with its own answer', async () 
     expect((await http.call(method, path, { as: 'none', headers: fromElsewhere, body: {} })).status).toBe(403);
 });
 
-test('users are sent back only to addresses of the configuration', async () => {
+test('redirects users only to configured addresses', async () => {
   const refused = await browser('kubernetes').ask('POST', '/ui/issuers', { issuer: issuer.url });
   expect(refused.body.message).toContain(`open the dashboard at ${address}`);
   expect((await browser().ask('POST', '/ui/issuers', { issuer: 'https://evil.example' })).status).toBe(400);
