@@ -62,9 +62,10 @@ export class ProviderKeys {
       issuer?: string;
       jwks_uri?: string;
     };
-    if (described.issuer !== this.#issuer) throw new Error(`it calls itself ${JSON.stringify(described.issuer)}`);
+    if (described.issuer !== this.#issuer)
+      throw new Error(`the provider's discovery document names the issuer ${JSON.stringify(described.issuer)}`);
     const url = new URL(described.jwks_uri ?? '');
-    if (url.protocol !== 'https:') throw new Error('its keys are not served over https');
+    if (url.protocol !== 'https:') throw new Error("the provider's jwks_uri is not an https URL");
     this.#known = createLocalJWKSet((await this.#endpoint.call('GET', undefined, timeoutMs, url)) as JSONWebKeySet);
     return this.#known;
   }

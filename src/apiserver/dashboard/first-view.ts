@@ -72,7 +72,7 @@ export class FirstViews {
       return answers && this.#load().draw(address, answers);
     } catch (error) {
       // The page can still render itself in the browser.
-      this.#logger?.error({ err: error }, 'the first view of the dashboard cannot be drawn');
+      this.#logger?.error({ err: error }, "could not pre-render the dashboard's first view");
       return undefined;
     } finally {
       clearTimeout(timer);

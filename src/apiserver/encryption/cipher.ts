@@ -90,7 +90,7 @@ export class CipherList {
         cause ??= error;
       }
     }
-    const why = cause === undefined ? `nobody here knows "${describePrefix(value)}"` : (cause as Error).message;
+    const why = cause === undefined ? `no configured key matches "${describePrefix(value)}"` : (cause as Error).message;
     throw new UndecryptableError(context, why, cause);
   }
 

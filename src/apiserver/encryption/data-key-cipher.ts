@@ -68,7 +68,7 @@ export function dataKeyCipher(ring: KeyRing, random: (size: number) => Uint8Arra
       return Buffer.concat([Buffer.from(`${prefix}${dataKey}:`), salt, nonce, content, cipher.getAuthTag()]);
     },
     open(sealed, context) {
-      if (sealed.length < headBytes + tagBytes) throw new Error('it is cut short');
+      if (sealed.length < headBytes + tagBytes) throw new Error('the encrypted value is truncated');
       const decipher = createDecipheriv(
         'aes-256-gcm',
         keyOf(sealed),

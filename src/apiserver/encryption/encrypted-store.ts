@@ -179,7 +179,7 @@ export class EncryptedStore implements ObjectStore {
       if (succeeded && inner?.type === 'transaction')
         return { succeeded: inner.succeeded, revision, results: transactions.open(transaction, inner) };
       if (attempt === maxRaces)
-        throw new StoreError('unavailable', 'the keys for encryption changed again and again under this write');
+        throw new StoreError('unavailable', 'the encryption keys changed during every attempt of this write');
       await this.#store.linearizable(options);
     }
   }

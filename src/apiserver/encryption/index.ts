@@ -101,9 +101,10 @@ export class Encryption {
           use(rules);
           void this.ready();
           this.#onChange();
-          logger.info({ file }, 'encryption follows a changed configuration');
+          logger.info({ file }, 'reloaded the encryption configuration');
         },
-        (problem) => logger.error({ problem }, 'the last configuration of encryption that was good stays in use'),
+        (problem) =>
+          logger.error({ problem }, 'could not reload the encryption configuration; the last valid one stays in use'),
       );
     this.#learner = new KeyLearner(store, this.#kinds, logger);
     this.store = new EncryptedStore(store, this.#kinds, this.#learner);

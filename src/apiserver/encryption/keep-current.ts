@@ -51,9 +51,9 @@ export async function keepCurrent(context: LeaderContext, options: KeepCurrentOp
     const { written, failures } = await rewriteStale({ ...options, fenceTerm, signal });
     if (written > 0) {
       wroteAnew = true;
-      logger.info({ written, dataKey: ring.record?.active }, 'objects were encrypted anew');
+      logger.info({ written, dataKey: ring.record?.active }, 're-encrypted stored objects');
     }
-    for (const [key, reason] of failures) logger.warn({ key, reason }, 'an object could not be encrypted anew');
+    for (const [key, reason] of failures) logger.warn({ key, reason }, 'could not re-encrypt an object');
     return written === 0 && failures.size === 0 ? now : undefined;
   };
 
@@ -72,15 +72,14 @@ export async function keepCurrent(context: LeaderContext, options: KeepCurrentOp
           wroteAnew = false;
           if (others && key !== undefined) {
             await ring.dropOthers(key, fenceTerm);
-            logger.info({ dataKey: key }, 'nothing needs the older data keys any more: they are dropped');
+            logger.info({ dataKey: key }, 'dropped the old data keys, which are no longer needed');
           }
         }
         waits = !clean;
       }
     } catch (error) {
       failed = true;
-      if (!signal.aborted)
-        logger.warn({ err: error }, 'what is stored could not be encrypted anew; next try in a moment');
+      if (!signal.aborted) logger.warn({ err: error }, 'could not re-encrypt stored objects; retrying');
     }
     await delay(clock, failed ? failedMs : waits ? busyMs : idleMs, AbortSignal.any([signal, changed.signal]));
     if (!waits) clean = undefined;

@@ -93,7 +93,11 @@ export function followOldForms(
     work = work
       .then(() => forget(noted))
       .catch((error: Error) => {
-        if (!ended) logger.warn({ reason: error.message }, 'what was stored before is still in the log of this master');
+        if (!ended)
+          logger.warn(
+            { reason: error.message },
+            "could not purge plaintext and values under old keys from this master's log",
+          );
       });
   };
   const follow = () => {

@@ -33,7 +33,7 @@ export async function startKeepingConfig(
         }
         seen = changes;
       } catch (error) {
-        if (!signal.aborted) logger.warn({ error: String(error) }, 'FlowSchemas could not be kept; next try soon');
+        if (!signal.aborted) logger.warn({ error: String(error) }, 'could not update the FlowSchemas; retrying');
       }
       await delay(clock, checkMs, signal);
     }

@@ -7,7 +7,7 @@ const prefix = 'apiserver_flowcontrol';
 
 export const dispatched = metrics.counter({
   name: `${prefix}_dispatched_requests_total`,
-  help: 'Requests that were let run.',
+  help: 'Requests that were dispatched.',
   labels,
 });
 export const rejected = metrics.counter({

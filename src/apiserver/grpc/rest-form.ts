@@ -156,7 +156,7 @@ export function restForm(
     case 'create-many':
     case 'process':
     case 'port':
-      assert(false, 'a stream of both sides is no request of its own');
+      assert(false, 'a bidirectional stream has no REST equivalent');
   }
 }
 

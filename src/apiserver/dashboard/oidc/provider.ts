@@ -135,7 +135,7 @@ export class Provider {
     const response = await this.#client.send({ method, url: new URL(url), headers, body, signal });
     const bytes = await bodyOf(response, maxAnswerBytes);
     const status = response.statusCode ?? 0;
-    if (status >= 500) throw new Error(`it answered ${status}`);
+    if (status >= 500) throw new Error(`the provider responded with status ${status}`);
     const fields = Object.entries(response.headers).map(([name, value]): [string, string] => [name, String(value)]);
     return new Response(bytes.length > 0 ? bytes.toString() : null, { status, headers: fields });
   };

@@ -45,7 +45,7 @@ export function sealGcm(key: Uint8Array, plain: Uint8Array, context: string): Bu
 
 /** @throws Error if the value was modified, moved to another store key, or encrypted with another key */
 export function openGcm(key: Uint8Array, sealed: Uint8Array, context: string): Buffer {
-  if (sealed.length < nonceBytes + tagBytes) throw new Error('it is cut short');
+  if (sealed.length < nonceBytes + tagBytes) throw new Error('the encrypted value is truncated');
   const decipher = createDecipheriv(gcmOf(key), key, sealed.subarray(0, nonceBytes));
   decipher.setAAD(Buffer.from(context, 'latin1'));
   decipher.setAuthTag(sealed.subarray(-tagBytes));

@@ -34,7 +34,7 @@ export function openBox(key: Uint8Array, nonce: Uint8Array, sealed: Uint8Array):
   try {
     return Buffer.from(xsalsa20poly1305(key, nonce).decrypt(sealed));
   } catch (cause) {
-    throw new Error('it was changed, or closed with another key', { cause });
+    throw new Error('the value was changed, or encrypted with another key', { cause });
   }
 }
 
