@@ -103,7 +103,7 @@ test('a session ends when its token becomes invalid', async () => {
 test('a wrong token is refused with the reason', async () => {
   expect((await signIn({ token: 'nonsense' })).body).toMatchObject({
     code: 401,
-    message: 'this token is not accepted: nobody here knows the token',
+    message: 'this token is not accepted: no authenticator recognizes the token',
   });
   expect((await signIn({})).status).toBe(400);
   expect((await signIn([])).status).toBe(400);
