@@ -1,8 +1,11 @@
-/** Objects that other parts of this process keep decoded anyway: who needs one at the same revision need not read its bytes. */
+/**
+ * Gives access to objects that other parts of this process already cache in decoded form. A reader that needs the same
+ * revision can skip decoding.
+ */
 import type { KubernetesObject, TypedObject } from '../api/types.ts';
 import type { ObjectKey } from '../client/types.ts';
 
-/** Whole but for `managedFields`. It may be behind. */
+/** Returns the cached object without `managedFields`. It may be stale. */
 export type FindHeld = (key: ObjectKey) => TypedObject | undefined;
 
 interface Kind {
@@ -11,14 +14,14 @@ interface Kind {
 }
 
 export class HeldObjects {
-  /** By resource: only kinds of the core group are held. */
+  /** Keyed by resource, because only core kinds are cached. */
   readonly #finders = new Map<string, FindHeld>();
 
   add(resource: 'pods' | 'nodes', find: FindHeld): void {
     this.#finders.set(resource, find);
   }
 
-  /** Shared: never change it. Undefined: nobody has it at that revision. */
+  /** Returns the object if it is cached at exactly that revision. It is shared and must not be modified. */
   at({ group, resource }: Kind, key: ObjectKey, revision: number): KubernetesObject | undefined {
     const object = group === '' ? this.#finders.get(resource)?.(key) : undefined;
     return object?.metadata?.resourceVersion === String(revision) ? (object as KubernetesObject) : undefined;

@@ -1,4 +1,4 @@
-/** Where API objects lie in the store: `/registry/<group or "core">/<resource>/[<namespace>/]<name>`. */
+/** The store keys of API objects: `/registry/<group or "core">/<resource>/[<namespace>/]<name>`. */
 import type { GroupVersionResource } from '../api/types.ts';
 import { type KeyRange, prefixEnd } from '../store/types.ts';
 
@@ -14,7 +14,7 @@ export function resourcePrefix(resource: Located): string {
   return `${root}${located.group === '' ? 'core' : located.group}/${located.resource}/`;
 }
 
-/** Keys are byte strings: what is not ASCII in a name goes in as UTF-8. */
+/** Keys are byte strings, so non-ASCII names are encoded as UTF-8. */
 function bytesOf(text: string): string {
   return beyondAscii.test(text) ? Buffer.from(text, 'utf8').toString('latin1') : text;
 }

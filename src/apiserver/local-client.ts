@@ -1,6 +1,6 @@
 /**
- * The API for callers in this process: no sockets, no serialization on the way out, the same path as everybody else's otherwise.
- * Objects that come out of `get`, `list` and `watch` are shared: copy before changing.
+ * The API client for in-process callers. It takes the same path as remote requests, but without sockets or response
+ * serialization. Objects from `get`, `list` and `watch` are shared, so copy them before modifying.
  */
 
 import type { ResourceDefinition } from '../api/definition.ts';
@@ -43,9 +43,9 @@ import { createVirtual } from './virtual/index.ts';
 
 export interface LocalCaller {
   readonly user: UserInfo;
-  /** Of a leader loop: its writes are refused under any other Raft term. */
+  /** Set for a leader's controllers, whose writes are rejected in any other Raft term. */
   readonly fenceTerm?: number | undefined;
-  /** Whose the written fields are; absent: as the user's name says. */
+  /** The owner of the written fields. Defaults to a name derived from the user. */
   readonly fieldManager?: string | undefined;
 }
 
@@ -53,7 +53,10 @@ export function createLocalClient(api: ResourceApi, caller: LocalCaller): ApiCli
   return new LocalClient(api, caller);
 }
 
-/** An object as this replica has it now, which may be a moment behind, without `managedFields`; shared: copy before changing. */
+/**
+ * Returns an object from this replica, which may lag slightly, without `managedFields`. It is shared, so copy it before
+ * modifying.
+ */
 export function findObject(
   store: ObjectStore,
   resource: GroupVersionResource,
@@ -218,13 +221,13 @@ class LocalClient implements ApiClient {
 }
 
 /**
- * Which of Kubernetes' programs writes what this user writes. Its fields belong to that name in every cluster, people's tools know it, and who
- * puts the stock program in our place finds its fields its own.
+ * Returns the Kubernetes component that would make this user's writes, for use as the field manager. Tools expect those
+ * names, and a stock component that replaces Trimast's then already owns its fields.
  */
 function programOf(user: UserInfo): string {
   if (user.name.startsWith(identities.nodeUserPrefix)) return 'kubelet';
   const { leaderUser, controllerUserPrefix } = identities;
-  // A part of the API server there.
+  // In Kubernetes, this controller is part of the API server.
   if (user.name === `${controllerUserPrefix}custom-resource-definitions-controller`) return 'kube-apiserver';
   if (user.name === leaderUser || user.name.startsWith(controllerUserPrefix)) return 'kube-controller-manager';
   return user.name.replace(/^system:/, '');

@@ -1,4 +1,7 @@
-/** The class `local`, which new clusters begin with: volumes on the disks of the nodes. src/storage/local is its driver. */
+/**
+ * The StorageClass `local` that new clusters start with, for volumes on the nodes' disks. Its driver is
+ * src/storage/local.
+ */
 import type { CSIDriver, StorageClass } from '../api/generated/types/storage-v1.ts';
 import { type GroupVersionResource, resources, type TypedObject } from '../api/types.ts';
 

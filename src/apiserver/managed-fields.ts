@@ -1,4 +1,4 @@
-/** Keeps `metadata.managedFields` true in every write; the rules are in `src/api/managed-fields`. */
+/** Updates `metadata.managedFields` on every write. The rules are in `src/api/managed-fields`. */
 import type { ResourceDefinition } from '../api/definition.ts';
 import type { ManagedFieldsEntry } from '../api/generated/types/meta-v1.ts';
 import {
@@ -29,7 +29,7 @@ import { fromStored, toStored } from './served-form.ts';
 
 type ManagedFields = readonly ManagedFieldsEntry[] | undefined;
 
-/** The one place that knows where the type of a kind comes from. */
+/** Returns the field type of a built-in or custom kind. */
 export function fieldTypeFor(
   core: Pick<ApiCore, 'schemas'>,
   { schema, custom }: Pick<ResourceDefinition, 'schema' | 'custom'>,
@@ -60,7 +60,7 @@ export function versionsOf(core: ApiCore, definition: ResourceDefinition): Versi
     },
     toStored(object, apiVersion) {
       const as = served(apiVersion) ?? definition;
-      // Conversions know no nulls, which stand where nothing is left.
+      // Removes nulls, which mark emptied fields, because conversions do not handle them.
       return as.stored ? toStored(as, withoutNulls(object) as KubernetesObject) : object;
     },
   };
@@ -79,7 +79,7 @@ function withoutNulls(value: unknown): unknown {
   return Object.fromEntries(entries.map(([key, inner]) => [key, withoutNulls(inner)]));
 }
 
-/** `subresource`: through which the write comes, whatever it then changes. */
+/** `subresource` is the endpoint that received the write, regardless of which fields change. */
 export function writerOf(
   core: ApiCore,
   definition: ResourceDefinition,
@@ -97,10 +97,10 @@ export function writerOf(
 
 const unprintable = /[\p{C}\p{Zl}\p{Zp}]|(?! )\p{Zs}/u;
 
-/** The last one: those who write much do it one after the other. */
+/** Caches the last user agent, because a busy client sends many writes in a row. */
 let lastAgent = { userAgent: '', name: '' };
 
-/** What stands before the first slash: `kubectl/v1.35.0 (linux/amd64)` is kubectl. */
+/** Returns the part before the first slash: `kubectl/v1.35.0 (linux/amd64)` gives `kubectl`. */
 function nameFromUserAgent(userAgent = ''): string {
   if (lastAgent.userAgent !== userAgent) lastAgent = { userAgent, name: printableName(userAgent) };
   return lastAgent.name;
@@ -118,7 +118,11 @@ function printableName(userAgent: string): string {
   return name;
 }
 
-/** @throws ApiError Invalid; `kind` is that of the options (`CreateOptions`) */
+/**
+ * `kind` is the kind of the options, such as `CreateOptions`.
+ *
+ * @throws ApiError Invalid
+ */
 export function checkFieldManager(kind: string, fieldManager: string | undefined): void {
   if (!fieldManager) return;
   const errors = [];
@@ -141,7 +145,10 @@ export function checkFieldManager(kind: string, fieldManager: string | undefined
 const status = setOfPath(['f:status']);
 const cache = new WeakMap<ResourceDefinition, FieldSet>();
 
-/** What an endpoint resets, whoever sends it: the status, or all but the status. */
+/**
+ * Returns the fields that an endpoint ignores in a write: the status for the main resource, and all but status and
+ * metadata for `/status`.
+ */
 function ignoredFields(core: ApiCore, definition: ResourceDefinition, subresource: string | undefined): FieldSet {
   if (subresource === undefined) {
     return definition.subresources.some(({ name }) => name === 'status') ? status : emptyFields;
@@ -161,7 +168,7 @@ function ignoredFields(core: ApiCore, definition: ResourceDefinition, subresourc
 
 const scaleSubresource = 'scale';
 
-/** What a Scale shows of the kind. */
+/** Returns the path of the replicas field that the kind's Scale exposes. */
 function replicasPathOf({ custom }: ResourceDefinition): string[] {
   return (custom?.scale?.specReplicas ?? ['spec', 'replicas']).map((name) => `f:${name}`);
 }
@@ -172,8 +179,8 @@ function ownsReplicas(definition: ResourceDefinition, managers: readonly Manager
 }
 
 /**
- * Those that an apply meets. A scale is a view of the replicas alone, and as with any object of which nobody kept track, what is there before the
- * first apply has an owner from then on.
+ * Returns the existing managers for an apply. A Scale exposes only the replicas. If they have no owner, the first apply
+ * assigns them to a placeholder manager, as for any untracked object.
  */
 export function managersBeforeApply(
   definition: ResourceDefinition,
@@ -190,12 +197,12 @@ export function managersBeforeApply(
 export interface TrackedUpdate {
   readonly old: KubernetesObject;
   readonly object: KubernetesObject;
-  /** As the client sent them; absent: it does not know of them, or may not change them here. */
+  /** The managed fields that the client sent. Absent if it sent none, or may not change them at this endpoint. */
   readonly requested: ManagedFields;
   readonly writer: Writer;
 }
 
-/** Of an object that an update (or a patch other than apply) leaves behind. */
+/** Returns the managed fields after an update or a non-apply patch. */
 export function managedFieldsAfterUpdate(
   core: ApiCore,
   definition: ResourceDefinition,
@@ -205,14 +212,14 @@ export function managedFieldsAfterUpdate(
   if (isReset(requested)) return undefined;
   const edited = requested && !sameValue(requested, before) ? decodeManagers(requested, false) : undefined;
   const managers = edited && edited.length > 0 ? edited : (decodeManagers(before, true) ?? []);
-  // Nobody kept track of this object so far; that begins with the first apply.
+  // The object's fields are not tracked yet. Tracking starts with the first apply.
   if (managers.length === 0) return undefined;
   if (writer.subresource === scaleSubresource && !ownsReplicas(definition, managers)) return before;
   const tracked = trackUpdate(versionsOf(core, definition), old, object, managers, writer);
   return tracked || managers === edited ? encodeManagers(tracked ?? managers) : before;
 }
 
-/** In place. Where nothing but a time would change, it does not. */
+/** Sets the managed fields in place. If only their timestamps would change, the old ones are kept. */
 export function setManagedFields(object: KubernetesObject, old: KubernetesObject, managedFields: ManagedFields): void {
   object.metadata ??= {};
   const meta = object.metadata;

@@ -11,13 +11,16 @@ import { matchesLabels, parseLabelSelector } from '../api/meta/label-selector.ts
 import type { KubernetesObject } from '../api/types.ts';
 
 export interface ObjectFilter {
-  /** Undefined: everything matches, and no object needs to be decoded. */
+  /** Undefined if every object matches, in which case none needs decoding. */
   readonly matches: ((object: KubernetesObject) => boolean) | undefined;
-  /** A field selector asks for this one name. */
+  /** The single name that the field selector requires, if any. */
   readonly name: string | undefined;
-  /** Besides that name, nothing is asked for. */
+  /** Whether the selectors have no condition other than that name. */
   readonly nameIsAll: boolean;
-  /** It looks at fields of one version of a custom resource: at objects as that version shows them, not as they are stored. */
+  /**
+   * Whether the filter reads version-specific fields of a custom resource. It must then see objects in the served
+   * version, not the stored one.
+   */
   readonly shown: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** What the server, and not the client, says in an object's metadata. */
+/** Sets the metadata fields that the server controls. */
 
 import type { ResourceDefinition } from '../api/definition.ts';
 import { timestampOf } from '../api/meta/timestamp.ts';
@@ -18,7 +18,11 @@ export function metaOf(object: KubernetesObject): ObjectMeta {
   return object.metadata;
 }
 
-/** Puts the namespace of the path into the object; where there is none, that of the object counts for nothing. @throws ApiError BadRequest for another one */
+/**
+ * Sets the object's namespace from the path. For a cluster-scoped kind, the object's namespace is dropped.
+ *
+ * @throws ApiError BadRequest if the namespaces differ
+ */
 function placeInNamespace(definition: ResourceDefinition, target: Target, meta: ObjectMeta): void {
   const namespace = storageNamespace(definition, target);
   if (namespace === undefined) {
@@ -34,7 +38,11 @@ function placeInNamespace(definition: ResourceDefinition, target: Target, meta: 
   meta.namespace = namespace;
 }
 
-/** Of a new object: in place, before defaults. @throws ApiError BadRequest for another namespace */
+/**
+ * Sets a new object's metadata in place, before defaulting.
+ *
+ * @throws ApiError BadRequest if the object names another namespace
+ */
 export function stampNew(
   core: ApiCore,
   definition: ResourceDefinition,
@@ -57,7 +65,11 @@ export function stampNew(
   meta.creationTimestamp = timestamp(core.clock.nowMs());
 }
 
-/** Of an object that replaces `old`: in place. Checks that it is meant. @throws ApiError BadRequest, Conflict */
+/**
+ * Sets the metadata of an object that replaces `old`, in place. Checks that its name, UID and resourceVersion match.
+ *
+ * @throws ApiError BadRequest, Conflict
+ */
 export function stampUpdate(
   definition: ResourceDefinition,
   target: Target & { readonly name: string },

@@ -1,4 +1,4 @@
-/** One object at one revision, as stored bytes; decoded only when somebody needs the object. */
+/** One object at one revision, as stored bytes. It is decoded only on demand. */
 import { withoutManagedFields } from '../api/meta/without-managed-fields.ts';
 import { shareWithSimilarPods } from '../api/share-parts.ts';
 import {
@@ -15,23 +15,26 @@ import { BufferArena } from '../lib/runtime-tuning/buffer-arena.ts';
 import type { KeyValue } from '../store/types.ts';
 
 export interface ObjectRecord {
-  /** Canonical JSON without metadata.resourceVersion. Never changed. */
+  /** Canonical JSON without metadata.resourceVersion. Immutable. */
   readonly value: Uint8Array;
-  /** metadata.resourceVersion; 0 for what was not written (a dry run). Of a deleted object: the deletion's. */
+  /** The object's resourceVersion. It is 0 for a dry run, and the deletion's revision for a deleted object. */
   readonly revision: number;
-  /** In the store; absent: not said. */
+  /** The store key, if known. */
   readonly key?: string | undefined;
-  /** Of an update: there was nothing before. */
+  /** True if an update or apply created the object. */
   readonly created?: boolean | undefined;
 }
 
-/** Larger ones stay in the store's memory for good: of these only few are kept decoded. */
+/**
+ * The store keeps larger values in memory permanently, so a weak cache would never release them. They use a bounded
+ * cache instead.
+ */
 const maxSmallBytes = 16 * 1024;
 const largeBudgetBytes = 8 * 1024 * 1024;
 
 /**
- * Without `managedFields`: most readers never need them, and they take more room than the rest. Kept as long as the store has the bytes in
- * memory.
+ * Decoded objects without `managedFields`, which most readers do not need and which are larger than the rest. An entry
+ * lasts as long as the store has the bytes in memory.
  */
 const small = new WeakMap<Uint8Array, KubernetesObject>();
 const large = new GenerationalCache<Uint8Array, KubernetesObject>(largeBudgetBytes);
@@ -44,30 +47,33 @@ const decoded = {
   },
 };
 
-/** With them: who changes an object reads it several times. */
+/** Decoded objects with `managedFields`, cached because an update reads its object several times. */
 const whole = new WeakGenerationalCache<Uint8Array, KubernetesObject>(2 * 1024 * 1024);
 
-/** What this process has written lately, by key: its writer has other bytes than those who hear of it from the store, and one reading is enough. */
+/**
+ * This process's recent writes, by key. The writer and the store's watchers hold different buffers for the same value,
+ * and this cache lets them share one decoding.
+ */
 const written = new GenerationalCache<string, Written>(2 * 1024 * 1024);
 const writtenShelf = new BufferArena();
 
 interface Written {
   readonly value: Uint8Array;
-  /** If its writer knew it. */
+  /** The decoded object, if the writer had it. */
   readonly object: KubernetesObject | undefined;
-  /** Once somebody has read it. */
+  /** Set on the first read. */
   lean?: KubernetesObject;
 }
 
 /**
- * Reads the value when somebody asks for it: some want to know only which revision there is, and reading may take the disk. A copy by `...` lacks
+ * Reads the value lazily, because some callers need only the revision and reading may hit the disk. A spread copy lacks
  * the value.
  */
 class StoredRecord implements ObjectRecord {
   readonly revision: number;
   readonly #item: KeyValue;
   #value: Uint8Array | undefined;
-  /** What {@link decodeLean} gives, if somebody has that already. */
+  /** The result of {@link decodeLean}, if it is already known. */
   lean: KubernetesObject | undefined;
 
   constructor(item: KeyValue, revision: number, lean?: KubernetesObject) {
@@ -80,7 +86,7 @@ class StoredRecord implements ObjectRecord {
     return this.#item.key;
   }
 
-  /** At which its value was written: that of a deleted object is not its revision. */
+  /** The revision at which the value was written. For a deleted object, it differs from `revision`. */
   get writtenRevision(): number {
     return this.#item.modRevision;
   }
@@ -99,12 +105,12 @@ export function recordOf(item: KeyValue): ObjectRecord {
   return new StoredRecord(item, item.modRevision);
 }
 
-/** `lean`: what {@link decodeLean} would give. */
+/** `lean` is the result of {@link decodeLean}, if it is already known. */
 export function heldRecord(item: KeyValue, lean: KubernetesObject | undefined): ObjectRecord {
   return new StoredRecord(item, item.modRevision, lean);
 }
 
-/** `last`: what there was of it until the deletion with this revision. */
+/** `last` is the object's final state, and `revision` is that of the deletion. */
 export function deletedRecord(last: KeyValue, revision: number): ObjectRecord {
   return new StoredRecord(last, revision);
 }
@@ -114,14 +120,14 @@ export function encodeRecord(record: ObjectRecord): Uint8Array {
   return record.revision === 0 ? record.value : withResourceVersion(record.value, record.revision);
 }
 
-/** A private copy. */
+/** Returns a private copy that the caller may modify. */
 export function decodeFresh(record: ObjectRecord): KubernetesObject {
   const object = decodeStored(record.value, record.revision);
   if (record.revision === 0) delete object.metadata?.resourceVersion;
   return object;
 }
 
-/** Shared with every other reader: never change it. */
+/** Returns an object that is shared with all other readers and must not be modified. */
 export function decodeShared(record: ObjectRecord): KubernetesObject {
   const { value, revision } = record;
   let object = whole.get(value);
@@ -132,7 +138,7 @@ export function decodeShared(record: ObjectRecord): KubernetesObject {
   return at(object, revision);
 }
 
-/** The same without `managedFields`, for who only reads. */
+/** Like {@link decodeShared}, but without `managedFields`. For callers that only read. */
 export function decodeLean(record: ObjectRecord): KubernetesObject {
   if (record instanceof StoredRecord && record.lean) return record.lean;
   const { value, revision } = record;
@@ -140,7 +146,7 @@ export function decodeLean(record: ObjectRecord): KubernetesObject {
   if (!object) {
     const known = writtenAs(record);
     object = known?.lean ?? (known?.object ? withoutManagedFields(known.object) : readLean(record));
-    // Its writer knew it before it had a revision.
+    // An object from the writer has no resourceVersion yet.
     object = at(object, revision);
     if (known) known.lean = object;
     decoded.set(value, object);
@@ -148,7 +154,10 @@ export function decodeLean(record: ObjectRecord): KubernetesObject {
   return at(object, revision);
 }
 
-/** For a record that several informers get, some much later: it keeps the object for them, instead of its bytes. */
+/**
+ * For a record that several informers receive, some much later. The record keeps the decoded object and releases its
+ * bytes.
+ */
 export function decodeLeanOnce(record: ObjectRecord): KubernetesObject {
   const object = decodeLean(record);
   if (record instanceof StoredRecord) {
@@ -170,12 +179,12 @@ function withManagedFields(object: KubernetesObject, record: ObjectRecord): Kube
   return managedFields ? { ...object, metadata: { ...object.metadata, managedFields } } : object;
 }
 
-/** `object`: what reading the bytes would give, if that is known already (`storedValue`); from now on it is shared. */
+/** Caches a write. `object` is the decoded form of the bytes, if known (`storedValue`), and is shared from then on. */
 export function noteWritten(key: string, value: Uint8Array, object?: KubernetesObject): void {
   written.set(key, { value: writtenShelf.put(value), object }, value.length);
 }
 
-/** A deleted object without reading it, if `last`, which has the key, is the state that was deleted. */
+/** Returns a deleted object without decoding it, if the cached object `last` is the state that was deleted. */
 export function deletedAs(record: ObjectRecord, last: KubernetesObject | undefined): KubernetesObject | undefined {
   const isLast = record instanceof StoredRecord && last?.metadata?.resourceVersion === String(record.writtenRevision);
   return isLast ? at(last, record.revision) : undefined;
@@ -194,7 +203,7 @@ function at(object: KubernetesObject, revision: number): KubernetesObject {
   return { ...object, metadata };
 }
 
-/** As {@link decodeLean}, but of an object for which `headSuffices` it may be the metadata alone. */
+/** Like {@link decodeLean}, but may return only the metadata if `headSuffices` accepts it. */
 export function decodeNeeded(
   record: ObjectRecord,
   headSuffices: (head: KubernetesObject) => boolean,
@@ -205,13 +214,15 @@ export function decodeNeeded(
   return headSuffices(head) ? head : decodeLean(record);
 }
 
-/** What is not kept yet is not kept now: a reader of a whole collection would only drive out what others need. */
+/**
+ * Decodes without adding to the cache, so that a reader of a whole collection does not evict objects that others need.
+ */
 export function decodePassing(record: ObjectRecord): KubernetesObject {
   const known = decoded.get(record.value);
   return known ? withManagedFields(at(known, record.revision), record) : decodeFresh(record);
 }
 
-/** The same without `managedFields`. */
+/** Like {@link decodePassing}, but without `managedFields`. */
 export function decodePassingLean(record: ObjectRecord): KubernetesObject {
   const known = decoded.get(record.value);
   return known ? at(known, record.revision) : readLean(record);

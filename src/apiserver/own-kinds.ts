@@ -1,4 +1,7 @@
-/** The custom kinds that every cluster has: snapshots, log pipelines, volume backups; and the class for volumes on the disks of the nodes, which new clusters begin with. */
+/**
+ * Creates the custom kinds that every cluster has (snapshots, log pipelines, volume backups), and the snapshot class
+ * for local volumes in new clusters.
+ */
 import { canonicalJson } from '../api/canonical-json.ts';
 import type { CustomResourceDefinition } from '../api/generated/types/apiextensions-v1.ts';
 import type { ClusterRole } from '../api/generated/types/rbac-v1.ts';
@@ -57,18 +60,19 @@ function role(
   };
 }
 
-/** Creates what is missing, and resolves with whether it was. */
+/** Creates the object if it is missing, and resolves to whether it did. */
 type Ensure = (resource: GroupVersionResource, object: TypedObject) => Promise<boolean>;
 
-/** Definitions of others' groups that somebody has installed stay as they are. `isNew`: nobody has made anything in the cluster yet. */
+/** Existing CRDs of third-party groups are left unchanged. `isNew` means that the cluster has no objects yet. */
 export async function ensureOwnKinds(client: ApiClient, ensure: Ensure, isNew: boolean): Promise<void> {
   const ours = [logPipelineDefinition, ...volumeBackupDefinitions];
   await Promise.all(
     [...snapshotDefinitions, ...ours].map(async (definition) => {
       const isMade = await ensure(definitions, definition as TypedObject);
-      // Their names are free, so the class need not wait for the controller that gives names out.
+      // No name can conflict in a new cluster, so the CRD is established here and the class need not wait for the
+      // naming controller.
       if (isNew && isMade) await establish(client, definition.metadata!.name!);
-      // Of an earlier version, which did not know all fields.
+      // The CRD may come from an earlier version that lacks some fields.
       if (!isMade && ours.includes(definition)) await renew(client, definition);
     }),
   );

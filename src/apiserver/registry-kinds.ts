@@ -1,4 +1,4 @@
-/** The kinds in which the cluster's image registry keeps what it knows, and the default roles' rights to it. */
+/** The custom kinds in which the image registry stores its data, and the default roles' permissions on them. */
 import { canonicalJson } from '../api/canonical-json.ts';
 import type { CustomResourceDefinition } from '../api/generated/types/apiextensions-v1.ts';
 import type { ClusterRole } from '../api/generated/types/rbac-v1.ts';
@@ -17,12 +17,12 @@ import { rbacResources } from './authorization/rbac/policy.ts';
 
 const definitions = { group: 'apiextensions.k8s.io', version: 'v1', resource: 'customresourcedefinitions' } as const;
 
-/** Creates what is missing, and resolves with whether it was. */
+/** Creates the object if it is missing, and resolves to whether it did. */
 type Ensure = (resource: GroupVersionResource, object: TypedObject) => Promise<boolean>;
 
 const { images, tags, registries } = registryResources;
 
-/** They become part of the roles of these names: who may edit a namespace may push to it. */
+/** Aggregated into the `view` and `edit` roles, so a user who may edit a namespace may push to it. */
 const roles: readonly (TypedObject & ClusterRole)[] = [
   role('view', [images.resource, tags.resource], ['get', 'list', 'watch']),
   role('edit', [images.resource], ['create', 'delete']),
@@ -31,7 +31,7 @@ const roles: readonly (TypedObject & ClusterRole)[] = [
 export async function ensureRegistryKinds(client: ApiClient, ensure: Ensure): Promise<void> {
   await Promise.all([
     ...registryDefinitions.map(async (definition) => {
-      // Nobody else has names in this group, so they need not wait for the controller that gives names out.
+      // No other CRD uses this group, so the names cannot conflict and need not wait for the naming controller.
       if (await ensure(definitions, definition as TypedObject)) await establish(client, definition.metadata!.name!);
       else await updateSchema(client, definition);
     }),
@@ -45,7 +45,7 @@ export async function ensureRegistryKinds(client: ApiClient, ensure: Ensure): Pr
   } as TypedObject);
 }
 
-/** An earlier version did not know all fields. */
+/** Updates a CRD from an earlier version that lacks some fields. */
 async function updateSchema(client: ApiClient, { metadata, spec }: CustomResourceDefinition): Promise<void> {
   const found = await client.get<CustomResourceDefinition>(definitions, { name: metadata!.name! });
   if (canonicalJson(found.spec.versions[0]?.schema) === canonicalJson(spec.versions[0]?.schema)) return;

@@ -290,7 +290,7 @@ test('dry run decides the same and writes nothing', async () => {
   const context = { user: admin };
   const before = store.revision;
   await api.create(context, target, { object: configMap('a') }, { dryRun: true });
-  // As "get -o yaml" wrote it.
+  // The object as "get -o yaml" prints it.
   const printed = { ...configMap('a'), metadata: { ...configMap('a').metadata, resourceVersion: '5' } };
   await api.create(context, target, { object: structuredClone(printed) }, { dryRun: true });
   expect((await failure(api.create(context, target, { object: printed }))).message).toContain(
@@ -416,7 +416,7 @@ test('ephemeral containers are added through their subresource, and never change
   const changed = await add('debug', 'busybox');
   expect(changed.spec?.ephemeralContainers).toMatchObject([{ name: 'debug', image: 'busybox' }]);
   expect((await failure(add('debug', 'other'))).code).toBe(422);
-  // As a client sends it that has its own order of fields.
+  // A client may send the fields in a different order.
   const [container] = changed.spec?.ephemeralContainers ?? [];
   const reordered = Object.fromEntries(Object.entries(container ?? {}).reverse());
   const spec = { ...changed.spec, ephemeralContainers: [reordered] } as unknown as Pod['spec'];

@@ -1,7 +1,7 @@
 /**
- * The one generic path: every verb on every resource, for REST, gRPC, the dispatcher and callers in this process alike. Callers have been
- * authenticated; everything after that happens here, in the order authorization, decoding and defaults, admission, strategy,
- * validation, and a store transaction that decides where it stands in the log. Every failure is an ApiError.
+ * The generic path for every verb on every resource, shared by REST, gRPC, the dispatcher and in-process callers.
+ * Callers are already authenticated. The steps are authorization, decoding and defaulting, admission, strategy,
+ * validation, and a store transaction whose comparisons are evaluated when it is applied. Every failure is an ApiError.
  */
 
 import { randomUUID } from 'node:crypto';
@@ -71,28 +71,28 @@ export interface ResourceApiOptions extends OptionalKinds {
   readonly schemas?: SchemaSet;
   readonly authorizer?: Authorizer;
   readonly admission?: readonly AdmissionPlugin[];
-  /** Absent: no service-account tokens are made or understood. */
+  /** If absent, service account tokens are neither issued nor accepted. */
   readonly tokens?: ServiceAccountTokens | undefined;
   /** Default true. */
   readonly extendTokens?: boolean | undefined;
   readonly anonymous?: AnonymousAccess | undefined;
   /** Settings of the built-in admission plugins. */
   readonly admissionConfig?: AdmissionConfig | undefined;
-  /** Absent: no master is older than this one. */
+  /** If absent, all masters are assumed to run this version. */
   readonly upgrade?: UpgradeState | undefined;
   /** Absent: no token is revoked. */
   readonly revocations?: Revocations | undefined;
-  /** Who else says what is allowed. */
+  /** Additional authorizers. */
   readonly otherAuthorizers?: OtherAuthorizers | undefined;
-  /** Who else knows tokens, in order. */
+  /** Additional token authenticators, tried in order. */
   readonly tokenAuthenticators?: readonly TokenAuthenticator[];
-  /** How webhooks in Services are reached. Absent: they are not. */
+  /** Connects to webhooks that run as Services. If absent, calls to them fail. */
   readonly connectService?: ConnectService | undefined;
   /** Chooses a webhook's endpoint for each call. Absent: calls share the connections of `connectService`. */
   readonly resolveService?: ResolveService | undefined;
-  /** For custom kinds of this project. */
+  /** Additional checks for Trimast's own custom kinds. */
   readonly customChecks?: CustomChecks;
-  /** Families of the cluster's Service addresses, the usual one first. Absent: Services are given nothing. */
+  /** The cluster's Service IP families, the primary one first. If absent, no addresses or node ports are allocated. */
   readonly serviceFamilies?: readonly IpFamily[];
   readonly clock?: Clock;
   readonly newUid?: () => string;
@@ -200,8 +200,8 @@ export class ResourceApi {
   }
 
   /**
-   * What was acknowledged anywhere is known here: so that a kind that another master has begun to serve is served here too. Gives up after a moment: without
-   * a leader there is still what was known before.
+   * Waits until this replica has every acknowledged write, so that a kind that another master just started serving is
+   * served here too. It gives up after a second, so that known kinds are still served without a leader.
    */
   async catchUp(): Promise<void> {
     await this.#core.store.linearizable({ timeoutMs: catchUpTimeoutMs }).catch(() => undefined);
@@ -211,7 +211,7 @@ export class ResourceApi {
     return this.#core.registry.find(target.resource);
   }
 
-  /** Objects of a collection in this replica's memory; 0 of what is not stored. */
+  /** Counts a collection's objects on this replica. Returns 0 for a resource that is not stored. */
   count(target: Target): number {
     const definition = this.definition(target);
     if (!definition) return 0;
@@ -219,12 +219,21 @@ export class ResourceApi {
     return this.#core.store.range({ ...range, countOnly: true }).count;
   }
 
-  /** For what is done outside of the generic path (pod streams). @throws ApiError Forbidden */
+  /**
+   * Authorizes a request that is handled outside the generic path, such as a pod stream.
+   *
+   * @throws ApiError Forbidden
+   */
   authorize(context: RequestContext, target: Target, verb: string): Promise<void> {
     return authorize(this.#core, context, target, verb);
   }
 
-  /** Admission of a connection (exec, attach, port-forward, proxy); `object` says how it is meant, as PodExecOptions does. @throws ApiError */
+  /**
+   * Runs admission for a connection (exec, attach, port-forward, proxy). `object` holds its options, such as
+   * PodExecOptions.
+   *
+   * @throws ApiError
+   */
   async connect(
     context: RequestContext,
     target: NamedTarget,
@@ -248,12 +257,20 @@ export class ResourceApi {
     await this.#core.admission.validate(request);
   }
 
-  /** The object behind a subresource that the caller has been authorized for. @throws ApiError NotFound */
+  /**
+   * Reads the parent object of a subresource. The caller must already be authorized.
+   *
+   * @throws ApiError NotFound
+   */
   read(context: RequestContext, target: NamedTarget): Promise<ObjectRecord> {
     return readObject(this.#core, context, target);
   }
 
-  /** The body of a resource that is not stored. @throws ApiError BadRequest, UnsupportedMediaType */
+  /**
+   * Decodes the body of a virtual resource.
+   *
+   * @throws ApiError BadRequest, UnsupportedMediaType
+   */
   decode(
     expected: GroupVersionKind & { readonly schema: string },
     body: Body,
@@ -272,7 +289,9 @@ export class ResourceApi {
     return servedList(await listObjects(this.#core, context, target, request));
   }
 
-  /** Resolves once the watch stands; a start that was compacted away is told as the stream's one ERROR. */
+  /**
+   * Resolves once the watch is established. If the start revision is compacted, the stream has a single ERROR event.
+   */
   async watch(context: RequestContext, target: Target, request: WatchRequest): Promise<WatchStream> {
     return servedStream(await watchObjects(this.#core, context, target, request));
   }
@@ -287,7 +306,7 @@ export class ResourceApi {
     return this.#served(target, await createObject(this.#core, context, target, body, options));
   }
 
-  /** So many of an object with a `generateName`, each as if it were created by itself. */
+  /** Creates `count` copies of an object with a `generateName`, each as if it were created separately. */
   createCopies(
     context: RequestContext,
     target: Target,
@@ -298,7 +317,7 @@ export class ResourceApi {
     return createCopies(this.#core, context, target, object, count, options);
   }
 
-  /** New Events that differ in their occurrences only, each as if it were created by itself. */
+  /** Creates Events that differ only in their occurrences, each as if it were created separately. */
   createEvents(
     context: RequestContext,
     common: Event,
@@ -379,7 +398,7 @@ export class ResourceApi {
     return bindPod(this.#core, context, target, body, options);
   }
 
-  /** @throws ApiError NotFound, Conflict (what it is bound to is another), Invalid */
+  /** @throws ApiError NotFound, Conflict (the bound object has another UID), Invalid */
   requestToken(context: RequestContext, target: NamedTarget, body: Body): Promise<TokenRequest> {
     return requestToken(this.#core, this.authenticator.tokens, context, target, body, this.#extendTokens);
   }

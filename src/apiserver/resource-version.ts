@@ -1,6 +1,6 @@
 /**
- * What `resourceVersion` and `resourceVersionMatch` ask of a read.
- * Kubernetes API concepts, "Resource versions": the tables for get, list and watch.
+ * Interprets `resourceVersion` and `resourceVersionMatch` for a read. See the tables for get, list and watch in
+ * Kubernetes API concepts, "Resource versions".
  */
 import { invalid } from '../api/meta/field-error.ts';
 import { ApiError } from '../api/status.ts';
@@ -9,10 +9,10 @@ import { StoreError } from '../store/types.ts';
 import { resourceVersionTooLarge } from './errors.ts';
 import { fromStoreError } from './store-errors.ts';
 
-/** How long a read waits for a revision that this replica has not reached, before it is told that there is none such. */
+/** How long a read waits for a revision that this replica has not reached, before it fails as too large. */
 export const futureRevisionWaitMs = 3_000;
 
-/** How long a linearizable read waits for the leader's word. */
+/** How long a linearizable read waits for the leader's confirmation. */
 export const linearizableTimeoutMs = 5_000;
 
 export type Freshness =
@@ -20,7 +20,7 @@ export type Freshness =
   | { readonly kind: 'any' }
   | { readonly kind: 'not-older-than' | 'exact'; readonly revision: number };
 
-/** @throws ApiError BadRequest for what is no resource version */
+/** @throws ApiError BadRequest if the text is not a resource version */
 export function parseResourceVersion(text: string): number {
   const revision = /^\d{1,16}$/.test(text) ? Number(text) : Number.NaN;
   if (!Number.isSafeInteger(revision)) {
@@ -32,7 +32,7 @@ export function parseResourceVersion(text: string): number {
   return revision;
 }
 
-/** Of a get, and of the start of a watch. */
+/** Returns the freshness for a get, or for the start of a watch. */
 export function readFreshness(resourceVersion: string | undefined): Freshness {
   if (resourceVersion === undefined || resourceVersion === '') return { kind: 'linearizable' };
   const revision = parseResourceVersion(resourceVersion);
@@ -52,7 +52,7 @@ function forbid(message: string): never {
   ]);
 }
 
-/** Of a list without a continue token; refuses combinations that the API forbids. */
+/** Returns the freshness for a list without a continue token. Rejects combinations that the API forbids. */
 export function listFreshness(options: ListVersionOptions): Freshness {
   const { resourceVersion = '', resourceVersionMatch: match = '' } = options;
   if (match !== '') {
@@ -73,12 +73,16 @@ export function listFreshness(options: ListVersionOptions): Freshness {
   }
   const freshness = readFreshness(resourceVersion);
   if (freshness.kind !== 'not-older-than') return freshness;
-  // A limited list at a version has always been an exact one, before there was a parameter to say so.
+  // For compatibility, Kubernetes treats a list with a limit and a resourceVersion as Exact.
   const exact = match === 'Exact' || (match === '' && (options.limit ?? 0) > 0);
   return exact ? { kind: 'exact', revision: freshness.revision } : freshness;
 }
 
-/** Waits until this replica is as fresh as asked. @throws ApiError Timeout (in the future), ServiceUnavailable */
+/**
+ * Waits until this replica has the requested freshness.
+ *
+ * @throws ApiError Timeout for a future revision, ServiceUnavailable
+ */
 export async function awaitFreshness(store: ObjectStore, freshness: Freshness, signal?: AbortSignal): Promise<void> {
   if (freshness.kind === 'any') return;
   try {

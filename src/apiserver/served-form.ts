@@ -1,4 +1,4 @@
-/** Kinds that are served in more than one version and stored in one: the step between what clients see and what the store keeps. */
+/** Converts between the served and stored forms of kinds that are served in several versions but stored in one. */
 import type { ResourceDefinition } from '../api/definition.ts';
 import { encodeForStorage } from '../api/storage-codec.ts';
 import type { KubernetesObject } from '../api/types.ts';
@@ -35,7 +35,7 @@ export function servedStream(stream: WatchStream): WatchStream {
   return converted(stream, (batch) => batch.map(served));
 }
 
-/** A batch is converted at once. */
+/** Converts a whole batch with one call. */
 async function shownBatch(
   definition: ResourceDefinition,
   batch: readonly WatchRecord[],

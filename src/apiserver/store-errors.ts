@@ -1,11 +1,11 @@
-/** The one place where the store's failures become the API's. */
+/** Maps store errors to API errors. This is the only such mapping. */
 import { ApiError } from '../api/status.ts';
 import { StoreError } from '../store/types.ts';
 
 /** Seconds after which a client should try again when this replica cannot serve now. */
 const retryAfterSeconds = 1;
 
-/** What is not a StoreError comes back as it is. */
+/** Returns any other error unchanged. */
 export function fromStoreError(error: unknown): unknown {
   if (!(error instanceof StoreError)) return error;
   const options = { cause: error };
@@ -57,7 +57,7 @@ export function fromStoreError(error: unknown): unknown {
   }
 }
 
-/** Runs `work`; its StoreErrors come out as ApiErrors. */
+/** Runs `work`, and converts its StoreErrors to ApiErrors. */
 export async function withStoreErrors<T>(work: () => T | Promise<T>): Promise<T> {
   try {
     return await work();

@@ -1,4 +1,4 @@
-/** Names what a request is about, and finds the kind behind it. */
+/** The target of a request, and the lookup of its kind. */
 import type { ResourceDefinition } from '../api/definition.ts';
 import { parseFieldSelector, requiredName } from '../api/meta/field-selector.ts';
 import { validPathSegment } from '../api/meta/names.ts';
@@ -11,7 +11,7 @@ import type { Attributes, RequestContext } from './types.ts';
 export interface Target {
   readonly resource: GroupVersionResource;
   readonly subresource?: string | undefined;
-  /** Of a namespaced kind; absent for all namespaces. */
+  /** For a namespaced kind. Absent means all namespaces. */
   readonly namespace?: string | undefined;
   /** Absent for collections. */
   readonly name?: string | undefined;
@@ -21,7 +21,7 @@ export interface NamedTarget extends Target {
   readonly name: string;
 }
 
-/** @throws ApiError NotFound when the resource is not served; BadRequest for what cannot be a name */
+/** @throws ApiError NotFound if the resource is not served, BadRequest for an invalid name */
 export function findDefinition(core: ApiCore, target: Target): ResourceDefinition {
   const definition = core.registry.find(target.resource);
   if (!definition) throw resourceNotServed();
@@ -37,7 +37,11 @@ export function findDefinition(core: ApiCore, target: Target): ResourceDefinitio
   return definition;
 }
 
-/** Also checks the verb. @throws ApiError NotFound when the resource, or its subresource, is not served; MethodNotAllowed */
+/**
+ * Finds the kind and checks that it supports the verb.
+ *
+ * @throws ApiError NotFound if the resource or subresource is not served, MethodNotAllowed
+ */
 export function resolve(core: ApiCore, target: Target, verb: string): ResourceDefinition {
   const definition = findDefinition(core, target);
   let { verbs } = definition;
@@ -55,7 +59,7 @@ function isNamespaceItself(definition: ResourceDefinition): boolean {
   return definition.group === '' && definition.resource === 'namespaces';
 }
 
-/** The namespace that an object of the kind lies in: none for a namespace itself. */
+/** Returns the namespace in the object's store key. It is undefined for cluster-scoped kinds, including namespaces. */
 export function storageNamespace(definition: ResourceDefinition, target: Target): string | undefined {
   return definition.namespaced ? target.namespace || undefined : undefined;
 }
@@ -85,7 +89,7 @@ export async function authorize(
   throw forbidden(resource, target.name ?? '', denial({ ...target, user: context.user, verb }, decision.reason));
 }
 
-/** Upstream's sentence for a refused request. `reason` is the authorizer's. */
+/** Returns Kubernetes' message for a denied request. `reason` comes from the authorizer. */
 export function denial(
   { user, verb, resource, subresource, namespace }: Target & Pick<Attributes, 'user' | 'verb'>,
   reason: string,
@@ -96,13 +100,13 @@ export function denial(
   return `User "${user.name}" cannot ${verb} resource "${full}" in API group "${resource.group}" ${scope}${why}`;
 }
 
-/** A collection of one, by field selector, is that one: rules with resource names count. */
+/** A field selector for one name counts as a request for that object, so rules with resource names apply. */
 function selectedName(fieldSelector: string | undefined): string | undefined {
   if (!fieldSelector) return undefined;
   try {
     return requiredName(parseFieldSelector(fieldSelector)) || undefined;
   } catch {
-    // What is no selector is told to those who are allowed.
+    // An invalid selector is reported later, and only to authorized callers.
     return undefined;
   }
 }

@@ -1,6 +1,6 @@
 /**
- * What every gRPC server is expected to have: reflection (grpc.reflection.v1 and v1alpha) and health (grpc.health.v1). Who may see the OpenAPI documents may
- * use the former, who may ask `/readyz` the latter.
+ * The standard gRPC services. Reflection (grpc.reflection.v1 and v1alpha) needs permission to read the OpenAPI
+ * documents, and health (grpc.health.v1) needs permission to read `/readyz`.
  */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import type { ResourceDefinition } from '../../api/definition.ts';
@@ -24,9 +24,9 @@ import { contractFiles } from './contract.ts';
 import { descriptorOf } from './descriptors.ts';
 import { messagesOf, readMessage } from './frames.ts';
 
-/** How old the answer may be that a watch of health has. */
+/** The polling interval of a health watch. */
 const refreshMs = 500;
-/** More are refused. */
+/** The limit on concurrent health watches. */
 const maxWatches = 1_000;
 
 export interface StandardServicesOptions {
@@ -41,7 +41,7 @@ type Answer = (call: Call) => Promise<void>;
 export class StandardServices {
   readonly #options: StandardServicesOptions;
   readonly #answers: ReadonlyMap<string, Answer>;
-  /** Made when somebody asks for the first time. */
+  /** Built on the first reflection request. */
   #index: ReflectionIndex | undefined;
   #services: ReadonlySet<string> | undefined;
   #watches = 0;
@@ -84,7 +84,7 @@ export class StandardServices {
     ]);
   }
 
-  /** The empty name is that of the server. */
+  /** The empty name refers to the server as a whole. */
   get #names(): ReadonlySet<string> {
     this.#services ??= new Set([
       '',
@@ -112,7 +112,7 @@ export class StandardServices {
     await call.write(toBinary(HealthListResponseSchema, create(HealthListResponseSchema, { statuses })));
   }
 
-  /** Until the caller goes. */
+  /** Streams status changes until the client disconnects. */
   async #watch(call: Call): Promise<void> {
     const { service } = fromBinary(HealthCheckRequestSchema, await readMessage(call.body));
     await this.#options.authorize(call, '/readyz');

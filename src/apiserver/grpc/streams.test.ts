@@ -1,4 +1,4 @@
-/** Streams of creates, and watches whose changes come together, as gRPC libraries see them. */
+/** Tests streamed creates and batched watch events with a stock gRPC library. */
 import { connect } from 'node:http2';
 import { create, toBinary } from '@bufbuild/protobuf';
 import * as grpc from '@grpc/grpc-js';
@@ -156,7 +156,7 @@ test('a caller that goes takes nothing back, and nobody else notices', async () 
   expect(stored('before')).toBeDefined();
 });
 
-/** Counts what arrives in one piece, and the changes in it. */
+/** Opens a raw watch, and records the chunks that arrive and the changes in them. */
 async function watchRaw(maxDelayMs: number, resourceVersion: string) {
   const connection = connect(`https://localhost:${http.server.port}`, http.tlsOf('admin') as object);
   const watch = connection.request({
@@ -208,7 +208,7 @@ test('streams and watches end when their master does, after all that was under w
   await ending.stop();
   expect(await creatingEnded).toMatchObject({ code: grpc.status.UNAVAILABLE });
   expect(await watchEnded).toMatchObject({ code: grpc.status.UNAVAILABLE });
-  // It had waited for others.
+  // This event was still waiting in a delayed batch.
   expect(told.map(({ object }) => object.metadata.name)).toContain('last');
   caller.close();
 });

@@ -1,4 +1,7 @@
-/** Connections that the API upgrades for a call: one end is the API's, as if a client had come over HTTP/1.1, the other the call's. */
+/**
+ * In-process upgraded connections for gRPC calls. The REST API holds one end, as if a client had connected over
+ * HTTP/1.1, and the call holds the other.
+ */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { ApiError } from '../../api/status.ts';
@@ -16,7 +19,11 @@ export interface UpgradeRequest {
 
 const headEnd = Buffer.from('\r\n\r\n');
 
-/** Resolves when the connection is over. @throws ApiError as the API says it */
+/**
+ * Resolves when the connection has closed.
+ *
+ * @throws ApiError from the REST API
+ */
 export async function askForUpgrade(
   upgrade: Upgrade,
   call: Call,
@@ -35,7 +42,7 @@ export async function askForUpgrade(
   }
 }
 
-/** Of a request or answer in HTTP/1.1, and what came behind it. */
+/** Reads the head of an HTTP/1.1 request or response, and returns it with the bytes that followed. */
 export async function readHead(connection: Duplex): Promise<{ readonly text: string; readonly rest: Buffer }> {
   let bytes = Buffer.alloc(0);
   while (!bytes.includes(headEnd)) {

@@ -1,4 +1,4 @@
-/** Whom a connection's client certificate names: looked up once, since it cannot change within the connection. */
+/** Caches the user of each connection's client certificate, which cannot change during the connection. */
 
 import type { TLSSocket } from 'node:tls';
 import { certificateUser, peerOf } from '../authentication/client-certificate.ts';
@@ -7,11 +7,11 @@ import { certificateShown } from '../metrics/caller-metrics.ts';
 import type { HttpRequest } from '../streaming-types.ts';
 import { identities, type UserInfo } from '../types.ts';
 
-/** By connection. */
+/** Keyed by HTTP/2 session or socket. */
 const callers = new WeakMap<object, Caller>();
 
 interface Caller {
-  /** Undefined: without a certificate. */
+  /** Undefined if the client presented no certificate. */
   readonly user: UserInfo | undefined;
   readonly certificateEndsMs: number;
 }
@@ -34,7 +34,10 @@ export function certificateOf(request: HttpRequest): UserInfo | undefined {
   return caller.user;
 }
 
-/** Its own connections only bring questions for `/readyz`; what it carries for clients comes with their certificates. */
+/**
+ * Whether a load balancer opened the connection for its `/readyz` checks. Forwarded connections carry the clients' own
+ * certificates.
+ */
 export function isLoadBalancer(connection: object): boolean {
   return callers.get(connection)?.user?.groups.includes(identities.loadBalancersGroup) ?? false;
 }

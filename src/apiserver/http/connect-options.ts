@@ -1,4 +1,7 @@
-/** The query of a connection as the object that admission sees: `?container=c&stdin=true` is a PodExecOptions. */
+/**
+ * Converts the query of a connect request into the options object that admission sees. For example,
+ * `?container=c&stdin=true` becomes a PodExecOptions.
+ */
 import type { GroupVersionKind, KubernetesObject } from '../../api/types.ts';
 import { isTrue } from '../streaming/kubelet-query.ts';
 
@@ -19,7 +22,7 @@ export interface ConnectOptions {
   readonly kind: GroupVersionKind;
 }
 
-/** `rest`: of a proxy, the path behind it. Undefined for what is no connection. */
+/** `rest` is the path after a proxy subresource. Returns undefined if the subresource is not a connection. */
 export function connectOptions(
   resource: string,
   subresource: string,

@@ -1,6 +1,6 @@
 /**
  * Impersonation that is limited to certain requests (KEP-5284). The caller needs two permissions of one mode:
- * `impersonate:MODE` on the identity, and `impersonate-on:MODE:VERB` on what the request is about.
+ * `impersonate:MODE` on the identity, and `impersonate-on:MODE:VERB` on the request's target.
  */
 import { dns1123Subdomain } from '../../api/meta/names.ts';
 import { type Attributes, identities, type UserInfo } from '../types.ts';
@@ -8,7 +8,7 @@ import type { RequestInfo } from './request-info.ts';
 
 export type ImpersonationMode = 'associated-node' | 'arbitrary-node' | 'serviceaccount' | 'user-info';
 
-/** As the headers say it: no group is added yet. */
+/** The identity in the impersonation headers, before implicit groups are added. */
 export type Wanted = Pick<UserInfo, 'name' | 'uid' | 'groups' | 'extra'>;
 
 export interface Account {
@@ -48,7 +48,7 @@ function isPlainUser({ groups, extra = {} }: Wanted): boolean {
   return !groups.some((group) => privilegedGroups.includes(group)) && Object.entries(extra).every(isValid);
 }
 
-/** What the caller must be allowed in order to make this request in that mode. */
+/** Returns the permission that the caller needs to make this request in that mode. */
 export function requestAttributes(mode: ImpersonationMode, user: UserInfo, info: RequestInfo): Attributes {
   const verb = `impersonate-on:${mode}:${info.verb}`;
   if (info.kind === 'other') return { user, verb, path: info.path };
@@ -56,7 +56,10 @@ export function requestAttributes(mode: ImpersonationMode, user: UserInfo, info:
   return { user, verb, resource, subresource, namespace, name, path };
 }
 
-/** Without a mode: those of unconstrained impersonation. */
+/**
+ * Returns the parts of the identity that need authorization. Without a mode, they are those of unconstrained
+ * impersonation.
+ */
 export function identityParts({ name, uid, groups, extra = {} }: Wanted, mode?: ImpersonationMode): IdentityPart[] {
   const group = mode ? authenticationGroup : '';
   const account = accountOf(name);

@@ -1,4 +1,4 @@
-/** What this server offers: `/api`, `/apis` and below (plain and aggregated), `/openapi/v3`, `/version`. */
+/** The discovery routes: `/api` and `/apis` (plain and aggregated), `/openapi` and `/version`. */
 import { withCustomSchemas } from '../../api/custom-resources/schema-set.ts';
 import { type AggregatedVersion, aggregatedDiscovery, aggregatedMediaType } from '../../api/discovery/aggregated.ts';
 import { groupVersionPath, type ServedResource } from '../../api/discovery/groups.ts';
@@ -25,7 +25,7 @@ import type { Exchange } from './exchange.ts';
 import { parseAccept } from './negotiate.ts';
 import { encodeOpenApiV2, openApiV2ContentType, openApiV2MediaType } from './openapi-v2.ts';
 
-/** The Kubernetes version that this server speaks. */
+/** The Kubernetes version that this server implements. */
 export const kubernetesVersion = 'v1.37.3+trimast';
 
 export const versionInfo = {
@@ -44,10 +44,10 @@ export const versionInfo = {
   platform: `${process.platform}/${process.arch === 'x64' ? 'amd64' : process.arch}`,
 } as const;
 
-/** A document by path; undefined when there is none. */
+/** Serves the document at `path`. Returns undefined if there is none. */
 export type DocumentRoutes = (exchange: Exchange, path: string) => Promise<void> | undefined;
 
-/** `serverAddress`: host and port as clients reach this server. */
+/** `serverAddress` returns the host and port at which clients reach this server. */
 export function createDiscoveryRoutes(
   api: ResourceApi,
   serverAddress: () => string,
@@ -59,7 +59,7 @@ export function createDiscoveryRoutes(
     kubernetesVersion,
   );
   let state: DiscoveryState | undefined;
-  /** Made anew when what is served has changed. */
+  /** Rebuilt when the set of served kinds changes. */
   const current = (): DiscoveryState => {
     const generation = api.registry.generation ?? 0;
     if (state?.generation !== generation) state = discoveryState(api, builtInOpenApi, generation);
@@ -69,10 +69,10 @@ export function createDiscoveryRoutes(
   const documents = aggregator && new RemoteDocuments(aggregator, api.clock);
   const isOf = (remote: RemoteService) => (one: { readonly group: string; readonly version: string }) =>
     one.group === remote.group && one.version === remote.version;
-  /** Without those for what this API answers itself, whatever somebody registers. */
+  /** Ignores APIServices that claim a group version that this server serves itself. */
   const remotes = () =>
     (aggregator?.services.list() ?? []).filter((remote) => !api.registry.definitions.some(isOf(remote)));
-  /** Without the metrics of this API when a metrics server is installed. */
+  /** Omits the built-in metrics API when a metrics server is installed. */
   const ownResources = () => {
     const { documented, resources } = current();
     return remotes().some((remote) => metricsResources.some(isOf(remote))) ? documented : resources;
@@ -104,7 +104,7 @@ export function createDiscoveryRoutes(
     return sendDocument(exchange, 'application/json', json(merged));
   }
 
-  /** Asked for seldom, and large: made anew rather than kept. */
+  /** The document is large and rarely requested, so it is rebuilt each time instead of cached. */
   async function sendOpenApiV2(exchange: Exchange): Promise<void> {
     const others = await remoteOpenApi('/openapi/v2');
     const { schemas, documented } = current();
@@ -154,7 +154,7 @@ export function createDiscoveryRoutes(
       if (parts.length === 2) return api.catchUp().then(() => sendOpenApiIndex(exchange));
       const document = openApi.document(parts.slice(2).join('/'));
       const immutable = exchange.query.get('hash') === document?.hash;
-      // The URL carries the hash: what it names never changes.
+      // A URL with the content hash always returns the same document.
       const headers: Record<string, string> = immutable ? { expires: inOneYear(api.clock.nowMs()) } : {};
       return document && sendDocument(exchange, 'application/json', document.bytes, headers);
     }
@@ -166,11 +166,11 @@ export function createDiscoveryRoutes(
   };
 }
 
-/** Everything that follows from what is served at one time. */
+/** The discovery data for one generation of served kinds. */
 interface DiscoveryState {
   readonly generation: number;
   readonly resources: readonly ServedResource[];
-  /** Those whose objects have a schema. */
+  /** The resources that have a schema. */
   readonly documented: readonly ServedResource[];
   readonly openApi: OpenApi;
   /** For OpenAPI v2. */

@@ -1,4 +1,4 @@
-/** A server about to stop: it still serves, and clients are asked to leave. */
+/** Tests a draining server, which still serves requests but tells clients to reconnect elsewhere. */
 
 import { connect } from 'node:http2';
 import { Agent, request } from 'node:https';
@@ -78,7 +78,7 @@ test('drain: who comes meanwhile is asked to leave after the first request, not 
   harness.server.drain();
   const session = connect(`https://127.0.0.1:${harness.server.port}`, harness.tlsOf('admin') as object);
   const goneAway = new Promise<number>((resolve) => session.once('goaway', (_, lastStreamId) => resolve(lastStreamId)));
-  // Whatever the server says by itself comes with its settings.
+  // An unprompted GOAWAY would arrive together with the server's settings.
   await new Promise((resolve) => session.once('remoteSettings', resolve));
   await new Promise((resolve) => setImmediate(resolve));
   const stream = session.request({ ':path': '/version' });

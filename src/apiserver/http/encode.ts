@@ -1,6 +1,6 @@
 /**
- * Objects, lists and watch events as bytes. Plain JSON is spliced together from stored bytes; only tables, metadata-only forms and YAML
- * need the objects. Watchers of the same share the bytes of a batch.
+ * Encodes objects, lists and watch events. Plain JSON is spliced together from stored bytes, and only the other
+ * representations decode objects. Watchers with the same events share a batch's bytes.
  */
 
 import {
@@ -37,26 +37,28 @@ export interface EncodeOptions {
   readonly nowMs: number;
 }
 
-/** Bytes that are gathered before they go to the socket, or are compressed. */
+/** The chunk size for writing to the socket or the compressor. */
 const chunkBytes = 128 * 1024;
 
-/** Objects of a longer list are not kept decoded. */
+/** Objects of longer lists are not cached after decoding. */
 const manyItems = 200;
 
 const metaV1 = 'io.k8s.apimachinery.pkg.apis.meta.v1';
 const partialObjectMetadata = `${metaV1}.PartialObjectMetadata`;
 
-/** Custom resources have none. */
+/** Custom resources have no protobuf form. */
 export function servesProtobuf(definition: ResourceDefinition): boolean {
   return hasProtobufForm(definition.schema);
 }
 
-/** The message behind what is shown of an object: itself, or only its metadata. */
+/** Returns the protobuf message for the representation: the full object, or only its metadata. */
 function messageOf(definition: ResourceDefinition, { as }: Representation): string {
   return as === 'PartialObjectMetadata' ? partialObjectMetadata : definition.schema;
 }
 
-/** Head, items, tail; the length of all items stands in the head, so that they are encoded before anything goes out. */
+/**
+ * Yields the head, the items and the tail. The head contains the items' total length, so all items are encoded first.
+ */
 function* encodeProtobufList(
   listed: ListedObjects,
   metadata: object,
@@ -85,7 +87,7 @@ function* encodeProtobufList(
   yield tail;
 }
 
-/** Joined into chunks for the socket. */
+/** Joins the parts into chunks for the socket. */
 function* gathered(parts: readonly Buffer[]): Generator<Buffer> {
   let start = 0;
   let bytes = 0;
@@ -136,7 +138,7 @@ export function* encodeList(listed: ListedObjects, options: EncodeOptions): Gene
     yield encodeValue(listOf(listed, metadata, options, items.map(decode)), representation);
     return;
   }
-  // An empty one ends with `[]}`, in which the items have their place.
+  // An empty list ends with `[]}`. Cutting off the last two characters leaves the array open for the items.
   const head = JSON.stringify(listOf(listed, metadata, options, [])).slice(0, -2);
   if (as === 'object') yield* encodeStored(head, items, definition.custom ? undefined : typeMembersOf(definition));
   else if (as === 'Table') {
@@ -167,12 +169,15 @@ function listOf(
   return { kind: definition.listKind, apiVersion: apiVersionOf(definition), metadata, items };
 }
 
-/** How a stored object begins, up to the comma before its metadata. */
+/** Returns the start of a stored object, up to the comma before its metadata. */
 function typeMembersOf(definition: ResourceDefinition): Buffer {
   return Buffer.from(JSON.stringify({ apiVersion: apiVersionOf(definition), kind: definition.kind }).slice(0, -1));
 }
 
-/** Items as they are stored: copied once. As upstream, items of a built-in kind go without `omitted`, their type. */
+/**
+ * Copies each stored item once. As in Kubernetes, items of a built-in kind lose the prefix `omitted`, which holds
+ * apiVersion and kind.
+ */
 function* encodeStored(head: string, items: readonly ObjectRecord[], omitted: Buffer | undefined): Generator<Buffer> {
   let chunk = Buffer.allocUnsafe(Math.max(chunkBytes, Buffer.byteLength(head)));
   let used = chunk.write(head);
@@ -188,14 +193,14 @@ function* encodeStored(head: string, items: readonly ObjectRecord[], omitted: Bu
     const start = used;
     const isTyped = omitted && value.length > omitted.length && omitted.compare(value, 0, omitted.length) === 0;
     used = appendRecord(chunk, used, isTyped ? { value: value.subarray(omitted.length), revision } : record);
-    // In the place of the comma.
+    // Replaces the comma that followed the omitted prefix.
     chunk[start] = openingBrace;
   }
   if (used > 0) yield chunk.subarray(0, used);
   yield listEnd;
 }
 
-/** Returns where it ends. */
+/** Returns the offset after the appended bytes. */
 function append(target: Buffer, at: number, bytes: Uint8Array): number {
   target.set(bytes, at);
   return at + bytes.length;
@@ -205,7 +210,7 @@ function appendRecord(target: Buffer, at: number, { value, revision }: ObjectRec
   return revision === 0 ? append(target, at, value) : writeWithResourceVersion(target, at, value, revision);
 }
 
-/** Items that are made when it is their turn. */
+/** Encodes each item lazily, when its chunk is needed. */
 function* encodeTexts(
   head: string,
   items: readonly ObjectRecord[],
@@ -234,9 +239,9 @@ const eventHeads = {
 };
 const maxLineOverhead = eventHeads.MODIFIED.length + maxResourceVersionBytes + eventEnd.length;
 
-/** What an answer within this process may want of a watch, and no client can ask REST for. */
+/** Watch options for in-process responses. REST clients cannot set them. */
 export interface OwnWatch {
-  /** Events may wait this long for others. */
+  /** How long an event may be delayed to batch it with later ones. */
   readonly maxDelayMs: number;
   encode(definition: ResourceDefinition, batch: readonly WatchRecord[]): Buffer;
 }
@@ -254,7 +259,7 @@ export class EventEncoder {
     this.#includeObject = includeObject;
   }
 
-  /** A batch: one event per line, or frames. Watchers of the same share these bytes. */
+  /** Encodes a batch as JSON lines or protobuf frames. Watchers with the same events share the bytes. */
   encode(batch: readonly WatchRecord[], nowMs: number): Buffer {
     const { as, encoding } = this.#representation;
     if (as !== 'object') return this.#encode(batch, nowMs);
@@ -336,7 +341,10 @@ export class EventEncoder {
   }
 }
 
-/** Also where those who watch have selectors, and so batches, of their own. */
+/**
+ * Whether two batches have the same events. Watchers with selectors have separate batch arrays, so contents are
+ * compared too.
+ */
 export function tellsTheSame(one: readonly WatchRecord[], other: readonly WatchRecord[]): boolean {
   if (one === other) return true;
   if (one.length !== other.length) return false;
@@ -347,20 +355,23 @@ export function tellsTheSame(one: readonly WatchRecord[], other: readonly WatchR
   });
 }
 
-/** The one that was encoded last, by encoding: those who share a batch are told one after the other. Batches never change. */
+/**
+ * The last encoded batch for each encoding. One is enough, because watchers that share a batch are notified
+ * consecutively. Batches are immutable.
+ */
 const lastBatches = new Map<
   string,
   { readonly batch: readonly WatchRecord[]; readonly schema: string; readonly bytes: Buffer }
 >();
 
-/** Watchers are told of an event within a few turns of each other. */
+/** A small cache is enough, because all watchers get an event within a few event loop turns. */
 const recentBudgetBytes = 2 * 1024 * 1024;
 const recentProtobuf = new WeakGenerationalCache<Uint8Array, { readonly revision: number; readonly bytes: Buffer }>(
   recentBudgetBytes,
 );
 const protobufShelf = new BufferArena();
 
-/** Of a recent event it is made once, whoever watches. */
+/** Encodes a recent event's object once for all watchers. */
 export function sharedProtobuf(message: string, record: ObjectRecord): Uint8Array {
   const { value, revision } = record;
   const known = recentProtobuf.get(value);

@@ -1,4 +1,4 @@
-/** Documents that seldom change: answered with 304 to clients that have them already. */
+/** Serves rarely changing documents with an ETag, and responds with 304 if the client's copy is current. */
 import { createHash } from 'node:crypto';
 import type { Exchange } from './exchange.ts';
 

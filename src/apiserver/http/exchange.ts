@@ -18,43 +18,46 @@ import { acceptsGzip, prefersProtobuf } from './negotiate.ts';
 import { Warnings } from './warnings.ts';
 import { WatchGzip } from './watch-gzip.ts';
 
-/** Answers of at least this size are compressed for clients that take it; as upstream. */
+/** Responses of at least this size are compressed if the client accepts gzip, as in Kubernetes. */
 const gzipThresholdBytes = 128 * 1024;
 
-/** While a chunk is compressed in a thread, the next one is made. */
+/** Lets the next chunk be encoded while a worker thread compresses the previous one. */
 const compressedAheadBytes = 256 * 1024;
 
-/** A client that takes nothing for this long is gone. */
+/** A client that reads nothing for this long is disconnected. */
 const stalledClientMs = 60_000;
 
 const compress = promisify(gzip);
 
-/** The reason of every signal: to make one for each request, with a stack, costs more than the rest of its end. */
+/**
+ * The abort reason that all exchanges share. Creating an error with a stack trace per request would dominate the cost
+ * of ending it.
+ */
 const over = new DOMException('the exchange is over', 'AbortError');
 
 type Headers = Record<string, string | string[]>;
 
-/** So many events wait for no others, whatever delay is allowed. */
+/** This many queued events are sent immediately, regardless of the allowed delay. */
 const manyEvents = 1_000;
 
-/** Events as bytes that are made when they can be sent. */
+/** Queued watch events, which are encoded only when they can be sent. */
 export interface LiveChunks {
-  /** Nothing comes any more but what waits already. */
+  /** True if no more events will be queued. */
   readonly finished: boolean;
-  /** How many events wait. */
+  /** The number of queued events. */
   readonly waiting: number;
-  /** All that waits. */
+  /** Encodes and removes all queued events. */
   take(): Buffer | undefined;
-  /** `wake` is called whenever something begins to wait, and at the end. */
+  /** `wake` is called whenever events are queued, and when the watch ends. */
   onReady(wake: () => void): void;
 }
 
 export class Exchange {
   readonly request: HttpRequest;
   readonly url: URL;
-  /** Replaced once, when the caller impersonates somebody. */
+  /** Replaced once if the caller impersonates another user. */
   context: RequestContext;
-  /** What is told of this exchange to the audit log. */
+  /** The audit trail, if this request is audited. */
   audit: AuditTrail | undefined;
   /** Aborts when the client is gone. */
   readonly signal: AbortSignal;
@@ -64,7 +67,7 @@ export class Exchange {
   constructor(request: HttpRequest, response: HttpResponse, url: URL, user: RequestContext['user']) {
     this.request = request;
     this.url = url;
-    // What the two versions' responses have in common is all that is used.
+    // Only the methods that HTTP/1.1 and HTTP/2 responses share are used.
     this.#response = response as ServerResponse;
     const gone = new AbortController();
     this.#response.once('close', () => gone.abort(over));
@@ -93,7 +96,7 @@ export class Exchange {
     this.#response.writeHead(status, headers);
   }
 
-  /** A whole answer. */
+  /** Sends a complete response. */
   async send(status: number, contentType: string, body: Buffer, headers: Headers = {}): Promise<void> {
     this.audit?.responseBody(status, { bytes: body, contentType });
     let bytes = body;
@@ -112,14 +115,14 @@ export class Exchange {
     return this.send(status, 'application/json', Buffer.from(JSON.stringify(value)), headers);
   }
 
-  /** A small API object (a Status, a Scale, a review) in the form that the client wants most, JSON when in doubt. */
+  /** Sends a small API object (a Status, Scale or review) as protobuf if the client prefers it, otherwise as JSON. */
   sendValue(status: number, value: object, headers?: Headers): Promise<void> {
     const bytes = prefersProtobuf(this.header('accept')) ? protobufOf(value as KubernetesObject) : undefined;
     if (!bytes) return this.sendJson(status, value, headers);
     return this.send(status, 'application/vnd.kubernetes.protobuf', bytes, headers);
   }
 
-  /** An answer in chunks, as fast as the client takes them; compressed when `large`. */
+  /** Streams a response with backpressure. It is compressed if `large`. */
   async stream(contentType: string, chunks: Iterable<Buffer> | AsyncIterable<Buffer>, large: boolean): Promise<void> {
     const zip =
       large && acceptsGzip(this.header('accept-encoding'))
@@ -128,7 +131,7 @@ export class Exchange {
     this.#head(200, contentType, zip ? { 'content-encoding': 'gzip', vary: 'accept-encoding' } : {});
     if (!zip) {
       this.audit?.started(200);
-      // The client learns at once that its watch stands.
+      // Flushes the headers, so that the client knows immediately that its watch is established.
       this.#response.flushHeaders?.();
       for await (const chunk of chunks) if (!(await this.#write(chunk))) return;
     } else {
@@ -144,8 +147,8 @@ export class Exchange {
   }
 
   /**
-   * A watch: what is there at the start, then events as they come, or after `delayMs`. What waits of them goes out as one write.
-   * The start is compressed when `large`.
+   * Streams a watch: first the initial events, compressed if `large`, then live events after at most `delayMs`. All
+   * queued events are sent in one write.
    */
   async streamLive(
     contentType: string,
@@ -157,7 +160,7 @@ export class Exchange {
     const zip = large && acceptsGzip(this.header('accept-encoding')) ? new WatchGzip() : undefined;
     this.#head(200, contentType, zip ? { 'content-encoding': 'gzip', vary: 'accept-encoding' } : {});
     this.audit?.started(200);
-    // The client learns at once that its watch stands.
+    // Flushes the headers, so that the client knows immediately that its watch is established.
     this.#response.flushHeaders?.();
     if (zip) this.#response.write(WatchGzip.header);
     for await (const chunk of initial) if (!(await this.#write(zip ? await zip.compress(chunk) : chunk))) return;
@@ -166,7 +169,7 @@ export class Exchange {
     this.#response.end();
   }
 
-  /** Until the end of what is followed: true. False once the client is gone, or has been given up. */
+  /** Resolves to true when the events have ended, or to false if the client disconnected or stalled. */
   #follow(live: LiveChunks, delayMs: number, zip: WatchGzip | undefined): Promise<boolean> {
     return new Promise((resolve, reject) => {
       let scheduled = false;
@@ -207,7 +210,7 @@ export class Exchange {
     });
   }
 
-  /** False when the client has to take some before there is more. */
+  /** Returns false if the response must drain before the next write. */
   #writeWaiting(live: LiveChunks, zip: WatchGzip | undefined): boolean {
     const chunk = live.take();
     return chunk === undefined || this.#response.write(zip ? zip.store(chunk) : chunk);
@@ -218,7 +221,7 @@ export class Exchange {
     return true;
   }
 
-  /** False once the client is gone, or has been given up. */
+  /** Returns false if the client disconnected or stalled. */
   async #write(chunk: Buffer): Promise<boolean> {
     if (this.signal.aborted) return false;
     return this.#response.write(chunk) || this.#drained();
@@ -243,7 +246,7 @@ export class Exchange {
     return drained;
   }
 
-  /** Answers with the error's Status; when an answer has begun, all that is left is to cut it off. */
+  /** Responds with the error's Status. If the headers are already sent, aborts the response instead. */
   async fail(error: ApiError): Promise<void> {
     if (this.#response.headersSent) {
       this.#response.destroy();
@@ -264,7 +267,7 @@ export class Exchange {
   }
 }
 
-/** Undefined for what has no protobuf form. */
+/** Returns undefined if the kind has no protobuf form. */
 function protobufOf(value: KubernetesObject): Buffer | undefined {
   const schemas = builtInSchemas();
   const definition = schemas.definitionOfKind(value.apiVersion ?? '', value.kind ?? '');

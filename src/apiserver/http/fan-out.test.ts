@@ -8,7 +8,7 @@ test('streams are served in order, all of them, and others have their turn in be
   setImmediate(() => {
     othersAt = served.length;
   });
-  // Who hears of something meanwhile comes last.
+  // A stream that is queued meanwhile is served last.
   soon(() => soon(() => served.push(-1)));
   expect(served).toEqual([]);
   while (!served.includes(-1)) await new Promise((resolve) => setImmediate(resolve));

@@ -1,6 +1,6 @@
 /**
- * One write may concern thousands of streams. They are served in the order in which they heard of it, some per turn of the event loop: what was
- * written first is on its way while the rest is written, and other requests have their turn in between.
+ * One write may affect thousands of watch streams. They are served in queue order, a limited number per event loop
+ * turn. Early responses are thus sent while the rest are written, and other requests can run in between.
  */
 
 const streamsPerTurn = 100;
@@ -8,7 +8,7 @@ const streamsPerTurn = 100;
 let waiting: (() => void)[] = [];
 let next = 0;
 
-/** `send` must not throw. It is called once, in one of the next turns. */
+/** Calls `send` once, in a later event loop turn. `send` must not throw. */
 export function soon(send: () => void): void {
   if (waiting.push(send) === 1) setImmediate(serve);
 }

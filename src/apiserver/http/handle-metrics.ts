@@ -1,4 +1,4 @@
-/** GET of `metrics.k8s.io`: what nodes and pods use now. */
+/** Serves `metrics.k8s.io`: the current resource usage of nodes and pods. */
 import { ApiError } from '../../api/status.ts';
 import { methodNotAllowed, resourceNotServed } from '../errors.ts';
 import type { MetricsSource } from '../metrics-api/metrics-source.ts';

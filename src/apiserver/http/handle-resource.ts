@@ -1,4 +1,4 @@
-/** Requests about resources: from request info to a verb of the ResourceApi, and its result to the wire. */
+/** Dispatches resource requests to the verbs of the ResourceApi, and encodes the results. */
 import { decodeDeleteOptions } from '../../api/codec/delete-options.ts';
 import type { Scale } from '../../api/generated/types/autoscaling-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
@@ -49,7 +49,7 @@ export interface ResourceHandlerOptions {
 /** Lists longer than this are compressed as they stream. */
 const largeListItems = 200;
 
-/** @throws ApiError before anything was written */
+/** @throws ApiError, before any part of the response is written */
 export async function handleResource(
   options: ResourceHandlerOptions,
   exchange: Exchange,
@@ -64,7 +64,7 @@ export async function handleResource(
   if (resource.group === metricsGroup) return handleMetrics(options.api, options.metrics, exchange, target, verb);
   const virtual = createVirtual(options.api, exchange.context, target, verb);
   if (virtual) {
-    // A table or metadata alone of what is not stored: there is no such thing.
+    // Virtual resources are not stored, so they have no table or metadata-only form.
     if (!acceptsWhole(exchange.header('accept'))) throw notAcceptable();
     return exchange.sendValue(201, await virtual(await bodyOf(exchange)));
   }
@@ -111,7 +111,7 @@ export async function handleResource(
   throw resourceNotServed();
 }
 
-/** Groups of custom resources come and go with them. */
+/** Ignores the groups of custom resources, which exist only while their CRDs do. */
 function isBuiltInGroup({ registry }: ResourceApi, { group, version }: Target['resource']): boolean {
   return registry.definitions.some((one) => !one.custom && one.group === group && one.version === version);
 }
@@ -259,7 +259,7 @@ export async function proxyFor(
   context: RequestContext,
   target: NamedTarget,
   verb: string,
-  /** The path behind the proxy. */
+  /** The path after the proxy subresource. */
   rest: string,
 ): Promise<ResourceProxy> {
   if (!api.definition(target)?.subresources.some(({ name }) => name === 'proxy')) throw resourceNotServed();
@@ -270,7 +270,11 @@ export async function proxyFor(
   return proxy;
 }
 
-/** Authorizes a streaming subresource, reads its pod, and lets admission judge a connection. @throws ApiError Forbidden, NotFound */
+/**
+ * Authorizes a streaming subresource, reads its pod, and runs admission for the connection.
+ *
+ * @throws ApiError Forbidden, NotFound
+ */
 export async function podForStream(
   options: ResourceHandlerOptions,
   exchange: Pick<Exchange, 'context'>,
@@ -282,7 +286,7 @@ export async function podForStream(
   const known = api.definition(target)?.subresources.some((one) => one.name === target.subresource);
   if (!known) throw resourceNotServed();
   await api.authorize(exchange.context, target, verb);
-  // Authorized as what it is: who may exec need not be allowed to get.
+  // The read is not authorized separately, because a user who may exec does not need permission to get the pod.
   const pod = decodeShared(await api.read(exchange.context, target)) as Pod;
   const connect = connectOptions(target.resource.resource, target.subresource ?? '', query);
   if (connect) await api.connect(exchange.context, target, connect.object, connect.kind);
@@ -300,7 +304,7 @@ async function handleWatch(options: ResourceHandlerOptions, exchange: Exchange, 
 
 async function streamWatch(options: ResourceHandlerOptions, exchange: Exchange, target: Target): Promise<void> {
   const accepted = negotiate(exchange.header('accept'), protobufFor(options.api, target));
-  // There are no watches in YAML.
+  // Watches do not support YAML.
   const representation = accepted.encoding === 'yaml' ? { ...accepted, encoding: 'json' as const } : accepted;
   const signal = AbortSignal.any([exchange.signal, options.closing]);
   const request = { ...watchOptions(exchange.query), until: admitWatch(options.serving) };
@@ -328,7 +332,8 @@ async function streamWatch(options: ResourceHandlerOptions, exchange: Exchange, 
       get waiting() {
         return live.waiting;
       },
-      // As one batch: then those who watch the same are told the same, however many writes it is about.
+      // Merges the queued batches into one, so that watchers with the same events share the encoding even across
+      // several writes.
       take() {
         const batches: (readonly WatchRecord[])[] = [];
         for (let batch = live.take(); batch; batch = live.take()) batches.push(batch);
@@ -348,16 +353,21 @@ function protobufFor(api: ResourceApi, target: Target): boolean {
   return definition !== undefined && servesProtobuf(definition);
 }
 
-/** How the answer is written. */
+/** The negotiated format of the response. */
 interface Form {
   readonly representation: Representation;
   readonly includeObject: IncludeObject;
 }
 
-/** Before anything is done: what cannot be answered as the client wants is not done either. @throws ApiError Forbidden, NotAcceptable, BadRequest */
+/**
+ * Negotiates the format before the request runs, so that a write is not performed if its response would be
+ * unacceptable.
+ *
+ * @throws ApiError Forbidden, NotAcceptable, BadRequest
+ */
 async function formOf(api: ResourceApi, exchange: Exchange, target: Target, verb: string): Promise<Form> {
   try {
-    // Of a kind that is not served, that is what the client hears.
+    // For an unknown kind, negotiation is skipped so that the client gets NotFound.
     const known = api.definition(target) !== undefined;
     const representation = known ? negotiate(exchange.header('accept'), protobufFor(api, target)) : plainJson;
     return { representation, includeObject: representation.as === 'Table' ? includeObjectOf(exchange) : 'Metadata' };
@@ -398,14 +408,21 @@ const listMemory = new ListMemory();
 /** Decoded objects take several times as much as their text. */
 const decodedFactor = 6;
 
-/** Bytes that a list takes before the first of them goes out; JSON is made as it is sent. */
+/**
+ * Estimates the memory that a list needs before its first byte is sent. JSON needs none, because it is encoded as it is
+ * sent.
+ */
 function madeWhole({ items }: ListedObjects, { encoding }: Representation): number {
   if (encoding === 'json') return 0;
   const bytes = items.reduce((sum, { value }) => sum + value.length, 0);
   return encoding === 'yaml' ? decodedFactor * bytes : bytes;
 }
 
-/** Of a create, update or patch. @throws ApiError BadRequest */
+/**
+ * Parses the options of a create, update or patch.
+ *
+ * @throws ApiError BadRequest
+ */
 function writeOptionsOf(exchange: Exchange): WriteRequestOptions {
   return { ...writeQuery(exchange.query), userAgent: exchange.header('user-agent') };
 }

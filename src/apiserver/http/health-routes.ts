@@ -1,4 +1,7 @@
-/** `/livez`, `/readyz`, `/healthz`: named checks, in upstream's text form (`?verbose`, `?exclude=NAME`, `/readyz/NAME`); `/metrics/slis`: the same as numbers. */
+/**
+ * Serves named health checks at `/livez`, `/readyz` and `/healthz` in Kubernetes' text format (`?verbose`,
+ * `?exclude=NAME`, `/readyz/NAME`), and as metrics at `/metrics/slis`.
+ */
 import { lifelineHeader } from '../../lib/cluster-protocol/lifeline.ts';
 import { formatMasters, type KnownMasters, mastersHeader } from '../../lib/cluster-protocol/masters-header.ts';
 import { HealthMetrics } from '../../lib/metrics/health-metrics.ts';
@@ -6,19 +9,19 @@ import { textContentType } from '../../lib/metrics/registry.ts';
 import { identities } from '../types.ts';
 import type { Exchange } from './exchange.ts';
 
-/** Undefined: in order. Else what is not. */
+/** Returns undefined if the check passes, otherwise the problem. */
 export type HealthCheck = () => string | undefined | Promise<string | undefined>;
 
 export type HealthChecks = Readonly<Record<string, HealthCheck>>;
 
 export interface HealthOptions {
-  /** The process can do its work, or will by itself; else restart it. */
+  /** Pass while the process works or can recover on its own. A failure calls for a restart. */
   readonly livez: HealthChecks;
-  /** Send it requests. */
+  /** Pass while the server should receive requests. */
   readonly readyz: HealthChecks;
-  /** Told with the answers; see src/lib/cluster-protocol/lifeline.ts. */
+  /** Sent in a response header. See src/lib/cluster-protocol/lifeline.ts. */
   readonly lifelinePort?: number | undefined;
-  /** Told to load balancers with the answers; see src/lib/cluster-protocol/masters-header.ts. */
+  /** Sent to load balancers in a response header. See src/lib/cluster-protocol/masters-header.ts. */
   readonly masters?: (() => KnownMasters) | undefined;
 }
 
@@ -35,9 +38,9 @@ export function createHealthRoutes(
   };
   return (exchange, path) => {
     const [endpoint, ...parts] = path.split('/').filter((part) => part !== '');
-    // Names have slashes: /readyz/poststarthook/rbac/bootstrap-roles.
+    // Check names may contain slashes: /readyz/poststarthook/rbac/bootstrap-roles.
     const name = parts.length > 0 ? parts.join('/') : undefined;
-    // The older /healthz is upstream's /livez but for a few checks.
+    // In Kubernetes, the older /healthz differs from /livez by only a few checks. Here they are the same.
     const all =
       endpoint === 'readyz'
         ? options.readyz
@@ -93,7 +96,7 @@ async function sendMetrics(exchange: Exchange, options: HealthOptions): Promise<
   await exchange.send(200, textContentType, Buffer.from(healthMetrics.text(await Promise.all(results))));
 }
 
-/** What the endpoint of these checks answers. */
+/** Whether the endpoint with these checks would report success. */
 export async function allPass(checks: HealthChecks): Promise<boolean> {
   const problems = await Promise.all(Object.values(checks).map(run));
   return problems.every((problem) => problem === undefined);

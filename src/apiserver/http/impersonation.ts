@@ -1,4 +1,7 @@
-/** `Impersonate-User` and its kin: one who may, acts as somebody else. Never passed over in silence: that would act as the caller. */
+/**
+ * Handles `Impersonate-User` and related headers, with which an authorized caller acts as another user. The headers are
+ * never silently ignored, because the request would then run as the caller.
+ */
 import { ApiError } from '../../api/status.ts';
 import { headerValues } from '../../lib/http/header-text.ts';
 import { anonymousUser } from '../authentication/index.ts';
@@ -18,11 +21,12 @@ import type { RequestInfo } from './request-info.ts';
 
 const extraPrefix = 'impersonate-extra-';
 
-/** Most groups, and values of extra, that a request may ask for. */
+/** The limit on the groups and extra values that a request may impersonate. */
 const maxValues = 64;
 
 /**
- * `rawHeaders`: names and values by turns. Without `info`, only unconstrained impersonation is allowed.
+ * `rawHeaders` alternates names and values. Without `info`, only unconstrained impersonation is allowed.
+ *
  * @throws ApiError Forbidden, BadRequest
  */
 export async function impersonate(
@@ -65,7 +69,7 @@ function wantedBy(rawHeaders: readonly string[]): Wanted | undefined {
   return { name, groups, ...(uid !== undefined && { uid }), ...(Object.keys(extra).length > 0 && { extra }) };
 }
 
-/** For the first part that the user may not act as. */
+/** Returns the error for the first part that the user may not impersonate, if any. */
 async function refusalOf(
   authorizer: Authorizer,
   user: UserInfo,
@@ -81,7 +85,7 @@ async function refusalOf(
   return undefined;
 }
 
-/** What everybody of that kind belongs to comes by itself. */
+/** Adds the implicit groups for this kind of user. */
 function groupsOf({ name, groups }: Wanted): string[] {
   const account = accountOf(name);
   const given = account && groups.length === 0 ? serviceAccountUser(account.namespace, account.name).groups : groups;
@@ -95,7 +99,7 @@ function impersonates(rawHeaders: readonly string[]): boolean {
   return false;
 }
 
-/** Keys come in lower case, percent-encoded where they must be. */
+/** Keys arrive in lower case, percent-encoded where necessary. */
 function extraOf(headers: ReadonlyMap<string, readonly string[]>): Record<string, string[]> {
   const extra: Record<string, string[]> = {};
   for (const [header, values] of headers) {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { ListMemory } from './list-memory.ts';
 
-/** What has begun by now, by name. */
+/** Requests memory for named lists, and records which have started or were rejected. */
 function asker(memory: ListMemory) {
   const begun = new Map<string, () => void>();
   const refused: string[] = [];
@@ -20,7 +20,7 @@ test('lists begin in their order, as the memory allows', async () => {
   await ask('a', 60);
   await ask('b', 50);
   await ask('c', 10);
-  // It would fit, but would keep the larger one waiting for ever.
+  // List c would fit, but letting it go first could starve the larger list b.
   expect([...begun.keys()]).toEqual(['a']);
   begun.get('a')!();
   await new Promise(setImmediate);

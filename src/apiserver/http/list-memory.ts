@@ -1,13 +1,13 @@
 /**
- * Admission of lists by the memory that they take: what is made whole before it can be sent (protobuf has the length of all items at its head) shares a
- * budget, and waits for it in the order of asking. A list that is larger than the budget goes alone. A client that takes its list slowly holds up the
- * others for ten seconds at most.
+ * Limits the memory of lists that must be fully encoded before sending, such as protobuf lists, whose head contains the
+ * total length. They share a budget and wait for it in arrival order. A list larger than the budget runs alone. A slow
+ * client blocks the others for at most ten seconds.
  */
 import { ApiError } from '../../api/status.ts';
 import { type Clock, systemClock } from '../../lib/clock.ts';
 
 export const maxListBytes = 64 * 1024 * 1024;
-/** As for a seat. */
+/** How long a list may wait for memory. */
 const maxWaitMs = 60_000;
 const maxHeldMs = 10_000;
 const retrySeconds = 1;
@@ -28,7 +28,11 @@ export class ListMemory {
     this.#clock = clock;
   }
 
-  /** Resolves with what gives the memory back. @throws ApiError TooManyRequests */
+  /**
+   * Resolves to a function that releases the memory.
+   *
+   * @throws ApiError TooManyRequests
+   */
   take(wantedBytes: number, signal: AbortSignal | undefined): Promise<() => void> {
     const bytes = Math.min(wantedBytes, this.#limitBytes);
     return new Promise((resolve, reject) => {

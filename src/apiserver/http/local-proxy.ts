@@ -1,7 +1,7 @@
 /**
- * Recognizes requests that come through `kubectl proxy`. There, the dashboard and the pages of pods share an origin in
- * which every request has kubectl's rights. Those pages are not sandboxed, so the session cookie must not count: a
- * browser sends it to any port of the same host.
+ * Recognizes requests that come through `kubectl proxy`. Behind it, the dashboard and the pages of pods share an origin
+ * in which every request has kubectl's permissions. Those pages are not sandboxed, so the session cookie must be
+ * ignored: a browser sends it to every port of the same host.
  */
 import type { HttpRequest } from '../streaming-types.ts';
 import { certificateOf } from './caller-certificate.ts';

@@ -1,4 +1,4 @@
-/** Content negotiation: which form of an answer the client wants most of those that there are. */
+/** Content negotiation: picks the supported response format that the client prefers. */
 import { ApiError } from '../../api/status.ts';
 
 export interface AcceptedType {
@@ -7,11 +7,11 @@ export interface AcceptedType {
   readonly quality: number;
 }
 
-/** Longest Accept header that is looked at, and most clauses. */
+/** Limits on the length and the number of clauses of an Accept header. The excess is ignored. */
 const maxAcceptLength = 8 * 1024;
 const maxClauses = 64;
 
-/** Clauses in the client's order of preference. */
+/** Returns the clauses in the client's order of preference. */
 export function parseAccept(header: string | undefined): AcceptedType[] {
   const text = (header ?? '').slice(0, maxAcceptLength);
   const clauses = text.split(',').slice(0, maxClauses).map(parseClause);
@@ -32,9 +32,9 @@ function parseClause(clause: string): AcceptedType {
 export interface Representation {
   readonly encoding: 'json' | 'yaml' | 'protobuf';
   readonly as: 'object' | 'Table' | 'PartialObjectMetadata';
-  /** Of `meta.k8s.io`, where `as` is not the object itself. */
+  /** The version of `meta.k8s.io` for tables and metadata-only objects. */
   readonly metaVersion: 'v1' | 'v1beta1';
-  /** Rows of tables go with what tells objects apart, not with all of their metadata (`metadata=short`, which only this server knows). */
+  /** Table rows carry only identifying metadata. Requested with `metadata=short`, a Trimast extension. */
   readonly isShort?: boolean;
 }
 
@@ -49,7 +49,8 @@ const encodings: Readonly<Record<string, Representation['encoding']>> = {
 };
 
 /**
- * Of objects, lists and watches; what is not offered (CBOR, tables in protobuf) is passed over. Custom resources have no protobuf form: `protobuf` false.
+ * Negotiates the format of an object, list or watch. Unsupported formats (CBOR, tables in protobuf) are skipped. Pass
+ * `protobuf` as false for custom resources, which have no protobuf form.
  *
  * @throws ApiError NotAcceptable
  */
@@ -64,7 +65,7 @@ export function negotiate(header: string | undefined, protobuf = true): Represen
   throw notAcceptable();
 }
 
-/** Whether the client takes an object as it is: what is not stored has no table and no metadata of its own. */
+/** Whether the client accepts a full object. Virtual resources have no table or metadata-only form. */
 export function acceptsWhole(header: string | undefined): boolean {
   if (header === undefined || header.trim() === '') return true;
   return parseAccept(header).some(({ type, parameters }) => encodings[type] && parameters.as === undefined);
@@ -99,12 +100,15 @@ export function contentTypeOf(representation: Representation): string {
   return contentTypes[representation.encoding];
 }
 
-/** Does the client take gzip? */
+/** Whether the client accepts gzip. */
 export function acceptsGzip(header: string | undefined): boolean {
   return parseAccept(header).some(({ type }) => type === 'gzip' || type === '*');
 }
 
-/** Is protobuf what the client wants most of all that it takes and there is? Of answers that every form can carry (errors). */
+/**
+ * Whether protobuf is the client's preferred supported encoding. Used for responses that exist in every encoding, such
+ * as errors.
+ */
 export function prefersProtobuf(header: string | undefined): boolean {
   const first = parseAccept(header).find(({ type }) => encodings[type] !== undefined);
   return first !== undefined && encodings[first.type] === 'protobuf';

@@ -10,15 +10,15 @@
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import type { Schema, SchemaSet } from '../../api/schema/schema.ts';
 
-/** As clients ask for it. */
+/** The media type that clients request. */
 export const openApiV2MediaType = 'application/com.github.proto-openapi.spec.v2@v1.0+protobuf';
-/** As it is answered: an `@` is not allowed in a Content-Type, and Go refuses to read it. */
+/** The media type of the response. `@` is not allowed in a Content-Type, and Go fails to parse it. */
 export const openApiV2ContentType = 'application/com.github.proto-openapi.spec.v2.v1.0+protobuf';
 
-/** What clients of PATCH may send; `fieldValidation` is what they look for. */
+/** The query parameters of PATCH. kubectl checks for `fieldValidation`. */
 const patchQueryParameters = ['dryRun', 'fieldManager', 'fieldValidation', 'force'];
 
-/** A patchable resource: its path, and the kind behind it. */
+/** The path and kind of a patchable resource. */
 export interface PatchablePath {
   readonly path: string;
   readonly kind: { readonly group: string; readonly version: string; readonly kind: string };
@@ -90,7 +90,7 @@ function writeSchema(writer: BinaryWriter, schema: Schema): void {
     const inner = schema.additionalProperties;
     message(writer, 21, (item) => message(item, 1, (value) => writeSchema(value, inner)));
   }
-  // Version 2 has no oneOf: quantities and the like are strings there.
+  // OpenAPI v2 has no oneOf, so quantities and similar types are strings.
   const type = schema.type ?? (schema.oneOf ? 'string' : undefined);
   if (type !== undefined) message(writer, 22, (item) => text(item, 1, type));
   if (schema.items) {
@@ -108,7 +108,7 @@ function writeSchema(writer: BinaryWriter, schema: Schema): void {
   }
 }
 
-/** NamedAny: its value is YAML, of which JSON is a part. */
+/** Writes a NamedAny. Its value is YAML, and JSON is valid YAML. */
 function extension(writer: BinaryWriter, field: number, name: string, value: unknown): void {
   message(writer, field, (named) => {
     text(named, 1, name);

@@ -1,4 +1,4 @@
-/** Query parameters of resource requests, parsed and bounded. Unknown parameters are passed over, as upstream does. */
+/** Parses and validates the query parameters of resource requests. Unknown parameters are ignored, as in Kubernetes. */
 import { ApiError } from '../../api/status.ts';
 import type { FieldValidation, WriteRequestOptions } from '../body.ts';
 import type { DeleteRequest } from '../deletion.ts';
@@ -26,7 +26,11 @@ function flag(query: URLSearchParams, name: string): boolean | undefined {
   return value === undefined ? undefined : isTrue(value);
 }
 
-/** A flag that decides what a write destroys: an unknown value must not count as false. @throws ApiError BadRequest */
+/**
+ * Parses a flag that affects what a write destroys, so an unknown value must not be read as false.
+ *
+ * @throws ApiError BadRequest
+ */
 function strictFlag(query: URLSearchParams, name: string): boolean | undefined {
   const value = text(query, name);
   if (value === undefined || isTrue(value) || /^(0|f|false)$/i.test(value)) return flag(query, name);
@@ -59,7 +63,7 @@ export function watchOptions(query: URLSearchParams): WatchRequest {
   };
 }
 
-/** Of a DELETE, where they are not in the body. */
+/** Parses the DELETE options in the query. Options in the body take precedence. */
 export function deleteQuery(
   query: URLSearchParams,
 ): DeleteRequest & { readonly ignoresReadErrors?: boolean | undefined } {
@@ -71,7 +75,11 @@ export function deleteQuery(
   };
 }
 
-/** `dryRun=All` is all that there is. @throws ApiError BadRequest */
+/**
+ * `All` is the only valid value.
+ *
+ * @throws ApiError BadRequest
+ */
 export function dryRunOf(values: readonly string[] | undefined): boolean {
   const given = values ?? [];
   for (const value of given) {
@@ -92,7 +100,11 @@ export function fieldValidationOf(query: URLSearchParams): FieldValidation {
   );
 }
 
-/** Of a create, update or patch. @throws ApiError BadRequest */
+/**
+ * Parses the options of a create, update or patch.
+ *
+ * @throws ApiError BadRequest
+ */
 export function writeQuery(query: URLSearchParams): WriteRequestOptions {
   return {
     dryRun: dryRunOf(query.getAll('dryRun')),

@@ -4,10 +4,10 @@ import type { HttpRequest } from '../streaming-types.ts';
 
 export const maxBodyBytes = 3 * 1024 * 1024;
 
-/** Of a body that is too large, this much is still read and dropped, so that the client gets to read the answer. */
+/** Up to this much of an oversized body is read and discarded, so that the client can receive the error response. */
 const maxDiscardedBytes = 32 * 1024 * 1024;
 
-/** Who takes longer for that much is cut off. */
+/** A client that takes longer to send its body is disconnected. */
 const bodyTimeoutMs = 300_000;
 
 export async function readBody(request: HttpRequest): Promise<Buffer> {

@@ -1,4 +1,7 @@
-/** The registry identifies its callers itself, by credentials of its own too. This is how they pass the gate. */
+/**
+ * The registry authenticates its own callers, also with registry-specific credentials. These functions pass such a
+ * caller through the gate.
+ */
 import type { HttpRequest } from '../streaming-types.ts';
 import type { UserInfo } from '../types.ts';
 

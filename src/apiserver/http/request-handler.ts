@@ -1,4 +1,6 @@
-/** The way of one request: who asks, as whom, its traces in metrics, audit log and spans, and an answer whatever happens. */
+/**
+ * Handles one request: authentication, impersonation, metrics, auditing and tracing. Every error becomes a response.
+ */
 
 import { randomUUID } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -25,12 +27,12 @@ import { isLongRunning, parseRequestInfo, type RequestInfo, type ResourceRequest
 import type { Router } from './router.ts';
 import type { ApiServerOptions, ImageRegistry } from './server.ts';
 
-/** Whoever could not be told. */
+/** The user for audit events of requests that could not be authenticated. */
 const nobody: UserInfo = { name: '', groups: [] };
 const switchingProtocols = 101;
 const internalError = 500;
 
-/** A node that has left is revoked. If it asks again because the answer was lost, it hears that it is done. */
+/** A node that has left is revoked. If it retries because the response was lost, it gets a success response. */
 const leavePath = '/trimast/leave';
 
 type HandlerOptions = Pick<
@@ -60,7 +62,8 @@ export class RequestHandler {
       if (info && !(info instanceof ApiError)) this.#observe(exchange, info);
       const { dashboard } = this.#options;
       if (dashboard && url && Dashboard.owns(url.pathname)) return await this.#serveDashboard(dashboard, exchange);
-      // Nodes and aggregated API servers also choose the content type of logs and OpenAPI documents.
+      // Sandboxes every response to a browser, because nodes and aggregated API servers choose the content type of logs
+      // and OpenAPI documents.
       if (request.headers['sec-fetch-dest'] !== undefined)
         (response as ServerResponse).setHeader('content-security-policy', sandboxPolicy);
       const caller = await this.#authenticate(request).catch((error: unknown) => {
@@ -95,7 +98,10 @@ export class RequestHandler {
     return registry.answer(request, response);
   }
 
-  /** Calls for a user wait for their turn and are audited, as are sign-ins. The page's files are neither. */
+  /**
+   * Calls that identify a user pass priority and fairness and are audited. Sign-ins are audited too. The page's static
+   * files skip both.
+   */
   async #serveDashboard(dashboard: Dashboard, exchange: Exchange): Promise<void> {
     const { request, response, url, signal } = exchange;
     let caller = request.method === 'GET' || request.method === 'HEAD' ? undefined : anonymousUser;
@@ -115,7 +121,10 @@ export class RequestHandler {
     }
   }
 
-  /** For routes that learn late who calls. Their bodies and queries may hold credentials, and are left out. */
+  /**
+   * Audits a route that identifies its caller late. Bodies and queries are omitted, because they may contain
+   * credentials.
+   */
   #auditAtEnd(request: HttpRequest, response: HttpResponse, url: URL, callerOf: () => UserInfo | undefined): void {
     if (!this.#gate.auditor) return;
     const answer = response as ServerResponse;
@@ -129,8 +138,10 @@ export class RequestHandler {
   }
 
   /**
-   * The same way for one object's work that was not asked as a request of HTTP: who asks, as whom, its turn, its traces. `caller` has the headers and the
-   * connection. @throws ApiError
+   * Runs a single-object operation that did not arrive as an HTTP request, with the same authentication, impersonation,
+   * fairness, auditing and metrics. `caller` supplies the headers and the connection.
+   *
+   * @throws ApiError
    */
   async perform<T>(
     caller: HttpRequest,
@@ -173,7 +184,11 @@ export class RequestHandler {
     }
   }
 
-  /** Resolves when the connection is over. @throws ApiError before anything was written */
+  /**
+   * Resolves when the connection has closed.
+   *
+   * @throws ApiError, before any part of the response is written
+   */
   async upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): Promise<void> {
     const url = urlOf(request);
     const info = url && infoOf(request, url);
@@ -189,7 +204,8 @@ export class RequestHandler {
       trail = this.#trailOf(request, auditId(request), info, caller, user);
       const starting = async () => {
         await trail?.opened(switchingProtocols);
-        // The log may take seconds. No command must start for a client that has left or was revoked meanwhile.
+        // Syncing the audit log may take seconds. The command must not start if the client disconnected or was revoked
+        // meanwhile.
         if (socket.destroyed) throw new ApiError('BadRequest', 'the connection was closed before the stream started');
       };
       await this.#router.upgrade({ request, socket, head, url, info, user, starting });
@@ -202,7 +218,7 @@ export class RequestHandler {
     }
   }
 
-  /** Counted when its answer is out, or its client gone. */
+  /** Records the request's metrics and span when the response finishes or the client disconnects. */
   #observe(exchange: Exchange, info: RequestInfo): void {
     const { api, logger } = this.#options;
     const response = exchange.response as ServerResponse;
@@ -260,7 +276,7 @@ export class RequestHandler {
       requestUri,
       caller,
       impersonated: user === caller ? undefined : user,
-      // A socket for both families says `::ffff:10.0.0.1`.
+      // A dual-stack socket reports an IPv4 address as `::ffff:10.0.0.1`.
       sourceIps: address ? [address.replace(/^::ffff:/, '')] : [],
       userAgent: request.headers['user-agent'],
     });
@@ -272,7 +288,7 @@ export class RequestHandler {
     return user;
   }
 
-  /** Who has signed in to the dashboard is that, whatever certificate the browser shows besides. */
+  /** A dashboard session takes precedence over a client certificate that the browser also presents. */
   async #identify(request: HttpRequest): Promise<Caller> {
     const { api, dashboard } = this.#options;
     try {
@@ -297,12 +313,12 @@ export class RequestHandler {
 
   async #fail(exchange: Exchange, error: unknown): Promise<void> {
     if (exchange.finished) return;
-    // Whatever of the body was not read must not block the connection.
+    // Drains the unread body, so that it does not block the connection.
     (exchange.request as IncomingMessage).resume();
     return exchange.fail(this.#told(error, exchange.url.pathname));
   }
 
-  /** What the client hears. */
+  /** Converts an error to the ApiError for the client, and logs unexpected ones. */
   #told(error: unknown, url: string): ApiError {
     const told = fromStoreError(error);
     if (told instanceof ApiError) return told;
@@ -312,9 +328,9 @@ export class RequestHandler {
   }
 }
 
-/** What is asked for, where nobody has to read it out of a path and a query. */
+/** An already parsed request. */
 export interface KnownRequest {
-  /** Of one object. Its path is that of REST. */
+  /** Addresses a single object, with the equivalent REST path. */
   readonly info: ResourceRequestInfo;
   readonly signal: AbortSignal;
   readonly warn: (message: string) => void;
@@ -325,14 +341,14 @@ export interface KnownRequest {
 function auditStart(response: ServerResponse, { verb }: RequestInfo, trail: AuditTrail): void {
   const flushHeaders = response.flushHeaders?.bind(response);
   response.flushHeaders = () => {
-    // Watches are too many for a sync each.
+    // Watches are too frequent to sync the audit log for each.
     if (verb === 'watch') trail.started(response.statusCode);
     else void trail.opened(response.statusCode);
     flushHeaders?.();
   };
 }
 
-/** What is not well encoded is told once it is known who asks. */
+/** Returns a parse error instead of throwing it, so that it is reported only after authentication. */
 function infoOf(request: HttpRequest, url: URL): RequestInfo | ApiError {
   try {
     return parseRequestInfo(request.method ?? 'GET', url.pathname, url.searchParams);
@@ -346,7 +362,10 @@ function pathInfo({ method = 'GET' }: HttpRequest, { pathname }: URL): RequestIn
   return { kind: 'other', verb: method.toLowerCase(), path: pathname };
 }
 
-/** A session or registry token from a released version does not say how old its certificate is: any revocation ends it. */
+/**
+ * Sessions and registry tokens from released versions lack the certificate's issue time, so any revocation of the name
+ * invalidates them.
+ */
 function withCredential(user: UserInfo): UserInfo {
   return user.credential ? user : { ...user, credential: { holder: user.name, issuedMs: 0 } };
 }
@@ -362,7 +381,7 @@ function urlOf(request: HttpRequest): URL | undefined {
   return path.startsWith('/') ? (URL.parse(`https://host${path}`) ?? undefined) : undefined;
 }
 
-/** The client's, if it looks like one. */
+/** Returns the client's audit ID if it is well formed, otherwise a new one. */
 function auditId(request: HttpRequest): string {
   const given = request.headers['audit-id'];
   return typeof given === 'string' && /^[\w.-]{1,64}$/.test(given) ? given : randomUUID();

@@ -1,10 +1,10 @@
 /**
- * What an HTTP request is about, from method, path and query alone.
+ * Parses an HTTP request's verb and target from its method, path and query.
  *
  *   /api/v1/namespaces/NS/pods/NAME/log        /apis/GROUP/VERSION/RESOURCE/NAME
  *
- * A namespace itself (`/api/v1/namespaces/NS`) is parsed with its name as namespace, too, as upstream does. The deprecated form
- * `/api/v1/watch/…` is understood.
+ * As in Kubernetes, a request for a namespace (`/api/v1/namespaces/NS`) also has that name as its namespace. The
+ * deprecated form `/api/v1/watch/…` is supported.
  */
 import { ApiError } from '../../api/status.ts';
 import type { GroupVersionResource } from '../../api/types.ts';
@@ -17,7 +17,7 @@ export interface ResourceRequestInfo {
   readonly subresource?: string | undefined;
   readonly namespace?: string | undefined;
   readonly name?: string | undefined;
-  /** What follows the subresource (`proxy/a/b`), without a leading slash. */
+  /** The path after the subresource (`a/b` in `proxy/a/b`), without a leading slash. */
   readonly rest: string;
   readonly path: string;
 }
@@ -42,7 +42,7 @@ const verbs: Readonly<Record<string, string>> = {
 
 /** Subresources of a namespace; anything else after its name is a resource inside it. */
 const namespaceSubresources = new Set(['status', 'finalize']);
-/** Streams, and what waits for others. */
+/** Subresources whose requests are long-running. */
 const longSubresources = new Set(['log', 'proxy', 'exec', 'attach', 'portforward']);
 
 /** @throws ApiError BadRequest for a path that is not properly encoded */
@@ -103,7 +103,7 @@ export function decodeSegment(part: string): string {
   }
 }
 
-/** A watch, a stream, or one that waits for others. */
+/** Whether the request is a watch, a pod stream or a proxy request. */
 export function isLongRunning(info: RequestInfo): boolean {
   return info.kind === 'resource' && (info.verb === 'watch' || longSubresources.has(info.subresource ?? ''));
 }

@@ -1,4 +1,7 @@
-/** Which part answers a request: a resource, a document, a health check, another API server; and whether there is room for it. */
+/**
+ * Applies the concurrency limits, and routes a request to a resource, a document, a health check or an aggregated API
+ * server.
+ */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { ApiError } from '../../api/status.ts';
@@ -20,10 +23,10 @@ import type { ApiServerOptions } from './server.ts';
 import { sendStatusz } from './statusz.ts';
 import { handleUpgrade } from './upgrade.ts';
 
-/** Requests in work at a time, watches and pod streams aside; more are told to come back. */
+/** The limit on concurrent requests, excluding watches and pod streams. Further requests get a 429. */
 const maxRequestsInFlight = 1_000;
 const overloadRetrySeconds = 1;
-/** As upstream estimates lists. */
+/** The same estimate of a list's cost as in Kubernetes. */
 const objectsPerSeat = 100;
 const maxListSeats = 10;
 
@@ -44,7 +47,7 @@ export interface RouterOptions
   readonly health: DocumentRoutes;
 }
 
-/** A connection that asks for another protocol. */
+/** A connection that requests a protocol upgrade. */
 export interface Upgrade {
   readonly request: IncomingMessage;
   readonly socket: Duplex;
@@ -52,7 +55,7 @@ export interface Upgrade {
   readonly url: URL;
   readonly info: RequestInfo;
   readonly user: UserInfo;
-  /** Awaited once the request is authorized, before a node or another server is asked. */
+  /** Awaited after authorization, before a node or another server is contacted. */
   readonly starting?: (() => Promise<void> | undefined) | undefined;
 }
 
@@ -64,7 +67,11 @@ export class Router {
     this.#options = options;
   }
 
-  /** Resolves when it is answered. @throws ApiError */
+  /**
+   * Resolves when the response has been sent.
+   *
+   * @throws ApiError
+   */
   answer(exchange: Exchange, info: RequestInfo): Promise<void> {
     if (!isLongRunning(info)) checkTimeout(exchange.query.get('timeout'));
     const widthOf = () => this.#widthOf(info, exchange.query);
@@ -76,7 +83,11 @@ export class Router {
     });
   }
 
-  /** Does one object's work when it is its turn, as for a request of HTTP. @throws ApiError */
+  /**
+   * Runs a single-object operation under the same concurrency limits as an HTTP request.
+   *
+   * @throws ApiError
+   */
   perform<T>(context: RequestContext, info: ResourceRequestInfo, work: () => Promise<T>): Promise<T> {
     return this.#seated(
       context,
@@ -103,7 +114,11 @@ export class Router {
     }
   }
 
-  /** Resolves when the connection is over. @throws ApiError before anything was written */
+  /**
+   * Resolves when the connection has closed.
+   *
+   * @throws ApiError, before any part of the response is written
+   */
   async upgrade({ request, socket, head, url, info, user, starting }: Upgrade): Promise<void> {
     const remote = this.#remoteOf(info);
     if (remote) {
@@ -116,7 +131,7 @@ export class Router {
     await handleUpgrade(this.#options.resources, { user, signal: gone.signal }, url, request, socket, head, starting);
   }
 
-  /** Seats: a list takes one for each hundred of its objects. */
+  /** Returns the seats that a request needs. A list takes one per hundred objects. */
   #widthOf(info: RequestInfo, query: URLSearchParams): number {
     if (info.kind !== 'resource' || info.verb !== 'list') return 1;
     const limit = Number(query.get('limit')) || Number.POSITIVE_INFINITY;
@@ -150,11 +165,11 @@ export class Router {
     return answered;
   }
 
-  /** The aggregated API server that answers, if it is not this one. */
+  /** Returns the aggregated API server for the request, or undefined if it is served locally. */
   #remoteOf(info: RequestInfo): RemoteService | undefined {
     const { aggregator, api } = this.#options;
     if (!aggregator) return undefined;
-    // What this API has itself is answered here, whatever somebody registers.
+    // This server's own resources are always served locally, even if an APIService claims them.
     if (info.kind === 'resource' && (info.resource.group === '' || api.registry.find(info.resource))) return undefined;
     const { group, version } = info.kind === 'resource' ? info.resource : groupVersionOf(info.path);
     if (group === '' || api.registry.definitions.some((one) => one.group === group && one.version === version)) {
@@ -197,13 +212,17 @@ function checkTimeout(text: string | null): void {
     throw new ApiError('BadRequest', `invalid timeout specified in the request URL - "${text}" is not a duration`);
 }
 
-/** Of `/apis/GROUP/VERSION` and of its OpenAPI document. */
+/** Parses the path `/apis/GROUP/VERSION`, or that of its OpenAPI document. */
 function groupVersionOf(path: string): { readonly group: string; readonly version: string } {
   const match = /^\/(?:openapi\/v3\/)?apis\/([^/]+)\/([^/]+)\/?$/.exec(path);
   return { group: match?.[1] ?? '', version: match?.[2] ?? '' };
 }
 
-/** Of a request that another server answers. @throws ApiError Forbidden */
+/**
+ * Authorizes a request that does not pass through a verb of the ResourceApi.
+ *
+ * @throws ApiError Forbidden
+ */
 async function authorizeInfo(api: ResourceApi, user: UserInfo, info: RequestInfo): Promise<void> {
   if (info.kind === 'resource') {
     const { resource, subresource, namespace, name, verb } = info;

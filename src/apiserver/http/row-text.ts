@@ -1,6 +1,6 @@
 /**
- * Rows of tables, each with the metadata of its object, as text. People and programs ask for the same table again and again, so rows are kept for a
- * while, with gaps where something changes with time.
+ * Renders table rows with their objects' metadata as JSON text. Clients request the same table repeatedly, so rows are
+ * cached briefly, with placeholders for time-dependent cells.
  */
 import type { ResourceDefinition, TimedCell } from '../../api/definition.ts';
 import type { ObjectMeta } from '../../api/generated/types/meta-v1.ts';
@@ -10,19 +10,19 @@ import { GenerationalCache } from '../../lib/cache/generational-cache.ts';
 import type { ObjectRecord } from '../object-record.ts';
 
 const budgetBytes = 32 * 1024 * 1024;
-/** Then nobody asks for tables any more. */
+/** The cache is cleared after this long without a table request. */
 const forgetAfterMs = 30_000;
 
 export interface RowForm {
   readonly version: MetaVersion;
-  /** Without annotations, labels and who manages which field: of 100,000 rows they are most of the bytes. */
+  /** Omits annotations, labels and managed fields, which make up most of a large table. */
   readonly isShort: boolean;
 }
 
 interface Row extends RowForm {
   readonly definition: ResourceDefinition;
   readonly revision: number;
-  /** Text and cells in turns; text first and last. */
+  /** Alternates text and time-dependent cells, and starts and ends with text. */
   readonly parts: readonly (string | TimedCell)[];
 }
 
@@ -45,7 +45,7 @@ export function rowText(definition: ResourceDefinition, record: ObjectRecord, fo
   return text;
 }
 
-/** As `toPartialObjectMetadata`, of text. */
+/** Like `toPartialObjectMetadata`, but for JSON text. */
 export function partialObjectText(metadata: string, version: MetaVersion): string {
   return `{"kind":"PartialObjectMetadata","apiVersion":"meta.k8s.io/${version}","metadata":${metadata}}`;
 }
@@ -71,7 +71,10 @@ function shortMetadata({ name, namespace, uid, creationTimestamp, ownerReference
   return { name, namespace, uid, creationTimestamp, ownerReferences };
 }
 
-/** V8 keeps a text as the pieces that it was put together from, and behind a piece all that it was cut out of. */
+/**
+ * Copies the string, because V8 keeps a concatenated string as its parts, and each slice retains its whole source
+ * string.
+ */
 function flat(text: string): string {
   return Buffer.from(text).toString();
 }

@@ -33,7 +33,7 @@ const configMaps = '/api/v1/namespaces/default/configmaps';
 const tableAccept = 'application/json;as=Table;v=v1;g=meta.k8s.io,application/json';
 
 let counter = 0;
-/** A name of its own for each test: the server is shared. */
+/** Returns a unique name, because the tests share the server. */
 function fresh(): string {
   return `t${++counter}`;
 }
@@ -624,7 +624,7 @@ test('a long list in every form: whole, compressed or not, as a table, as metada
   const object = (name: string, index: number) => ({
     apiVersion: 'v1',
     kind: 'ConfigMap',
-    // One of them is larger than what is sent at a time; one has no metadata but its resource version.
+    // One object is larger than a chunk, and one has no metadata except its resource version.
     metadata: index === 1 ? {} : { name, namespace: 'long', labels: { größe: '€'.repeat(index) } },
     data: { text: 'ü"\\'.repeat(index === 150 ? 100_000 : index) },
   });

@@ -1,6 +1,6 @@
 /**
- * The HTTPS server: HTTP/2 and HTTP/1.1 on one port, its connections and how they end. Every request ends in an answer or in a closed stream; whatever
- * a client does, it frees what it held when it goes.
+ * The HTTPS server, with HTTP/2 and HTTP/1.1 on one port, and the lifecycle of its connections. Every request ends with
+ * a response or a closed stream, and a client's resources are freed when it disconnects.
  */
 
 import { readFileSync } from 'node:fs';
@@ -46,71 +46,80 @@ import { Router } from './router.ts';
 import { refuseUpgrade } from './upgrade.ts';
 
 const defaultHandshakeTimeoutMs = 10_000;
-/** For the head of an HTTP/1.1 request. */
+/** The timeout for the headers of an HTTP/1.1 request. */
 const headersTimeoutMs = 10_000;
-/** For all of an HTTP/1.1 request: layers of images have many GiB. Other bodies have a limit of their own (`read-body.ts`). */
+/**
+ * The timeout for a whole HTTP/1.1 request. It is long because image layers can be many GiB. Other bodies have their
+ * own limit (`read-body.ts`).
+ */
 const requestTimeoutMs = 24 * 3_600_000;
-/** Between two HTTP/1.1 requests on a connection, as kube-apiserver. */
+/** The idle timeout between HTTP/1.1 requests on a connection, as in kube-apiserver. */
 const idleTimeoutMs = 90_000;
 const maxHeaderBytes = 64 * 1024;
 const maxConnections = 20_000;
-/** Connections that are accepted in one turn of the event loop, which lasts long on an overloaded master. */
+/**
+ * The number of listening sockets. Each accepts one connection per event loop turn, and turns are long on an overloaded
+ * master.
+ */
 const sockets = 16;
 const backlog = 256 * sockets;
-/** Requests at a time on one HTTP/2 connection; an informer holds one for each kind that it watches. */
+/** The limit on concurrent requests per HTTP/2 connection. A client holds one for each kind that it watches. */
 const maxStreamsPerConnection = 1_000;
-/** Finds peers that vanished without a word. */
+/** TCP keep-alive detects peers that vanished without closing the connection. */
 const keepAliveMs = 30_000;
-/** A new HTTP/2 session that has asked for nothing by then counts as one in reserve. */
+/** A new HTTP/2 session that has sent no request within this time is considered idle. */
 const firstRequestMs = 1_000;
-/** What is still running this long after `close` was called is cut off. */
+/** Connections that are still open this long after `close` are destroyed. */
 const drainTimeoutMs = 5_000;
 
 export interface ApiServerOptions {
   readonly api: ResourceApi;
-  /** PEM files. The CA is that of client certificates. */
+  /** PEM files. The CA verifies client certificates. */
   readonly tls: TlsFiles;
   readonly listen: { readonly host: string; readonly port: number };
-  /** host:port for clients, where `listen` is another one or every address. */
+  /** The host:port that clients use, if it differs from `listen` or `listen` is a wildcard. */
   readonly advertised?: string | undefined;
   readonly logger: Logger;
-  /** Absent: log, exec, attach and portforward are answered with 503. */
+  /** If absent, log, exec, attach and portforward requests get a 503. */
   readonly streaming?: StreamingProxy | undefined;
-  /** Absent: `proxy` subresources are answered with 503. */
+  /** If absent, `proxy` subresources get a 503. */
   readonly proxy?: ResourceProxy | undefined;
   /** Absent: nothing is traced. */
   readonly tracer?: Tracer | undefined;
-  /** Shared with the master's other entrances. Absent: one for this server alone, with `auditor` and `fairness`. */
+  /** Shared with the master's other listeners. If absent, the server creates its own from `auditor` and `fairness`. */
   readonly gate?: Gate | undefined;
   /** Absent: nothing is audited. */
   readonly auditor?: Auditor | undefined;
-  /** Absent: `metrics.k8s.io` is answered with 503. */
+  /** If absent, `metrics.k8s.io` requests get a 503. */
   readonly metrics?: MetricsSource | undefined;
-  /** Absent: nothing waits for its turn. */
+  /** If absent, requests are never queued. */
   readonly fairness?: Fairness | undefined;
   /** Absent: there are no aggregated API servers. */
   readonly aggregator?: Aggregator | undefined;
-  /** At this host; told with `/readyz` for load balancers. See src/lib/cluster-protocol/lifeline.ts. */
+  /**
+   * The lifeline port on this host, which `/readyz` reports to load balancers. See
+   * src/lib/cluster-protocol/lifeline.ts.
+   */
   readonly lifelinePort?: number | undefined;
-  /** Told to load balancers; see src/lib/cluster-protocol/masters-header.ts. */
+  /** The masters to report to load balancers. See src/lib/cluster-protocol/masters-header.ts. */
   readonly masters?: (() => KnownMasters) | undefined;
-  /** Checks of `/readyz`, besides that this server is not closing. */
+  /** The checks of `/readyz`, in addition to the check that this server is not closing. */
   readonly readiness?: HealthChecks | undefined;
   /** Checks of `/livez` and `/healthz`. */
   readonly liveness?: HealthChecks | undefined;
-  /** Answers what stands below `/trimast/`: machines that join have no certificate yet, so it decides itself who may do what. */
+  /** Serves `/trimast/`. It does its own authorization, because joining hosts have no certificate yet. */
   readonly machines?: ((exchange: Exchange) => Promise<void>) | undefined;
-  /** Answers what stands below `/ui/`. Absent: nobody does, and nobody is signed in by a cookie. */
+  /** Serves `/ui/`. If absent, there is no dashboard and session cookies are ignored. */
   readonly dashboard?: Dashboard | undefined;
-  /** Answers what stands below `/v2/`, and decides itself who may do what. Absent: there is no image registry. */
+  /** Serves `/v2/` and does its own authorization. If absent, there is no image registry. */
   readonly registry?: ImageRegistry | undefined;
-  /** Answer of `/debug/status`, for admins. */
+  /** Serves `/debug/status`, for administrators. */
   readonly debugStatus?: (() => object | Promise<object>) | undefined;
-  /** Answer of `/debug/masters`, for admins. */
+  /** Serves `/debug/masters`, for administrators. */
   readonly debugMasters?: (() => Promise<object>) | undefined;
-  /** Answer of `/debug/control-plane`, for admins. */
+  /** Serves `/debug/control-plane`, for administrators. */
   readonly debugControlPlane?: (() => Promise<object>) | undefined;
-  /** Answers `/debug/doctor`: measurements of this master's host. */
+  /** Serves `/debug/doctor`: measurements of this master's host. */
   readonly debugDoctor?: (() => Promise<object>) | undefined;
   /** A client that has not finished its TLS handshake by then is cut off. Default 10,000. */
   readonly handshakeTimeoutMs?: number | undefined;
@@ -118,23 +127,26 @@ export interface ApiServerOptions {
 
 export interface ImageRegistry {
   owns(path: string): boolean;
-  /** Passes the caller to `admitRegistryCaller` (`registry-callers.ts`) once it knows who that is. */
+  /** Must pass the caller to `admitRegistryCaller` (`registry-callers.ts`) after authenticating it. */
   answer(request: HttpRequest, response: HttpResponse): Promise<void>;
 }
 
 export interface ApiServer {
   readonly host: string;
-  /** The one that it listens on, also where 0 was asked for. */
+  /** The actual listening port, even if port 0 was configured. */
   readonly port: number;
   /** @throws Error when the address cannot be bound */
   listen(): Promise<void>;
   /** Takes over a connection that was accepted at another address of this master. */
   accept(socket: Socket): void;
-  /** Goes on serving, but asks every client to connect anew: for the time in which load balancers notice that this server is not ready. */
+  /**
+   * Keeps serving, but tells every client to reconnect. It covers the time that load balancers need to notice that this
+   * server is not ready.
+   */
   drain(): void;
-  /** For new connections, as PEM; those that are open go on. */
+  /** Sets the PEM certificate and key for new connections. Open connections are unaffected. */
   useCertificate(certificate: Buffer, privateKey: Buffer): void;
-  /** Ends watches, lets the rest finish for a few seconds, then cuts it off. */
+  /** Ends watches, gives other requests a few seconds to finish, and then destroys their connections. */
   close(): Promise<void>;
 }
 
@@ -155,11 +167,11 @@ class HttpsApiServer implements ApiServer {
   readonly #requests: RequestHandler;
   readonly #calls: GrpcCalls;
   readonly #sessions = new Set<ServerHttp2Session>();
-  /** Of them, those that have not had a request yet and are new. */
+  /** The new sessions that have not sent a request yet. */
   readonly #fresh = new Set<ServerHttp2Session>();
   readonly #sockets = new Set<TLSSocket>();
   readonly #refusals: RefusalLog;
-  /** PEM of the authorities of client certificates. */
+  /** The CAs for client certificates, in PEM. */
   #ca: Buffer;
 
   constructor(options: ApiServerOptions) {
@@ -223,7 +235,7 @@ class HttpsApiServer implements ApiServer {
     this.#server.on('session', (session) => this.#onSession(session));
     this.#server.on('tlsClientError', (error, socket) => {
       options.logger.debug({ err: error }, 'TLS handshake failed');
-      // Node.js leaves that to us: a client that stalls in its handshake would stay for ever.
+      // Node.js does not close the socket, so a client that stalls in its handshake would stay connected forever.
       failedHandshakes.add();
       this.#refusals.failed(socket.remoteAddress, error);
       socket.destroy();
@@ -231,12 +243,13 @@ class HttpsApiServer implements ApiServer {
     this.#server.on('sessionError', (error) => options.logger.debug({ err: error }, 'HTTP/2 session failed'));
     const refused = new WeakSet<Duplex>();
     this.#server.on('clientError', (error: Error, socket: Duplex) => {
-      // Told again for every further piece of what cannot be read.
+      // The event fires again for every further unparsable chunk.
       if (refused.has(socket)) return;
       refused.add(socket);
       options.logger.debug({ err: error }, 'unreadable request');
       const established = (socket as TLSSocket).getProtocol?.() != null;
-      // Nothing was asked, or not to its end: as upstream, no answer; on a connection in reserve nobody expects one.
+      // As in Kubernetes, a missing or incomplete request gets no response. The client of an idle connection does not
+      // expect one.
       const silent = (error as NodeJS.ErrnoException).code === 'ERR_HTTP_REQUEST_TIMEOUT';
       if (established && !silent)
         refuseUpgrade(socket, new ApiError('BadRequest', `the request could not be read: ${error.message}`));
@@ -276,10 +289,10 @@ class HttpsApiServer implements ApiServer {
   }
 
   #sendClientsAway(): void {
-    // What is under way goes on, what comes next goes elsewhere. The connection stays: a request that crosses the GOAWAY is known by its number as not
-    // served, and its client repeats it; after a reset it could not know.
+    // Open requests continue, and new ones go elsewhere. The connection stays open: after GOAWAY, a client can tell
+    // from the stream ID that a racing request was not processed, and retry it. After a reset it could not.
     for (const session of this.#sessions) askToLeave(session);
-    // `trimast lb` and the leader then ask for /readyz at once, and stop sending clients here.
+    // Closing these makes `trimast lb` and the leader check /readyz at once, and stop sending clients here.
     for (const socket of this.#sockets)
       if (isLoadBalancer(socket) || (this.#checkers.has(socket) && isMaster(socket))) socket.destroySoon();
   }
@@ -311,7 +324,7 @@ class HttpsApiServer implements ApiServer {
     this.#sockets.add(socket);
     socket.once('close', () => this.#sockets.delete(socket));
     socket.on('error', (error) => this.#options.logger.debug({ err: error }, 'connection failed'));
-    // Without a certificate somebody may have a token, or be nobody.
+    // A client without a certificate may have a token or be anonymous.
     if (socket.authorized || !socket.getPeerX509Certificate()) return;
     const problem = clientProblem(socket, this.#ca);
     if (problem === undefined) return;
@@ -323,7 +336,8 @@ class HttpsApiServer implements ApiServer {
     this.#sessions.add(session);
     session.once('close', () => this.#sessions.delete(session));
     session.on('error', (error) => this.#options.logger.debug({ err: error }, 'HTTP/2 session failed'));
-    // Who has just come has a first request on the way: clients of one request (curl) fail when they are asked to leave before it.
+    // Waits for a new session's first request, because single-request clients such as curl fail if GOAWAY arrives
+    // before it.
     this.#fresh.add(session);
     const settle = () => {
       clearTimeout(timer);
@@ -344,7 +358,7 @@ class HttpsApiServer implements ApiServer {
       else this.#checkers.delete(request.socket);
       if (this.#draining || (this.#isStale && !isCheck)) http.setHeader('connection', 'close');
     } else if (this.#isStale) {
-      // Only after the response, so that reads which need no quorum still work when no master has one.
+      // Sends GOAWAY only after the response, so that reads which need no quorum still work when no master has one.
       const { session } = (response as Http2ServerResponse).stream;
       http.on('close', () => session && this.#isStale && askToLeave(session as ServerHttp2Session));
     }
@@ -369,7 +383,7 @@ class HttpsApiServer implements ApiServer {
   }
 }
 
-/** GOAWAY. */
+/** Sends GOAWAY. */
 function askToLeave(session: ServerHttp2Session): void {
   if (!session.destroyed && !session.closed) session.goaway();
 }

@@ -1,4 +1,4 @@
-/** HTTP/1.1 requests that ask for another protocol: exec, attach, port-forward, log, proxy and watch. All others are refused. */
+/** Handles HTTP/1.1 protocol upgrades for exec, attach, port-forward, log, proxy and watch. All others are rejected. */
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { ApiError } from '../../api/status.ts';
@@ -16,8 +16,9 @@ const upgradable = new Set<string | undefined>(['exec', 'attach', 'portforward',
 )[]);
 
 /**
- * Resolves when the exchange is over. `starting` is awaited between admission and the call to the pod or node.
- * @throws ApiError before anything was written
+ * Resolves when the exchange has ended. `starting` is awaited between admission and the call to the pod or node.
+ *
+ * @throws ApiError, before any part of the response is written
  */
 export async function handleUpgrade(
   options: ResourceHandlerOptions,
@@ -45,7 +46,7 @@ export async function handleUpgrade(
     throw new ApiError('BadRequest', `${url.pathname} does not take upgraded connections`);
   }
   const { resource, subresource, namespace, name } = info;
-  // Upstream authorizes WebSocket GETs as create, too, since 1.35: reading must not be enough to run commands.
+  // Since 1.35, Kubernetes also authorizes WebSocket GETs as create: read permission must not allow running commands.
   const verb = subresource === 'log' ? 'get' : 'create';
   const target = { resource, subresource, namespace, name };
   const { pod } = await podForStream(options, { context }, target, verb, url.searchParams);
@@ -58,14 +59,14 @@ export async function handleUpgrade(
 /** A client gets this long to read a refusal. */
 const refusalLingerMs = 1_000;
 
-/** Answers on the bare socket, and ends it. */
+/** Writes an error response to the raw socket and closes it. */
 export function refuseUpgrade(socket: Duplex, error: ApiError): void {
   const body = JSON.stringify(error.toStatus());
   socket.end(
     `HTTP/1.1 ${error.code} ${STATUS_CODES[error.code] ?? error.reason}\r\ncontent-type: application/json\r\n` +
       `content-length: ${Buffer.byteLength(body)}\r\nconnection: close\r\n\r\n${body}`,
   );
-  // What still comes in is dropped: closing with unread bytes would take the answer back.
+  // Discards further input, because closing with unread bytes would reset the connection and could lose the response.
   socket.resume();
   const timer = setTimeout(() => socket.destroy(), refusalLingerMs);
   socket.once('close', () => clearTimeout(timer));

@@ -1,9 +1,9 @@
 /**
- * The `Warning` headers of one answer: each text once, in the order in which they came, and in full. Where they are too long together, each is cut,
- * and those that still find no room are left out: as kube-apiserver does it, whose clients print them.
+ * Collects the `Warning` headers of one response, deduplicated and in order. As in kube-apiserver, if their total
+ * length exceeds the limit, each is truncated, and those that still do not fit are dropped.
  */
 
-/** Characters of all texts together; more than that, and each is cut. */
+/** The total length above which each warning is truncated. */
 const maxCharacters = 4096;
 const maxCharactersOfCut = 256;
 
@@ -38,7 +38,10 @@ function cut(text: string): string {
   return [...text].slice(0, maxCharactersOfCut).join('');
 }
 
-/** A quoted string of RFC 9110 in UTF-8, each byte a character, as Node.js wants headers; control characters become spaces. */
+/**
+ * Returns an RFC 9110 quoted string, with one character per UTF-8 byte as Node.js expects in headers. Control
+ * characters become spaces.
+ */
 function quoted(text: string): string {
   const escaped = text.replace(/\p{Cc}/gu, ' ').replace(/["\\]/g, '\\$&');
   return `"${Buffer.from(escaped).toString('latin1')}"`;

@@ -25,7 +25,7 @@ export class WatchGzip {
       const block = chunk.subarray(at, at + maxStoredBytes);
       parts.push(blockHeader(block.length), block);
     }
-    // Go's reader hands out what it has only at an empty block.
+    // Go's gzip reader releases buffered data only at an empty block.
     return Buffer.concat([...parts, blockHeader(0)]);
   }
 

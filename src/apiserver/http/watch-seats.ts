@@ -1,8 +1,11 @@
-/** How many watches one master holds open. Each costs some KiB and a share of every write, for as long as its client likes. */
+/**
+ * Limits the open watches of one master. Each costs a few KiB and some work on every write, for as long as its client
+ * keeps it open.
+ */
 import { ApiError } from '../../api/status.ts';
 import type { UserInfo } from '../types.ts';
 
-/** Of all callers together, and of one: nobody can leave the others without. */
+/** The per-user limit keeps one user from taking all seats. */
 const defaultLimits = { total: 20_000, perUser: 10_000 };
 const retrySeconds = 5;
 
@@ -17,13 +20,17 @@ export class WatchSeats {
   readonly #what: string;
   #taken = 0;
 
-  /** `what`: for refusals. */
+  /** `what` names the limited resource in error messages. */
   constructor(limits = defaultLimits, what = 'watches') {
     this.#limits = limits;
     this.#what = what;
   }
 
-  /** Returns what gives the seat back; to be called once. @throws ApiError TooManyRequests */
+  /**
+   * Returns a function that releases the seat. Call it exactly once.
+   *
+   * @throws ApiError TooManyRequests
+   */
   take({ name }: UserInfo): () => void {
     const own = this.#byUser.get(name) ?? 0;
     if (this.#taken >= this.#limits.total) throw refused(`this server has ${this.#taken} open ${this.#what}`);

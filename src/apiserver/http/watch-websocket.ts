@@ -1,4 +1,4 @@
-/** A watch over a WebSocket: each event is one text message of JSON. Nothing is taken from the client. */
+/** Serves a watch over a WebSocket, with one JSON text message per event. Input from the client is ignored. */
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { ApiError } from '../../api/status.ts';
@@ -12,7 +12,11 @@ import type { ResourceHandlerOptions } from './handle-resource.ts';
 import { negotiate } from './negotiate.ts';
 import { watchOptions } from './query-options.ts';
 
-/** Resolves when the watch is over. @throws ApiError before anything was written */
+/**
+ * Resolves when the watch has ended.
+ *
+ * @throws ApiError, before any part of the response is written
+ */
 export async function watchOverWebSocket(
   { api, closing, watches, serving }: ResourceHandlerOptions,
   context: RequestContext,
@@ -31,7 +35,7 @@ export async function watchOverWebSocket(
   try {
     stream = await api.watch({ ...context, signal }, target, { ...watchOptions(query), until: admitWatch(serving) });
     const encoder = new EventEncoder(stream.definition, { ...accepted, encoding: 'json' }, 'Metadata');
-    // Nothing depends on the subprotocol, but browsers want one of theirs back.
+    // The subprotocol is unused, but browsers require the server to select one that they offered.
     const [protocol = ''] = (request.headers['sec-websocket-protocol'] ?? '').split(',');
     const webSocket = await acceptLogSocket(request, socket, head, protocol.trim());
     webSocket.on('error', () => webSocket.terminate());
@@ -39,7 +43,7 @@ export async function watchOverWebSocket(
       for (const event of batch) {
         if (webSocket.readyState !== webSocket.OPEN) return;
         const text = encoder.encode([event], api.clock.nowMs()).toString().trimEnd();
-        // As fast as the client takes them.
+        // Waits for each send, which applies backpressure.
         await new Promise<void>((resolve) => webSocket.send(text, () => resolve()));
       }
     }

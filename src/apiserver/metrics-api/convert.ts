@@ -1,13 +1,13 @@
-/** From what an agent says of itself (`/stats/summary`) to NodeMetrics and PodMetrics. Pure. */
+/** Converts an agent's `/stats/summary` to NodeMetrics and PodMetrics. Pure. */
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import type { ObjectMeta } from '../../api/generated/types/meta-v1.ts';
 import { metricsGroup, metricsVersion } from './resources.ts';
 
 const apiVersion = `${metricsGroup}/${metricsVersion}`;
-/** How far apart an agent's samples are. */
+/** The interval between an agent's samples. */
 const window = '15s';
 
-/** The part of an agent's answer that is read here. */
+/** The part of an agent's response that is used here. */
 export interface AgentSummary {
   readonly node: Usage;
   readonly pods?: readonly AgentPod[];
@@ -23,7 +23,7 @@ interface Usage {
   readonly memory?: { readonly time: string; readonly workingSetBytes?: number };
 }
 
-/** Undefined while the agent has no rate of it yet. */
+/** Returns undefined until the agent has measured CPU rate and memory. */
 export function nodeMetrics(node: Node, usage: Usage): object | undefined {
   const amounts = usageOf(usage);
   if (!amounts) return undefined;
@@ -31,7 +31,7 @@ export function nodeMetrics(node: Node, usage: Usage): object | undefined {
   return { kind: 'NodeMetrics', apiVersion, metadata, timestamp: usage.cpu!.time, window, usage: amounts };
 }
 
-/** Undefined unless all of its containers that run have been measured. */
+/** Returns undefined unless all of the pod's running containers have been measured. */
 export function podMetrics(pod: Pod, usage: AgentPod): object | undefined {
   const { containers = [] } = usage;
   const measured = containers.map(({ name, ...of }) => ({ name, usage: usageOf(of) }));

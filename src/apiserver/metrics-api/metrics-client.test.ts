@@ -6,7 +6,7 @@ import { MetricsClient } from './metrics-client.ts';
 const user: UserInfo = { name: 'autoscaler', groups: [] };
 const own = [{ metadata: { name: 'own' } }];
 
-/** `answers`: code and body by path. */
+/** `answers` maps each path to a status code and body. */
 function clientOf(remotes: Partial<RemoteService>[], answers: Record<string, [number, unknown]> = {}) {
   const asked: string[] = [];
   const aggregator = {

@@ -1,4 +1,7 @@
-/** Metrics for this master's own loops: from its own API, or from the aggregated one that answers in its place, as clients get them. */
+/**
+ * Reads metrics for this master's controllers from the same source as clients: the built-in metrics API, or an
+ * aggregated one that replaces it.
+ */
 import { ApiError, type Status } from '../../api/status.ts';
 import type { Aggregator } from '../aggregation/aggregator.ts';
 import type { RemoteService } from '../aggregation/remote-services.ts';
@@ -11,7 +14,7 @@ const answerTimeoutMs = 10_000;
 export interface MetricsClientOptions {
   readonly usage: Pick<MetricsSource, 'pods'>;
   readonly aggregator: Pick<Aggregator, 'services' | 'fetch'> | undefined;
-  /** Who asks. */
+  /** The identity for requests to aggregated servers. */
   readonly user: UserInfo;
 }
 
@@ -22,7 +25,11 @@ export class MetricsClient {
     this.#options = options;
   }
 
-  /** PodMetrics of a namespace. @throws ApiError */
+  /**
+   * Returns the PodMetrics of a namespace.
+   *
+   * @throws ApiError
+   */
   async podMetrics(namespace: string): Promise<object[]> {
     const remote = this.#remoteOf(metricsGroup);
     if (!remote) return this.#options.usage.pods({ namespace });

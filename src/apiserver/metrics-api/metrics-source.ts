@@ -1,6 +1,6 @@
 /**
- * Reads usage from the agents when it is asked for. What an agent said is used for {@link cacheMs}, so that many who ask cost one question per node;
- * a node that does not answer is left out.
+ * Reads resource usage from the agents on demand. Each response is cached for {@link cacheMs}, so many callers cause
+ * one request per node. A node that does not respond is omitted.
  */
 import { text } from 'node:stream/consumers';
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
@@ -14,9 +14,9 @@ import { type AgentPod, type AgentSummary, nodeMetrics, podMetrics } from './con
 
 const cacheMs = 10_000;
 const answerTimeoutMs = 10_000;
-/** Agents asked at one time. */
+/** The limit on concurrent requests to agents. */
 const maxConcurrent = 50;
-/** Of all pods of one node. */
+/** The size limit for one node's response. */
 const maxAnswerBytes = 16 * 1024 * 1024;
 
 export interface Selection {
@@ -27,7 +27,7 @@ export interface Selection {
 }
 
 export interface MetricsSourceOptions {
-  /** Reads as this master. */
+  /** A client with this master's identity. */
   readonly client: ApiClient;
   readonly agents: Pick<AgentClient, 'get'>;
   readonly clock: Clock;
@@ -46,7 +46,7 @@ export class MetricsSource {
     return this.usageOf(await this.#select<Node>(resources.nodes, selection));
   }
 
-  /** `NodeMetrics` of these, as far as their agents answer. */
+  /** Returns the `NodeMetrics` of those nodes whose agents respond. */
   async usageOf(nodes: readonly Node[]): Promise<object[]> {
     const summaries = await this.#ask(nodes);
     return nodes.flatMap((node) => {

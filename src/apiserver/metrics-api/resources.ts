@@ -1,9 +1,11 @@
-/** metrics.k8s.io as discovery shows it: what `kubectl top` and autoscalers read. Nothing of it is stored. */
+/**
+ * The discovery entries for metrics.k8s.io, which `kubectl top` and autoscalers read. These resources are not stored.
+ */
 import type { ServedResource } from '../../api/discovery/groups.ts';
 
 export const metricsGroup = 'metrics.k8s.io';
 export const metricsVersion = 'v1beta1';
-/** They have the same fields. */
+/** Both versions have the same fields. */
 const servedVersions = ['v1', metricsVersion];
 
 function metricsResource(

@@ -1,4 +1,4 @@
-/** How long each admission plugin takes, under upstream's name. */
+/** The duration of each admission plugin, under Kubernetes' metric name. */
 import { metrics } from '../../lib/metrics/registry.ts';
 
 const durations = metrics.histogram({

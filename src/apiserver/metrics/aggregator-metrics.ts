@@ -1,4 +1,4 @@
-/** Whether APIServices answer, under kube-aggregator's names. */
+/** The availability of APIServices, under kube-aggregator's metric names. */
 import { metrics } from '../../lib/metrics/registry.ts';
 import type { RemoteServices } from '../aggregation/remote-services.ts';
 

@@ -1,4 +1,7 @@
-/** Who calls, as kube-apiserver counts it: by kinds of names, never by single users, and how long client certificates are still good. */
+/**
+ * Caller metrics as in kube-apiserver: requests by category of user name, never by individual user, and the remaining
+ * validity of client certificates.
+ */
 import { metrics } from '../../lib/metrics/registry.ts';
 
 const hour = 3_600;
@@ -32,7 +35,7 @@ export function callerKnown(name: string): void {
   (wellKnown.get(name) ?? (name.includes('@') ? addresses : others)).add();
 }
 
-/** `endsMs`: in milliseconds since 1970. */
+/** `endsMs` is the certificate's expiry, in milliseconds since 1970. */
 export function certificateShown(endsMs: number): void {
   lives.observe((endsMs - Date.now()) / 1000);
 }

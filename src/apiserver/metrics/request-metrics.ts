@@ -1,4 +1,4 @@
-/** What a request leaves behind in the metrics: kube-apiserver's names where the meaning is the same. */
+/** Request metrics. They use kube-apiserver's names where the meaning is the same. */
 
 import { metrics } from '../../lib/metrics/registry.ts';
 import type { RequestInfo, ResourceRequestInfo } from '../http/request-info.ts';
@@ -71,7 +71,7 @@ const handshakeErrors = metrics.counter({
   help: 'TLS handshakes that failed.',
 });
 
-// Rules of error budgets add failures to slow answers: without a series for them there would be no sum while nothing fails.
+// Error budget rules add failures to slow responses. Without these series, that sum would be empty while nothing fails.
 for (const verb of ['GET', 'LIST', 'POST', 'PUT', 'PATCH', 'DELETE'])
   total.with(verb, '', '', '', '', '', component, '', '500');
 
@@ -98,7 +98,7 @@ export function deprecatedApiRequested({
 
 /** A request that has begun; `end` is to be called exactly once. */
 export interface RequestRecord {
-  /** `elsewhereMs`: how long it waited for others. */
+  /** `elsewhereMs` is the time spent waiting for a seat or for webhooks. */
   end(code: number, bytes: number | undefined, elsewhereMs: number): void;
 }
 
@@ -120,7 +120,7 @@ export function beginRequest(api: ResourceApi, info: RequestInfo, isLong: boolea
   };
 }
 
-/** What requests of one kind are counted in. */
+/** The metric series for one combination of labels, each created on first use. */
 class Series {
   readonly #values: readonly string[];
   readonly #dryRun: string;
@@ -165,12 +165,12 @@ class Series {
   }
 }
 
-/** By kind, and then by what else decides: so that one lookup finds all of a request's series. */
+/** Cached by kind, then by verb, scope and subresource, so that one lookup finds all of a request's series. */
 const known = new WeakMap<object, Map<string, Series>>();
 
 function seriesOf(api: ResourceApi, info: RequestInfo, dryRun: string): Series {
   const definition = info.kind === 'resource' ? api.definition(info) : undefined;
-  // Anything can be asked with any dryRun; what is not usual is not kept.
+  // Clients can send any path and any dryRun value, so unusual combinations are not cached.
   if (!definition || info.kind !== 'resource' || dryRun !== '')
     return new Series(labelValues(info, definition), dryRun);
   const { verb, subresource = '' } = info;
@@ -184,10 +184,10 @@ function seriesOf(api: ResourceApi, info: RequestInfo, dryRun: string): Series {
   return series;
 }
 
-/** Verbs and subresources are whatever clients write. */
+/** Bounds the cache, because clients control the verb and subresource. */
 const maxSeriesOfKind = 200;
 
-/** Only what is served becomes a label: anybody can ask for anything. */
+/** Only served resources become labels, because a client can request any path. */
 function labelValues(info: RequestInfo, definition: object | undefined): string[] {
   const verb = verbNames[info.verb] ?? info.verb.toUpperCase().slice(0, 16);
   if (info.kind !== 'resource' || !definition) return [verb, '', '', '', '', '', component];

@@ -1,4 +1,4 @@
-/** Writes of objects as the store sees them, under the names that kube-apiserver has for etcd. */
+/** Metrics for writes to the store, under kube-apiserver's names for etcd requests. */
 import type { ResourceDefinition } from '../../api/definition.ts';
 import { metrics } from '../../lib/metrics/registry.ts';
 import type { ObjectStore, Transaction, TransactionResult, WriteOptions } from '../../store/types.ts';
@@ -15,7 +15,7 @@ const errors = metrics.counter({ name: 'etcd_request_errors_total', help: 'Write
 
 type Operation = 'create' | 'update' | 'delete';
 
-/** What writes of one kind are counted in; errors are rare. */
+/** The cached series for one kind and operation. Errors are rare, so their series is not cached. */
 interface Series {
   readonly requests: ReturnType<typeof requests.with>;
   readonly durations: ReturnType<typeof durations.with>;

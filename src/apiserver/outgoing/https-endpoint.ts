@@ -1,11 +1,14 @@
-/** A service outside of the cluster that this API asks or tells: an HTTPS URL, how it is known, and who this API is to it. */
+/**
+ * A client for an external HTTPS service that the API server calls: its URL, the CA that verifies it, and the
+ * credentials to present.
+ */
 import { readFileSync } from 'node:fs';
 import { bodyOf, OutgoingClient, retrying } from '../../lib/outgoing/index.ts';
 
 export interface EndpointConfig {
   /** `https://…`. */
   readonly url: string;
-  /** Absent: the CAs of the system. */
+  /** Defaults to the system's CAs. */
   readonly caFile?: string | undefined;
   readonly certFile?: string | undefined;
   readonly keyFile?: string | undefined;
@@ -14,13 +17,13 @@ export interface EndpointConfig {
 }
 
 const maxAnswerBytes = 4 * 1024 * 1024;
-/** As Kubernetes asks its webhooks again. */
+/** The same retry policy as Kubernetes uses for its webhooks. */
 const reviewPolicy = { attempts: 5, firstPauseMs: 500, factor: 1.5 } as const;
 const passingStatuses: readonly number[] = [429, 500, 504];
 
 export class EndpointError extends Error {
   override readonly name = 'EndpointError';
-  /** The same may be answered in a moment. */
+  /** Whether the failure is transient, so that a retry may succeed. */
   readonly isPassing: boolean;
 
   constructor(message: string, options?: ErrorOptions & { isPassing?: boolean }) {
@@ -34,7 +37,11 @@ export class HttpsEndpoint {
   readonly #client: OutgoingClient;
   readonly #tokenFile: string | undefined;
 
-  /** Reads the files, but for the token, which may change. @throws Error */
+  /**
+   * Reads the certificate files. The token file is read on each call, because it may change.
+   *
+   * @throws Error
+   */
   constructor({ url, caFile, certFile, keyFile, tokenFile }: EndpointConfig) {
     this.#url = new URL(url);
     if (this.#url.protocol !== 'https:')
@@ -46,12 +53,20 @@ export class HttpsEndpoint {
     });
   }
 
-  /** `url`: absent: its own. @throws EndpointError for anything but a 2xx with JSON */
+  /**
+   * `url` defaults to the configured one.
+   *
+   * @throws EndpointError unless the response is a 2xx with a JSON or empty body
+   */
   call(method: 'GET' | 'POST', body: object | undefined, timeoutMs: number, url: URL = this.#url): Promise<unknown> {
     return this.#call(method, body, AbortSignal.timeout(timeoutMs), url);
   }
 
-  /** A question that changes nothing: asked again when the service has a moment's trouble. @throws EndpointError */
+  /**
+   * Posts a review, which has no side effects, and retries on transient failures.
+   *
+   * @throws EndpointError
+   */
   review(body: object, timeoutMs: number): Promise<unknown> {
     const signal = AbortSignal.timeout(timeoutMs);
     const isPassing = (error: unknown) => error instanceof EndpointError && error.isPassing;

@@ -1,6 +1,6 @@
 /**
  * Pods, Services, nodes and aggregated API servers respond at the dashboard's origin. These rules keep their responses
- * from acting as that origin in a browser, and keep the dashboard's cookies from them.
+ * from acting as that origin in a browser, and hide the dashboard's cookies from them.
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import { isFromLocalProxy } from '../http/local-proxy.ts';
@@ -9,7 +9,7 @@ import type { HttpRequest } from '../streaming-types.ts';
 /** Without `allow-same-origin`, a page gets a unique origin: no cookies, storage or service workers. */
 export const sandboxPolicy = 'sandbox allow-scripts allow-forms allow-popups allow-modals allow-downloads';
 
-/** They would apply to the whole origin. */
+/** Response headers that are removed because they would apply to the whole origin. */
 const originWide = [
   'alt-svc',
   'clear-site-data',
@@ -18,7 +18,7 @@ const originWide = [
   'service-worker-allowed',
   'strict-transport-security',
 ];
-/** Of any cluster: those on one host share their cookies. */
+/** Matches the cookies of any cluster, because clusters on one host share cookies. */
 const dashboardCookie = /__Host-trimast-/i;
 
 export function confinedHeaders(request: HttpRequest, given: IncomingHttpHeaders): IncomingHttpHeaders {
@@ -40,7 +40,7 @@ export function confinedHeaders(request: HttpRequest, given: IncomingHttpHeaders
   return { ...headers, 'content-security-policy': appended(headers['content-security-policy'], sandboxPolicy) };
 }
 
-/** The value of a `Cookie` header; empty if nothing is left. */
+/** Filters the value of a `Cookie` header. The result is empty if no cookie remains. */
 export function withoutDashboardCookies(cookies: string): string {
   return cookies
     .split(/; */)

@@ -1,6 +1,6 @@
 /**
- * Carries one HTTP exchange, or an upgraded connection, to another HTTP/1.1 server over a connection that somebody else has made. Credentials of
- * the caller stay here; hop-by-hop headers are the hop's own (RFC 9110, 7.6.1).
+ * Forwards one HTTP exchange or upgraded connection to another HTTP/1.1 server, over a connection that the caller has
+ * opened. The client's credentials and hop-by-hop headers (RFC 9110, 7.6.1) are not forwarded.
  */
 
 import type { IncomingHttpHeaders, IncomingMessage, RequestOptions, ServerResponse } from 'node:http';
@@ -24,28 +24,32 @@ const hopByHop = new Set([
   'upgrade',
   'http2-settings',
 ]);
-/** Who the caller is has been settled here. */
+/** Identity headers are not forwarded, because this server has already authenticated the caller. */
 const credentials = /^(authorization|impersonate-.*|x-remote-.*)$/;
 
 export interface Upstream {
   /** An established connection that speaks HTTP/1.1. */
   readonly socket: Duplex;
-  /** Of the `Host` header. */
+  /** The value of the `Host` header. */
   readonly host: string;
-  /** With the query. */
+  /** The path and query. */
   readonly path: string;
-  /** Added to, or instead of, the client's. */
+  /** Added to the client's headers, replacing those with the same name. */
   readonly headers?: Readonly<Record<string, string | string[]>> | undefined;
 }
 
-/** What may be done with an answer on its way to the client. */
+/** Transforms the upstream response before it is sent to the client. */
 export type AdaptAnswer = (answer: IncomingMessage) => {
   readonly headers: IncomingHttpHeaders;
-  /** Absent: as it comes. */
+  /** If absent, the body is forwarded unchanged. */
   readonly body?: NodeJS.ReadableStream | undefined;
 };
 
-/** Resolves when the exchange is over. @throws ApiError ServiceUnavailable before anything was written */
+/**
+ * Resolves when the exchange has ended.
+ *
+ * @throws ApiError ServiceUnavailable, before any part of the response is written
+ */
 export async function forwardRequest(
   request: HttpRequest,
   response: HttpResponse,
@@ -72,14 +76,14 @@ export async function forwardRequest(
   try {
     await pipeline(body ?? answer, out, { signal });
   } catch {
-    // Either side went in the middle: the other learns it by the cut.
+    // One side disconnected mid-response. Closing the connection tells the other.
     out.destroy();
   } finally {
     upstream.socket.destroy();
   }
 }
 
-/** The same for a request with `Upgrade:`. What the other answers instead of 101 is passed on as it is. */
+/** Forwards a request with `Upgrade:`. A response other than 101 is passed on to the client. */
 export async function forwardUpgrade(
   request: IncomingMessage,
   socket: Duplex,
@@ -133,7 +137,7 @@ function hasBody(request: HttpRequest): boolean {
   const { headers, method } = request;
   if (headers['transfer-encoding'] !== undefined) return true;
   if (headers['content-length'] !== undefined) return headers['content-length'] !== '0';
-  // HTTP/2 needs neither.
+  // HTTP/2 can send a body without either header.
   return request.httpVersionMajor === 2 && method !== 'GET' && method !== 'HEAD';
 }
 

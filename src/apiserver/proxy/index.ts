@@ -33,13 +33,17 @@ export { type ConnectService, type ServicePort, serviceConnector } from './servi
 export type { DialPod, PodAddress };
 export { podDialer };
 
-/** Exchanges through this replica at one time. */
+/** The limits on concurrent proxied requests on this replica. */
 const defaultLimits = { total: 4_000, perUser: 2_000 };
 const handshakeTimeoutMs = 10_000;
 const endpointSlices = { group: 'discovery.k8s.io', version: 'v1', resource: 'endpointslices' } as const;
 
 export interface ResourceProxy {
-  /** The caller has been authorized. `path`: raw, with its query. @throws ApiError before anything was written */
+  /**
+   * The caller must already be authorized. `path` is raw and includes the query.
+   *
+   * @throws ApiError, before any part of the response is written
+   */
   handle(
     target: NamedTarget,
     path: string,
@@ -59,7 +63,7 @@ export interface ResourceProxy {
 }
 
 export interface ResourceProxyOptions {
-  /** Reads as this master. */
+  /** A client with this master's identity. */
   readonly client: ApiClient;
   readonly agents: AgentClient;
   readonly dial: DialPod;
@@ -73,13 +77,15 @@ export interface AgentCall {
   readonly user: UserInfo;
   readonly node: string;
   readonly method: string;
-  /** With the query, exactly as the agent receives it. */
+  /** The path and query, exactly as the agent receives them. */
   readonly path: string;
 }
 
 const rootOf = /^(\/+api\/+v1\/+(?:namespaces\/+[^/]+\/+)?[^/]+\/+[^/]+\/+proxy)(\/.*)?$/;
 
-/** The path of the proxied root and what is asked below it; undefined below: exactly the root, without a slash. */
+/**
+ * Splits a path into the proxy root and the part below it. `below` is undefined for the root without a trailing slash.
+ */
 export function splitProxyPath(path: string): { readonly root: string; readonly below: string | undefined } {
   const match = rootOf.exec(path);
   if (!match) throw resourceNotServed();
@@ -108,7 +114,7 @@ export function createResourceProxy(options: ResourceProxyOptions): ResourceProx
         const [path = '', query] = split(url);
         const isRead = request.method === 'GET' || request.method === 'HEAD';
         if (isRead && splitProxyPath(path).below === undefined) {
-          // Relative links of the page would lead out of it.
+          // Without the trailing slash, the page's relative links would resolve outside the proxy.
           (response as ServerResponse).writeHead(301, { location: `${path}/${query}` });
           response.end();
           return;
@@ -177,7 +183,10 @@ async function allowedAddress(host: string): Promise<string> {
   return address;
 }
 
-/** Whom a certificate of a pod or Service is for is not known here: as upstream, it is not checked. */
+/**
+ * Starts TLS for https targets. As in Kubernetes, the certificate is not verified, because its expected name is
+ * unknown.
+ */
 async function secured(
   socket: Duplex,
   { ip, port }: Pick<PodAddress, 'ip' | 'port'>,
@@ -188,7 +197,11 @@ async function secured(
   return { socket: await startTls(socket, { rejectUnauthorized: false }), host };
 }
 
-/** A TLS client over a connection that is there. @throws ApiError ServiceUnavailable */
+/**
+ * Starts a TLS client on an existing connection.
+ *
+ * @throws ApiError ServiceUnavailable
+ */
 export function startTls(socket: Duplex, options: ConnectionOptions): Promise<Duplex> {
   return new Promise((resolve, reject) => {
     const tls = connectTls({ ...options, socket, ALPNProtocols: ['http/1.1'] });

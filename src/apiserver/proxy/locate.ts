@@ -1,4 +1,4 @@
-/** Where `[SCHEME:]NAME[:PORT]` of a proxy request leads: a pod, a ready endpoint of a Service, or a node. */
+/** Resolves `[SCHEME:]NAME[:PORT]` in a proxy request to a pod, a ready endpoint of a Service, or a node. */
 import { BlockList, isIP, isIPv6 } from 'node:net';
 import type { Node, Pod, Service } from '../../api/generated/types/core-v1.ts';
 import type { Endpoint, EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
@@ -11,7 +11,7 @@ export type Scheme = 'http' | 'https';
 export interface ProxyName {
   readonly scheme: Scheme;
   readonly name: string;
-  /** A number or a name; empty: the only one. */
+  /** A port number or name. Empty selects the default port. */
   readonly port: string;
 }
 
@@ -90,7 +90,11 @@ export function serviceAddress(
   };
 }
 
-/** Those with an address, each with the number of the port. @throws ApiError ServiceUnavailable */
+/**
+ * Returns the ready endpoints that have an address, each with its target port.
+ *
+ * @throws ApiError ServiceUnavailable
+ */
 export function readyEndpoints(
   service: Service,
   port: string,
@@ -119,7 +123,11 @@ function nameOfPort(service: Service, number: number): string {
   throw new ApiError('ServiceUnavailable', `no service port ${number} found for service ${name}`);
 }
 
-/** Undefined for the port: the node's own agent (or kubelet). @throws ApiError */
+/**
+ * The returned port is undefined if the request is for the node's agent or kubelet.
+ *
+ * @throws ApiError
+ */
 export function nodeAddress(
   node: Node,
   { port }: ProxyName,

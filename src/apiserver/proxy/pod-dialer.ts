@@ -1,6 +1,6 @@
 /**
- * TCP connections to pods. Masters need no route to the pods' addresses: the agent of the pod's node carries the bytes. Where a node runs a
- * stock kubelet, or a pod is known by its address only, the address is dialled.
+ * Opens TCP connections to pods through the agent on the pod's node, so masters need no route to pod addresses. If the
+ * node runs a stock kubelet, or only the pod's address is known, the address is dialled directly.
  */
 import type { Duplex } from 'node:stream';
 import type { Node } from '../../api/generated/types/core-v1.ts';
@@ -15,7 +15,7 @@ const tcpProtocol = 'trimast-tcp';
 export interface PodAddress {
   readonly ip: string;
   readonly port: number;
-  /** Absent: no pod of this cluster, as far as is known. */
+  /** Absent if the address is not known to belong to a pod in this cluster. */
   readonly pod?: { readonly namespace: string; readonly name: string; readonly nodeName: string } | undefined;
 }
 
@@ -23,7 +23,7 @@ export interface PodAddress {
 export type DialPod = (address: PodAddress, signal?: AbortSignal) => Promise<Duplex>;
 
 export function podDialer(agents: AgentClient, findNode: FindNode): DialPod {
-  /** Nodes whose server has no such path. */
+  /** The UIDs of nodes whose server does not support `/connect`. */
   const foreign = new Set<string>();
   return async (address, signal) => {
     const { pod, port } = address;
@@ -61,7 +61,7 @@ async function throughAgent(
   return socket;
 }
 
-/** A kubelet answers with a plain 404. */
+/** A kubelet responds with a plain 404. */
 function isUnknownPath(error: unknown): boolean {
   return isReason(error, 'NotFound') || (error instanceof ApiError && /answered HTTP 404/.test(error.message));
 }

@@ -1,4 +1,4 @@
-/** The proxy subresources over a real listener: pods and Services that answer on 127.0.0.1. */
+/** Tests the proxy subresources through a real listener, with pods and Services that listen on 127.0.0.1. */
 
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -48,7 +48,7 @@ beforeAll(async () => {
   });
   const agents = new AgentClient(new ReloadingCertificates(h.pki.files('master')));
   const direct = podDialer(agents, () => Promise.reject(new Error('there are no nodes')));
-  // Objects may not name a loopback address, and that is where the servers of this test are.
+  // The test servers listen on loopback, which objects may not name, so every dial is redirected there.
   const dial: DialPod = (address, signal) => direct({ ...address, ip: '127.0.0.1' }, signal);
   const authorizeAgentCall = async ({ user, node, method, path }: AgentCall) => {
     throw new ApiError('Forbidden', `asked about ${user.name} ${node} ${method} ${path}`);

@@ -1,6 +1,7 @@
 /**
- * Links in pages that come through a proxy subresource lead back through it: `href="/x"` becomes `href="PREFIX/x"`. The same for the
- * `Location` of a redirect. Links to other hosts, relative ones and those that begin with the prefix already stay.
+ * Rewrites links in proxied pages so that they go through the proxy: `href="/x"` becomes `href="PREFIX/x"`. The
+ * `Location` of a redirect is rewritten too. Links to other hosts, relative links and links that already have the
+ * prefix are unchanged.
  */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
@@ -13,7 +14,7 @@ const tag = /<[a-z][^<>]*>/gi;
 const link =
   /(\s(?:action|background|cite|codebase|data|formaction|href|icon|longdesc|manifest|poster|profile|src|usemap)\s*=\s*)(?:"([^"]*)"|'([^']*)')/gi;
 
-/** `prefix`: path of the proxied root, without a slash at its end. `host`: that of the upstream. */
+/** `prefix` is the proxy root's path without a trailing slash, and `host` is the upstream's host. */
 export function rewriteAnswers(prefix: string, host: string): AdaptAnswer {
   return (answer) => {
     const headers: IncomingHttpHeaders = { ...answer.headers };
@@ -41,7 +42,7 @@ export function rewriteHtml(html: string, prefix: string, host: string): string 
   );
 }
 
-/** Pages are asked for without compression; one that comes compressed all the same is left alone. */
+/** Pages are requested without compression. A page that is compressed anyway is not rewritten. */
 function isPage({ headers, statusCode }: IncomingMessage): boolean {
   if (statusCode === 204 || statusCode === 304 || headers['content-encoding'] !== undefined) return false;
   if (Number(headers['content-length'] ?? 0) > maxPageBytes) return false;

@@ -1,4 +1,4 @@
-/** Connections to Services for this master's own purposes: webhooks, aggregated APIs. Nothing here needs a route to cluster IPs or pods. */
+/** Connects to Services for this master's webhooks and aggregated APIs. It needs no route to cluster IPs or pods. */
 import type { Duplex } from 'node:stream';
 import type { Service } from '../../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
@@ -20,13 +20,16 @@ export interface ServicePort {
 export type ConnectService = (service: ServicePort, signal?: AbortSignal) => Promise<Duplex>;
 
 export interface ServiceConnectorOptions {
-  /** Reads as this master. */
+  /** A client with this master's identity. */
   readonly client: Pick<ApiClient, 'get' | 'list'>;
   readonly dial: DialPod;
   readonly random: () => number;
 }
 
-/** What this replica knows of Services and endpoints decides. The function rejects with an Error that says why it cannot be reached. */
+/**
+ * Uses this replica's Services and endpoints. The returned function rejects with an Error that says why the Service is
+ * unreachable.
+ */
 export function serviceConnector(options: ServiceConnectorOptions): ConnectService {
   const resolve = serviceResolver(options);
   return async (service, signal) => (await resolve(service)).connect(signal);
@@ -37,7 +40,7 @@ export function serviceResolver({ client, dial, random }: ServiceConnectorOption
   return async ({ namespace, name, port }) => {
     const any = { resourceVersion: '0' };
     const service = await client.get<Service>(resources.services, { namespace, name }, any).catch((error: unknown) => {
-      // Those who hear of it have not asked for a resource of the API.
+      // Not a NotFound, because the client did not request this Service.
       throw isReason(error, 'NotFound')
         ? new Error(`service ${JSON.stringify(name)} not found`, { cause: error })
         : error;

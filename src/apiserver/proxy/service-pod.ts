@@ -1,6 +1,7 @@
 /**
- * Where `services/proxy` leads. Users write EndpointSlices, and the master's connection bypasses NetworkPolicies, so an
- * endpoint counts only if it is a pod of the Service's namespace with that address (upstream's `isValidAddress`).
+ * Chooses the target of `services/proxy`. Users write EndpointSlices, and the master's connection bypasses
+ * NetworkPolicies, so an endpoint is used only if it is a pod in the Service's namespace with that address (Kubernetes'
+ * `isValidAddress`).
  */
 import type { Pod, Service } from '../../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
@@ -10,7 +11,7 @@ import type { ApiClient } from '../../client/types.ts';
 import { isGlobalUnicast, noEndpoints, readyEndpoints } from './locate.ts';
 import type { PodAddress } from './pod-dialer.ts';
 
-/** Each costs a read. */
+/** Each endpoint tried costs one read. */
 const maxEndpointsTried = 100;
 
 /** `random`: in [0, 1). @throws ApiError ServiceUnavailable */

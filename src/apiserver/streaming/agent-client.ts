@@ -1,4 +1,7 @@
-/** HTTPS to the agents of nodes, with this master's certificate. An agent must prove that it is the node's: its name is checked too. */
+/**
+ * The HTTPS client for node agents, which presents this master's certificate. The agent's certificate must name the
+ * expected node.
+ */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { type RequestOptions, request } from 'node:https';
 import type { Duplex } from 'node:stream';
@@ -16,7 +19,7 @@ const bareCall: AgentRequest = { method: 'GET', path: '/', headers: {} };
 
 export interface AgentRequest {
   readonly method: string;
-  /** With the query. */
+  /** The path and query. */
   readonly path: string;
   readonly headers: Record<string, string | string[]>;
   readonly body?: Uint8Array | undefined;
@@ -38,7 +41,11 @@ export class AgentClient {
     this.#certificates = certificates;
   }
 
-  /** The response of status 200. @throws ApiError with the agent's own Status for any other, `ServiceUnavailable` when it cannot be reached. */
+  /**
+   * Resolves to the response if its status is 200.
+   *
+   * @throws ApiError with the agent's Status otherwise, or ServiceUnavailable if the agent is unreachable
+   */
   get(endpoint: AgentEndpoint, call: AgentRequest): Promise<IncomingMessage> {
     return new Promise((resolve, reject) => {
       const outgoing = request(this.#options(endpoint, call));
@@ -51,7 +58,11 @@ export class AgentClient {
     });
   }
 
-  /** The connection after 101. @throws ApiError as {@link get}. */
+  /**
+   * Resolves to the upgraded connection.
+   *
+   * @throws ApiError as {@link get} does
+   */
   upgrade(endpoint: AgentEndpoint, call: AgentRequest): Promise<AgentUpgrade> {
     return new Promise((resolve, reject) => {
       const outgoing = request(this.#options(endpoint, call));
@@ -62,7 +73,11 @@ export class AgentClient {
     });
   }
 
-  /** A bare TLS connection, for whoever speaks HTTP on it. @throws ApiError ServiceUnavailable */
+  /**
+   * Opens a raw TLS connection, for a caller that speaks HTTP itself.
+   *
+   * @throws ApiError ServiceUnavailable
+   */
   connect(endpoint: AgentEndpoint): Promise<Duplex> {
     return new Promise((resolve, reject) => {
       const { host, port, ca, cert, key, checkServerIdentity } = this.#options(endpoint, bareCall);
@@ -92,7 +107,7 @@ export class AgentClient {
     });
   }
 
-  /** With the reason in words where a certificate is to blame. */
+  /** Wraps a connection error in an ApiError, with an explanation if a certificate caused it. */
   #reject({ host, port, nodeName }: AgentEndpoint, reject: (error: ApiError) => void): (error: Error) => void {
     return (error) =>
       void explained(error, { host, port, ...this.#certificates.current }).then((cause) => {
@@ -108,7 +123,7 @@ export class AgentClient {
       method: call.method,
       path: call.path,
       headers: call.headers,
-      // Every exchange has a connection of its own: it may last for hours, and nothing else shares its fate.
+      // Each exchange gets its own connection, because it may last for hours and its failure must not affect others.
       agent: false,
       ...this.#certificates.current,
       checkServerIdentity: (host, certificate) => {
@@ -122,7 +137,9 @@ export class AgentClient {
   }
 }
 
-/** Bounds the time to the connection and its handshake; a response (of `logs -f`) may then take its time. */
+/**
+ * Limits only the time to connect and complete the handshake. The response, such as that of `logs -f`, has no timeout.
+ */
 function startTimeout(outgoing: ReturnType<typeof request>, reject: (error: Error) => void): void {
   const timer = setTimeout(
     () => outgoing.destroy(new Error(`no connection within ${connectTimeoutMs} ms`)),
@@ -136,7 +153,7 @@ function startTimeout(outgoing: ReturnType<typeof request>, reject: (error: Erro
   outgoing.on('error', reject);
 }
 
-/** An agent answers errors with a Status, a kubelet with a line of text. */
+/** An agent reports errors as a Status, and a kubelet as a line of text. */
 async function readError(response: IncomingMessage, endpoint: AgentEndpoint): Promise<ApiError> {
   const chunks: Buffer[] = [];
   let bytes = 0;
@@ -147,7 +164,7 @@ async function readError(response: IncomingMessage, endpoint: AgentEndpoint): Pr
   }
   const text = Buffer.concat(chunks).toString();
   const fallback = `the agent of node "${endpoint.nodeName}" answered HTTP ${response.statusCode}: ${text.slice(0, 1000)}`;
-  // 401 and 403 are about this master's certificate: the caller has done nothing wrong.
+  // A 401 or 403 concerns this master's certificate, not the caller's credentials.
   if (response.statusCode === 401 || response.statusCode === 403) return new ApiError('InternalError', fallback);
   try {
     const status = JSON.parse(text) as Status;

@@ -1,4 +1,4 @@
-/** Where the agent of a node listens. */
+/** Finds the address of a node's agent. */
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { ApiError, isReason } from '../../api/status.ts';
 
@@ -10,10 +10,12 @@ export interface AgentEndpoint {
   readonly port: number;
 }
 
-/** Reads a node as this replica knows it; rejects with an ApiError `NotFound` when there is none. */
+/** Reads a node from this replica. Rejects with an ApiError `NotFound` if it does not exist. */
 export type FindNode = (name: string) => Promise<Node>;
 
-/** @throws ApiError `BadRequest` for a pod without a node, `ServiceUnavailable` when its node cannot be reached by what is known of it. */
+/**
+ * @throws ApiError `BadRequest` for an unscheduled pod, `ServiceUnavailable` if its node is missing or has no address
+ */
 export async function agentEndpoint(pod: Pod, findNode: FindNode): Promise<AgentEndpoint> {
   const nodeName = pod.spec?.nodeName;
   if (!nodeName) throw new ApiError('BadRequest', `pod ${pod.metadata?.name ?? ''} does not have a host assigned`);
@@ -33,7 +35,7 @@ export async function agentEndpoint(pod: Pod, findNode: FindNode): Promise<Agent
   return nodeEndpoint(node, nodeName);
 }
 
-/** @throws ApiError `ServiceUnavailable` for a node that has not said where it is. */
+/** @throws ApiError `ServiceUnavailable` if the node has not reported an address */
 export function nodeEndpoint(node: Node, nodeName: string): AgentEndpoint {
   const addresses = node.status?.addresses ?? [];
   const address =

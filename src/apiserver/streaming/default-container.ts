@@ -1,10 +1,14 @@
-/** Which container of a pod a log, exec or attach request means. */
+/** Chooses the container for a log, exec or attach request. */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { ApiError } from '../../api/status.ts';
 
 const defaultContainerAnnotation = 'kubectl.kubernetes.io/default-container';
 
-/** The container asked for, or the pod's default, or its only one. @throws ApiError `BadRequest` when there is no such container, or no one default. */
+/**
+ * Returns the requested container, else the pod's default, else its only one.
+ *
+ * @throws ApiError `BadRequest` if the container does not exist or the choice is ambiguous
+ */
 export function chooseContainer(pod: Pod, asked: string | undefined): string {
   const podName = pod.metadata?.name ?? '';
   const regular = pod.spec?.containers.map((container) => container.name) ?? [];

@@ -1,4 +1,7 @@
-/** The query of a stream as a kubelet reads it: `?stdin=true&stdout=true&command=ls` of the API is `?input=1&output=1&command=ls` there. */
+/**
+ * Translates a stream's query for a kubelet: `?stdin=true&stdout=true&command=ls` becomes
+ * `?input=1&output=1&command=ls`.
+ */
 import type { UpgradeSubresource } from '../streaming-types.ts';
 
 const streams = [
@@ -8,7 +11,7 @@ const streams = [
   ['tty', 'tty'],
 ] as const;
 
-/** The container is part of the path. */
+/** Omits the container, which is part of the path. */
 export function kubeletQuery(subresource: UpgradeSubresource, query: URLSearchParams): URLSearchParams {
   const asked = new URLSearchParams();
   if (subresource === 'portforward') {
@@ -20,7 +23,7 @@ export function kubeletQuery(subresource: UpgradeSubresource, query: URLSearchPa
   return asked;
 }
 
-/** As every boolean parameter of the API: `?stdin` is true, and so is any value but these two. */
+/** Parses a boolean parameter: any value except `0` and `false` is true, including a bare `?stdin`. */
 export function isTrue(value: string | null): boolean {
   return value !== null && value !== '0' && value.toLowerCase() !== 'false';
 }

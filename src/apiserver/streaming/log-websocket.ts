@@ -1,6 +1,6 @@
 /**
- * `GET …/pods/NAME/log` over a WebSocket: the log's bytes as messages, whose borders mean nothing. The subprotocols are
- * `binary.k8s.io` (as is when none is offered) and `base64.binary.k8s.io`, whose messages are text. Nothing is taken from the client.
+ * Serves `GET …/pods/NAME/log` over a WebSocket. Message boundaries have no meaning. The subprotocols are
+ * `binary.k8s.io` (the default) and `base64.binary.k8s.io`, whose messages are text. Input from the client is ignored.
  */
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
@@ -10,10 +10,10 @@ import { ApiError } from '../../api/status.ts';
 const binaryProtocol = 'binary.k8s.io';
 const base64Protocol = 'base64.binary.k8s.io';
 
-/** What a client may send: it has nothing to say. */
+/** The size limit for messages from the client, which are ignored. */
 const maxMessageBytes = 64 * 1024;
 
-/** @throws ApiError BadRequest when the request is no WebSocket handshake that we understand; nothing was written then. */
+/** @throws ApiError BadRequest, before writing, if the request is not a supported WebSocket handshake */
 export function chooseLogProtocol(request: IncomingMessage): string {
   if (request.headers.upgrade?.toLowerCase() !== 'websocket') {
     throw new ApiError('BadRequest', `cannot upgrade to "${request.headers.upgrade ?? ''}": logs need websocket`);
@@ -47,9 +47,9 @@ export function acceptLogSocket(
   });
 }
 
-/** Sends `chunks` at the pace of the client, then closes. Resolves early when the client goes. */
+/** Sends `chunks` with backpressure, then closes. Resolves early if the client disconnects. */
 export async function sendLog(socket: WebSocket, protocol: string, chunks: AsyncIterable<Buffer>): Promise<void> {
-  // Clients wait for a first, empty message to know that they are being served.
+  // Clients wait for an initial empty message as confirmation that the stream has started.
   await send(socket, protocol, Buffer.alloc(0));
   for await (const chunk of chunks) {
     if (socket.readyState !== socket.OPEN) return;

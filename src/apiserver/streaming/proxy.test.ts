@@ -37,7 +37,7 @@ let frontUrl: string;
 let proxy: StreamingProxy;
 let pod: Pod;
 let node: Node;
-/** What the agent was asked: method, path with query, caller's organizations, headers. */
+/** The requests that the agent received: method, path with query, the caller's organizations, and headers. */
 let asked: { method: string; url: string; organizations: unknown; headers: IncomingMessage['headers'] }[];
 let answer: (request: IncomingMessage, response: ServerResponse) => void;
 let upgraded: (socket: Duplex) => void;

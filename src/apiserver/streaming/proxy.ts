@@ -1,6 +1,6 @@
 /**
- * The API server's side of pod streams: finds the agent of the pod's node, and moves bytes. Protocols are not looked into: the agent
- * terminates them.
+ * The API server's side of pod streams. It finds the agent of the pod's node and relays bytes without parsing them,
+ * because the agent terminates the protocols.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { type Duplex, Readable } from 'node:stream';
@@ -16,12 +16,12 @@ import { chooseContainer } from './default-container.ts';
 import { kubeletQuery } from './kubelet-query.ts';
 import { acceptLogSocket, chooseLogProtocol, sendLog } from './log-websocket.ts';
 
-/** Streams through this replica at one time. */
+/** The limits on concurrent streams on this replica. */
 const limits = { total: 4_000, perUser: 2_000 };
-/** An agent carries 2,000 and does not see whose they are, so a user gets a quarter of that through each master. */
+/** An agent serves at most 2,000 streams and cannot tell users apart, so each master gives a user a quarter of that. */
 const defaultNodeLimits = { total: 2_000, perUser: 500 };
 
-/** What the agent must see of the client's request; its credentials stay here. */
+/** The request headers that are forwarded to the agent. The client's credentials are not. */
 const forwardedHeaders = [
   'upgrade',
   'sec-websocket-key',
@@ -31,7 +31,7 @@ const forwardedHeaders = [
   'x-stream-protocol-version',
 ] as const;
 
-/** What the client must see of the agent's 101. */
+/** The headers of the agent's 101 response that are returned to the client. */
 const returnedHeaders: readonly [lower: string, name: string][] = [
   ['upgrade', 'Upgrade'],
   ['sec-websocket-accept', 'Sec-WebSocket-Accept'],
@@ -63,7 +63,7 @@ export function createStreamingProxy(options: StreamingProxyOptions): StreamingP
   };
   return {
     handleLog: (context, pod, request, response) =>
-      // What is used of it is the same in HTTP/2's compatibility API, but the two have no common type.
+      // The HTTP/2 compatibility API has the same methods, but the two responses share no type.
       limited(context, pod, () => proxyLog(client, options, context, pod, request, response as ServerResponse)),
     handleLogUpgrade: (context, pod, request, socket, head) =>
       limited(context, pod, () => proxyLogSocket(client, options, context, pod, request, socket, head)),
@@ -82,7 +82,7 @@ async function proxyLog(
 ): Promise<void> {
   const query = queryOf(request);
   const path = agentPath('containerLogs', pod, chooseContainer(pod, query.get('container') ?? undefined));
-  // A pod without a node has no logs, and no reason to be an error.
+  // An unscheduled pod has an empty log, which is not an error.
   if (!pod.spec?.nodeName) {
     response.writeHead(200, { 'content-type': 'text/plain' });
     response.end();
@@ -101,7 +101,7 @@ async function proxyLog(
       signal: gone.signal,
     });
     response.writeHead(200, { 'content-type': answer.headers['content-type'] ?? 'text/plain' });
-    // The client of `logs -f` must not wait for the first line to know that it is being served.
+    // Flushes the headers, so that `logs -f` sees the stream start before the first line.
     response.flushHeaders();
     await pipeline(answer, response);
   } catch (error) {
@@ -136,7 +136,7 @@ async function proxyLogSocket(
     try {
       await sendLog(webSocket, protocol, answer);
     } catch {
-      // The agent broke off in the middle: an orderly close would tell the client that this was the end of the log.
+      // The agent's stream failed. A clean close would tell the client that the log is complete.
       webSocket.terminate();
     }
   } finally {
@@ -183,7 +183,7 @@ function agentPath(kind: string, pod: Pod, container?: string): string {
   return segments.map((segment) => `/${encodeURIComponent(segment)}`).join('');
 }
 
-/** `container` has become part of the path. */
+/** Returns the request's query parameters. */
 function queryOf(request: HttpRequest): URLSearchParams {
   const url = request.url ?? '';
   const mark = url.indexOf('?');

@@ -21,7 +21,7 @@ import type { RequestContext } from '../types.ts';
 
 const bindingKind = { group: '', version: 'v1', kind: 'Binding', schema: 'io.k8s.api.core.v1.Binding' } as const;
 
-/** How messages name what could not be bound. */
+/** The resource name that conflict messages use. */
 const bindingResource = { group: '', resource: 'pods/binding' } as const;
 
 export async function bindPod(
@@ -59,7 +59,7 @@ export async function bindPod(
       const pod = decodeLean(current) as KubernetesObject & Pod;
       checkAssignable(pod, binding);
       const object = assigned(pod, nodeName, binding, core.clock.nowMs());
-      // Thousands of pods may be bound at once: what does not change is neither read nor written anew.
+      // Thousands of pods may be bound at once, so the unchanged parts are neither decoded nor re-encoded.
       const { annotations, labels } = binding.metadata ?? {};
       const metadata = {
         annotations: annotations && object.metadata?.annotations,
@@ -81,7 +81,7 @@ function nodeOf(binding: Binding, podName: string): string {
     throw invalid(bindingKind, podName, [fieldInvalid('target.kind', target.kind, 'must be empty or "Node"')]);
   }
   if (!target?.name) throw invalid(bindingKind, podName, [fieldRequired('target.name')]);
-  // They go into the pod without its validation.
+  // These values are copied into the pod without pod validation, so validate them here.
   const errors = [
     ...matches('target.name', target.name, dns1123Subdomain),
     ...validateLabels(metadata?.labels, 'metadata.labels'),
@@ -108,7 +108,7 @@ function checkAssignable(pod: Pod, binding: Binding): void {
   }
 }
 
-/** Another object, which shares with `pod` what is the same. */
+/** Returns the bound pod as a new object that shares its unchanged parts with `pod`. */
 function assigned(
   pod: KubernetesObject & Pod,
   nodeName: string,

@@ -1,27 +1,27 @@
-/** What PodDisruptionBudgets have to say about one eviction. Pure. */
+/** Decides whether PodDisruptionBudgets allow an eviction. Pure. */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import type { PodDisruptionBudget } from '../../api/generated/types/policy-v1.ts';
 import { selectorMatches } from '../../api/meta/label-selector.ts';
 import { ApiError } from '../../api/status.ts';
 
-/** Evictions that the disruption controller has not confirmed yet. */
+/** The limit on evictions that the disruption controller has not confirmed yet. */
 const maxDisruptedPods = 2_000;
-/** After which a client may ask again while the budget is being worked out. */
+/** When a client should retry while the controller is still processing the budget. */
 const retryAfterSeconds = 10;
 const violation = "Cannot evict pod as it would violate the pod's disruption budget.";
 const budgetResource = { group: 'policy', kind: 'poddisruptionbudget' } as const;
 
 /**
- * `free`: nobody's budget. `unready`: the pod does not count as healthy, so it may go if it still is what was judged.
- * `charge`: it goes at the expense of the budget.
+ * `free`: no budget applies. `unready`: the pod is not healthy, so it may be evicted for free if it has not changed.
+ * `charge`: the eviction uses up one of the budget's disruptions.
  */
 export type Verdict =
   | { readonly type: 'free' }
   | { readonly type: 'unready' | 'charge'; readonly budget: PodDisruptionBudget };
 
-/** @throws ApiError InternalError for more budgets than one */
+/** @throws ApiError InternalError if several budgets match */
 export function judgeEviction(pod: Pod, budgets: readonly PodDisruptionBudget[]): Verdict {
-  // Its disruption is there already, or it never served.
+  // The pod is already terminating or finished, or has not started.
   if (isPastOrPending(pod)) return { type: 'free' };
   const [budget, second] = budgets.filter(({ spec }) => selectorMatches(spec?.selector, pod.metadata?.labels));
   if (!budget) return { type: 'free' };
@@ -44,7 +44,11 @@ function isReady({ status }: Pod): boolean {
   return status?.conditions?.some((one) => one.type === 'Ready' && one.status === 'True') ?? false;
 }
 
-/** The budget after one more disruption. @throws ApiError TooManyRequests, Forbidden */
+/**
+ * Returns the budget after one more disruption.
+ *
+ * @throws ApiError TooManyRequests, Forbidden
+ */
 export function spend(budget: PodDisruptionBudget, podName: string, now: string): PodDisruptionBudget {
   const { generation = 0, name = '' } = budget.metadata ?? {};
   const status = budget.status;
@@ -75,7 +79,7 @@ export function spend(budget: PodDisruptionBudget, podName: string, now: string)
   };
 }
 
-/** The pod has changed, or the controller has not seen the budget yet. */
+/** The error for when the pod has changed, or the controller has not processed the budget yet. */
 export function stillProcessed(name: string): ApiError {
   const message = `The disruption budget ${name} is still being processed by the server.`;
   return new ApiError('TooManyRequests', violation, {

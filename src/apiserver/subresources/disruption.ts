@@ -1,11 +1,11 @@
-/** The condition by which controllers tell a pod that was made to go from one that failed. */
+/** Sets the condition by which controllers distinguish a disrupted pod from a failed one. */
 import type { Pod, PodCondition } from '../../api/generated/types/core-v1.ts';
 import type { ApiCore } from '../core.ts';
 import { authorize, type NamedTarget, resolve } from '../target.ts';
 import type { RequestContext } from '../types.ts';
 import { deleteAuthorized } from '../verbs/delete.ts';
 
-/** Gives the pod another `status`; the one that it had is not touched. */
+/** Assigns a new `status` with the condition. The old status object is not modified. */
 export function tellDisruption(pod: Pod, why: PodCondition): void {
   const conditions = pod.status?.conditions ?? [];
   const before = conditions.find(({ type }) => type === why.type);
@@ -13,7 +13,10 @@ export function tellDisruption(pod: Pod, why: PodCondition): void {
   pod.status = { ...pod.status, conditions: [...conditions.filter((one) => one !== before), condition] };
 }
 
-/** What takes a patch of the status and a deletion from outside, in one write. Admission sees the deletion. */
+/**
+ * Sets the condition and deletes the pod in one write, where an external client would need two. Admission sees a
+ * deletion.
+ */
 export async function disruptPod(
   core: ApiCore,
   context: RequestContext,

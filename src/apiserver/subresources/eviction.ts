@@ -1,6 +1,7 @@
 /**
- * POST to `pods/NAME/eviction`: a deletion that a disruption budget may refuse. First the budget is charged, on condition that nobody was faster, then
- * the pod is told why it goes and deleted, in one write. An eviction that fails in between is given back by the disruption controller after a while.
+ * POST to `pods/NAME/eviction`: a deletion that a disruption budget may reject. The budget is charged first, with a
+ * compare-and-swap. A second write then sets the pod's disruption condition and deletes it. If the eviction fails in
+ * between, the disruption controller eventually refunds the budget.
  */
 
 import type { Pod, PodCondition } from '../../api/generated/types/core-v1.ts';
@@ -61,7 +62,7 @@ export async function evictPod(
   });
   await core.admission.mutate(request);
   await core.admission.validate(request);
-  // What is decided must not rest on a budget or a pod of the past.
+  // The decision must not use a stale budget or pod.
   await withStoreErrors(() => core.store.linearizable({ signal: context.signal, timeoutMs: linearizableTimeoutMs }));
   const item = core.store.get(objectKey(definition, namespace, name));
   if (!item) throw notFound(definition, name);
@@ -94,7 +95,7 @@ export async function evictPod(
       },
     });
   } catch (error) {
-    // It has become ready meanwhile, perhaps: the client is to ask again.
+    // The pod may have become ready meanwhile, so the client must retry.
     if (unchanged && isReason(error, 'Conflict')) throw stillProcessed(verdict.budget.metadata?.name ?? '');
     throw error;
   }

@@ -27,13 +27,13 @@ const scaleKind = {
   schema: 'io.k8s.api.autoscaling.v1.Scale',
 } as const;
 
-/** Where a kind keeps what a Scale shows. */
+/** The paths of the fields that a Scale exposes. */
 interface ReplicaFields {
   readonly spec: readonly string[];
   readonly status: readonly string[];
-  /** As text. */
+  /** Returns the label selector as a string. */
   selector(object: KubernetesObject): string;
-  /** An object that does not say how many is none of this endpoint. */
+  /** Whether an object without the replicas field is an error at this endpoint. */
   readonly required: boolean;
 }
 
@@ -87,7 +87,7 @@ function viewOf(definition: ResourceDefinition): ObjectView {
   };
 }
 
-/** ReplicationControllers have a plain map, everything since a LabelSelector. */
+/** ReplicationControllers use a plain map, and newer kinds a LabelSelector. */
 function selectorText(selector: LabelSelector | Record<string, string> | undefined): string {
   if (!selector) return '';
   const isObject = 'matchLabels' in selector || 'matchExpressions' in selector;
@@ -139,7 +139,7 @@ export async function patchScale(
   return replaceReplicas(core, context, target, definition, options, wanted);
 }
 
-/** Owns the replicas of the object behind, and nothing else of it. */
+/** The applier owns only the replicas field of the parent object. */
 async function applyScale(
   core: ApiCore,
   context: RequestContext,
@@ -163,7 +163,7 @@ async function applyScale(
   const parent = { ...target, subresource: undefined };
   const derive = (current: ObjectRecord): KubernetesObject => {
     const object = applied(current);
-    // A scale that does not say how many means none.
+    // A Scale without replicas means zero.
     const replicas = numberAt(object, path) ?? 0;
     checkStrictly();
     checkReplicas(definition, target.name, replicas);
@@ -176,7 +176,7 @@ async function applyScale(
 
 /** @throws ApiError Invalid */
 function checkReplicas({ custom }: ResourceDefinition, name: string, replicas: number): void {
-  // A custom resource's own rules tell what is wrong.
+  // For a custom resource, its own validation reports the error.
   if (replicas >= 0 || custom) return;
   throw invalid(scaleKind, name, [fieldInvalid('spec.replicas', replicas, 'must be greater than or equal to 0')]);
 }
@@ -203,7 +203,7 @@ async function replaceReplicas(
       const replicas = scale.spec?.replicas ?? 0;
       checkReplicas(definition, target.name, replicas);
       const { name, namespace, uid, resourceVersion } = scale.metadata ?? {};
-      // What the client said about identity and version is checked as for any update.
+      // The client's name, UID and resourceVersion are checked as in any update.
       const metadata = { ...object.metadata, name, namespace, uid, resourceVersion };
       return withValueAt({ ...object, metadata }, fieldsOf(definition).spec, replicas);
     },

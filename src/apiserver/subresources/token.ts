@@ -29,7 +29,7 @@ export const tokenRequestKind = {
 const defaultSeconds = 3_600;
 const minSeconds = 600;
 const maxSeconds = 2 ** 32;
-/** What node agents ask for on behalf of pods that did not say: such tokens live longer than their clients should count on. */
+/** The lifetime of a pod's default token. Such tokens are extended beyond the expiry that clients are told. */
 const podTokenSeconds = 3_607;
 const extendedSeconds = 365 * 24 * 3_600;
 
@@ -110,7 +110,7 @@ export async function requestToken(
     ...(extended && { warnAfterSeconds: expirationSeconds }),
     ...bound,
   });
-  // The client is to refresh it as if it were short-lived.
+  // Reports the short expiry, so that the client keeps refreshing the token.
   const told = extended ? core.clock.nowMs() + expirationSeconds * 1_000 : issued.expiresMs;
   return {
     ...request,
@@ -127,8 +127,8 @@ export async function requestToken(
 }
 
 /**
- * Whether this master's state has the very pod that the token is to be bound to. Then it also has the account that the pod was admitted with, and need
- * not ask the others how far they are: a pod that was deleted meanwhile makes the token worthless by itself.
+ * Whether this replica has the pod with exactly that UID. If so, it also has the account that the pod was admitted
+ * with, and no linearizable read is needed. If the pod was deleted meanwhile, the token is invalid anyway.
  */
 function isPodHere(core: ApiCore, namespace: string | undefined, reference: BoundObjectReference | undefined): boolean {
   if (reference?.kind !== 'Pod' || !reference.uid) return false;

@@ -42,7 +42,7 @@ const pages: BuiltPages = {
   head: '<body>',
   tail: '</body>',
   hashes: { style: "'sha256-style'", script: "'sha256-script'" },
-  // Shows who is signed in.
+  // A minimal first view that shows the signed-in user.
   firstView: `const key = '/ui/session';
     const firstView = {
       nextQuestions: (address, answers) => (key in answers ? [] : [{ key, path: key }]),
@@ -85,7 +85,7 @@ export async function startHttpHarness(
   }
 
   function call(method: string, path: string, { headers = {}, body, as = 'admin' }: CallOptions = {}): Promise<Answer> {
-    // As bytes: Node.js would write the headers in UTF-8 with a text, and in Latin-1 without.
+    // Sends a Buffer, because Node.js writes the headers in UTF-8 if the body is a string, and in Latin-1 otherwise.
     const bytes = body === undefined ? body : Buffer.from(typeof body === 'string' ? body : JSON.stringify(body));
     // Node.js frames the body of a DELETE only when told its length.
     const length = bytes === undefined ? {} : { 'content-length': String(bytes.length) };

@@ -1,4 +1,6 @@
-/** An OpenID Connect provider on 127.0.0.1 for tests: real HTTPS, real signatures, and users that agree to everything. */
+/**
+ * An OpenID Connect provider on 127.0.0.1 for tests, with real HTTPS and signatures. Its user approves every request.
+ */
 import { createHash, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -22,7 +24,7 @@ export async function startMockIssuer(options: MockIssuerOptions) {
   const jwk = { ...(await exportJWK(keys.publicKey)), kid: 'k1', alg: 'RS256', use: 'sig' };
   const codes = new Map<string, URLSearchParams>();
   const refreshTokens = new Set<string>();
-  /** What the next ID tokens say besides. */
+  /** Additional claims for the next ID tokens. */
   const claims: Record<string, unknown> = { email: 'ann@example.com', groups: ['dev'] };
 
   const idToken = (more: object) =>
@@ -35,7 +37,7 @@ export async function startMockIssuer(options: MockIssuerOptions) {
       .setExpirationTime(`${lifeSeconds}s`)
       .sign(keys.privateKey);
 
-  /** Rotates: each refresh token is good once. */
+  /** Refresh tokens rotate, so each is valid once. */
   const tokens = async (more: object) => {
     const refreshToken = randomUUID();
     refreshTokens.add(refreshToken);
@@ -98,7 +100,7 @@ export async function startMockIssuer(options: MockIssuerOptions) {
     scopes_supported: ['openid', 'email', 'offline_access'],
   };
 
-  /** Where a browser is sent whose user agrees. */
+  /** Returns the redirect URL for a user who approves the request. */
   function agree(asked: URLSearchParams): string {
     const code = randomUUID();
     codes.set(code, asked);

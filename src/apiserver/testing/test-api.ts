@@ -1,4 +1,4 @@
-/** A ResourceApi on the real store with consensus of one, for tests; with the namespace `default`. */
+/** A ResourceApi for tests, on the real store with a single-member proposer. The namespace `default` exists. */
 import type { GroupVersionResource, KubernetesObject } from '../../api/types.ts';
 import { resources } from '../../api/types.ts';
 import type { ApiClient, ObjectKey } from '../../client/types.ts';
@@ -20,7 +20,7 @@ export function nodeUser(name: string): UserInfo {
   return { name: `system:node:${name}`, groups: ['system:nodes', 'system:authenticated'] };
 }
 
-/** `policy`: with the namespaces, default roles and bindings of every cluster. */
+/** `policy` also creates the namespaces, default roles and bindings that every cluster has. */
 export async function createTestApi({
   policy = false,
   ...options

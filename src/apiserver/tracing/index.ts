@@ -1,4 +1,7 @@
-/** Requests as spans, sent to an OpenTelemetry collector (OTLP/HTTP, JSON) in batches. Without an endpoint there is none, and no cost. */
+/**
+ * Exports requests as spans to an OpenTelemetry collector (OTLP/HTTP, JSON) in batches. Without an endpoint, tracing is
+ * off and costs nothing.
+ */
 import { randomBytes } from 'node:crypto';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -6,7 +9,9 @@ import { type EndpointConfig, HttpsEndpoint } from '../outgoing/https-endpoint.t
 import { exportRequest, parseTraceParent, type Span } from './spans.ts';
 
 export interface TracingConfig extends EndpointConfig {
-  /** Of a million requests that nobody else traces, how many are; default 0. Those of a sampled trace always are. */
+  /**
+   * The sampling rate for requests without a `traceparent`. Default 0. Requests in a sampled trace are always traced.
+   */
   readonly samplingRatePerMillion?: number | undefined;
 }
 
@@ -39,7 +44,7 @@ export class Tracer {
     this.#resource = { 'service.name': 'trimast-apiserver', 'service.instance.id': instance };
   }
 
-  /** Undefined: this request is not traced. */
+  /** Returns undefined if the request is not traced. */
   begin(name: string, traceParent: string | undefined): RequestSpan | undefined {
     const parent = parseTraceParent(traceParent);
     if (!(parent ? parent.sampled : Math.random() < this.#share)) return undefined;
@@ -59,7 +64,7 @@ export class Tracer {
   }
 
   #add(span: Span): void {
-    // What a collector cannot take is not worth memory.
+    // Drops the span if the buffer is full.
     if (this.#spans.length >= maxBuffered) return;
     this.#spans.push(span);
     if (this.#spans.length >= batchSize) this.#flush();
@@ -79,7 +84,7 @@ export class Tracer {
     );
   }
 
-  /** Sends what is left. */
+  /** Sends the remaining spans and closes the endpoint. */
   async close(): Promise<void> {
     this.#flush();
     await this.#sending;

@@ -1,4 +1,4 @@
-/** Calls as stock gRPC libraries make them, from the published `.proto` files. */
+/** A test client that uses a stock gRPC library and the published `.proto` files. */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { createFileRegistry, type DescMethod, fromBinary, toJson } from '@bufbuild/protobuf';
