@@ -10,7 +10,7 @@ import { createTestApi, pod } from './testing/test-api.ts';
 const zone = 'topology.kubernetes.io/zone';
 const key = { namespace: 'default', name: 'a' };
 
-it('gives an object for its own kind and revision only', () => {
+it('returns an object only for the matching kind and revision', () => {
   const held = new HeldObjects();
   const object = { metadata: { resourceVersion: '7' } };
   held.add('pods', () => object);
@@ -20,37 +20,40 @@ it('gives an object for its own kind and revision only', () => {
   expect(held.at({ group: 'example.com', resource: 'pods' }, key, 7)).toBeUndefined();
 });
 
-it.each(['current', 'behind'])('a binding loses nothing when the pod and node that are held are %s', async (state) => {
-  const { api, client, store } = await createTestApi();
-  const node = { apiVersion: 'v1', kind: 'Node', metadata: { name: 'n', labels: { [zone]: 'old' } } };
-  const first = {
-    node: await client.create<Node>(resources.nodes, node),
-    pod: await client.create(resources.pods, pod('a')),
-  };
-  const second = {
-    node: await client.patch<Node>(resources.nodes, { name: 'n' }, 'merge', {
-      metadata: { labels: { [zone]: 'new' } },
-    }),
-    pod: await client.patch<Pod>(resources.pods, key, 'merge', {
-      metadata: { labels: { app: 'web' }, annotations: { note: 'grün' } },
-    }),
-  };
-  const held = state === 'current' ? second : first;
-  api.held.add('nodes', () => withoutManagedFields(held.node));
-  api.held.add('pods', () => withoutManagedFields(held.pod));
-  await client.bind(key, 'n');
+it.each(['current', 'behind'])(
+  'a binding keeps the latest pod and node data when the cached copies are %s',
+  async (state) => {
+    const { api, client, store } = await createTestApi();
+    const node = { apiVersion: 'v1', kind: 'Node', metadata: { name: 'n', labels: { [zone]: 'old' } } };
+    const first = {
+      node: await client.create<Node>(resources.nodes, node),
+      pod: await client.create(resources.pods, pod('a')),
+    };
+    const second = {
+      node: await client.patch<Node>(resources.nodes, { name: 'n' }, 'merge', {
+        metadata: { labels: { [zone]: 'new' } },
+      }),
+      pod: await client.patch<Pod>(resources.pods, key, 'merge', {
+        metadata: { labels: { app: 'web' }, annotations: { note: 'grün' } },
+      }),
+    };
+    const held = state === 'current' ? second : first;
+    api.held.add('nodes', () => withoutManagedFields(held.node));
+    api.held.add('pods', () => withoutManagedFields(held.pod));
+    await client.bind(key, 'n');
 
-  const { value, modRevision } = store.get(objectKey(resources.pods, 'default', 'a'))!;
-  const stored = decodeStored(value, modRevision);
-  expect(stored.metadata?.labels).toEqual({ app: 'web', [zone]: 'new' });
-  expect(stored.metadata?.managedFields).toEqual(second.pod.metadata!.managedFields);
-  expect(stored.spec).toEqual({ ...second.pod.spec, nodeName: 'n' });
-  expect(Buffer.from(value).toString()).toBe(Buffer.from(encodeForStorage(stored)).toString());
-  expect(await client.get(resources.pods, key)).toEqual(stored);
-});
+    const { value, modRevision } = store.get(objectKey(resources.pods, 'default', 'a'))!;
+    const stored = decodeStored(value, modRevision);
+    expect(stored.metadata?.labels).toEqual({ app: 'web', [zone]: 'new' });
+    expect(stored.metadata?.managedFields).toEqual(second.pod.metadata!.managedFields);
+    expect(stored.spec).toEqual({ ...second.pod.spec, nodeName: 'n' });
+    expect(Buffer.from(value).toString()).toBe(Buffer.from(encodeForStorage(stored)).toString());
+    expect(await client.get(resources.pods, key)).toEqual(stored);
+  },
+);
 
 it.each(['current', 'behind'])(
-  'a watch tells the last state of a deleted object, when its caller has one that is %s',
+  "a watch reports the last state of a deleted object when the caller's cached copy is %s",
   async (state) => {
     const { client } = await createTestApi();
     const first = await client.create<Pod>(resources.pods, pod('a'));

@@ -39,14 +39,14 @@ test('create gives uid, creationTimestamp and resourceVersion, and get returns t
   expect(await client.get(resources.configMaps, key)).toEqual(created);
 });
 
-test('create of what exists is AlreadyExists, in upstream words', async () => {
+test("creating an existing object is AlreadyExists, with Kubernetes' message", async () => {
   const { client } = await createTestApi();
   await client.create(resources.configMaps, configMap('a'));
   const error = await failure(client.create(resources.configMaps, configMap('a')));
   expect(error).toMatchObject({ code: 409, reason: 'AlreadyExists', message: 'configmaps "a" already exists' });
 });
 
-test('an object of the whole cluster that names a namespace is written without it', async () => {
+test('drops the namespace from a cluster-scoped object', async () => {
   const { api } = await createTestApi();
   const node = { apiVersion: 'v1', kind: 'Node', metadata: { name: 'n', namespace: 'default' } };
   const created = decodeFresh(await api.create({ user: admin }, { resource: resources.nodes }, { object: node }));
@@ -57,7 +57,7 @@ test('an object of the whole cluster that names a namespace is written without i
   expect(updated.metadata).not.toHaveProperty('namespace');
 });
 
-test('what a master writes belongs to the program that writes it in a stock cluster', async () => {
+test("a master's writes use the field manager of the equivalent Kubernetes component", async () => {
   const { clientFor } = await createTestApi();
   const managers = {
     'deployment-controller': 'kube-controller-manager',
@@ -70,7 +70,7 @@ test('what a master writes belongs to the program that writes it in a stock clus
   }
 });
 
-test('create in a namespace that does not exist is NotFound, in one that terminates Forbidden with the cause', async () => {
+test('create is NotFound in a missing namespace, and Forbidden with a cause in a terminating one', async () => {
   const { client } = await createTestApi();
   const inside = { ...configMap('a'), metadata: { name: 'a', namespace: 'b' } };
   expect(await failure(client.create(resources.configMaps, inside))).toMatchObject({
@@ -83,7 +83,7 @@ test('create in a namespace that does not exist is NotFound, in one that termina
   expect(refused).toMatchObject({ code: 403, details: { causes: [{ reason: 'NamespaceTerminating' }] } });
 });
 
-test('generateName makes names that differ', async () => {
+test('generateName produces distinct names', async () => {
   const { client } = await createTestApi();
   const wanted = { ...configMap(''), metadata: { generateName: 'web-', namespace: 'default' } };
   const made = await Promise.all(
@@ -104,7 +104,7 @@ test('generateName tries another name when the first is taken', async () => {
   expect(second.metadata?.name).not.toBe('web-bbbbb');
 });
 
-test('update with a stale resourceVersion is a Conflict in upstream words; without one it wins', async () => {
+test('an update with a stale resourceVersion is a Conflict, and one without a resourceVersion succeeds', async () => {
   const { client } = await createTestApi();
   const first = await client.create<Deployment>(resources.deployments, deployment('a', 1));
   await client.update(resources.deployments, { ...first, metadata: { ...first.metadata, labels: { x: '1' } } });
@@ -150,7 +150,7 @@ test('an update cannot change uid and creationTimestamp, and a wrong uid is refu
   expect((await failure(client.update(resources.configMaps, wrong))).reason).toBe('Conflict');
 });
 
-test('delete removes; with finalizers it marks, and the update that takes the last one removes', async () => {
+test('delete marks an object with finalizers, and removing the last finalizer deletes it', async () => {
   const { client } = await createTestApi();
   const held = { ...configMap('a'), metadata: { name: 'a', namespace: 'default', finalizers: ['example.com/x'] } };
   const created = await client.create<ConfigMap>(resources.configMaps, held);
@@ -162,7 +162,7 @@ test('delete removes; with finalizers it marks, and the update that takes the la
   expect((await failure(client.get(resources.configMaps, key))).message).toBe('configmaps "a" not found');
 });
 
-test('a Service is held and let go through its status, as cloud controllers do', async () => {
+test("a Service's finalizers can be added and removed through its status, as cloud controllers do", async () => {
   const { client } = await createTestApi();
   const name = { namespace: 'default', name: 'web' };
   const service = { apiVersion: 'v1', kind: 'Service', metadata: name, spec: { ports: [{ port: 80 }] } };
@@ -223,7 +223,7 @@ test('lists come in pages of one revision, although objects change in between', 
   expect(third.revision).toBe(first.revision);
 });
 
-test('a loop in the same process gets every page, the last one full or not', async () => {
+test('an in-process client gets every page, whether or not the last one is full', async () => {
   const { client } = await createTestApi();
   for (const name of ['a', 'b', 'c', 'd']) await client.create(resources.configMaps, configMap(name));
   for (const limit of [1, 2, 3, 4, 5]) {
@@ -239,7 +239,7 @@ test('a loop in the same process gets every page, the last one full or not', asy
   }
 });
 
-test('an expired continue token is answered with a fresh one that goes on inconsistently', async () => {
+test('an expired continue token returns a new token that continues inconsistently', async () => {
   const { api, client, store } = await createTestApi();
   for (const name of ['a', 'b', 'c']) await client.create(resources.configMaps, configMap(name));
   const target = { resource: resources.configMaps, namespace: 'default' };
@@ -253,7 +253,7 @@ test('an expired continue token is answered with a fresh one that goes on incons
   expect(rest.items).toHaveLength(3);
 });
 
-test('resourceVersion of lists: not older than, exact, too large, and combinations that are forbidden', async () => {
+test('lists support NotOlderThan and Exact, and reject future versions and forbidden combinations', async () => {
   const { api, client, store } = await createTestApi();
   await client.create(resources.configMaps, configMap('a'));
   const before = String(store.revision);
@@ -284,7 +284,7 @@ test('selectors: by label, by field, and an unknown field is refused', async () 
   expect(error.message).toBe('field label not supported: spec.nope');
 });
 
-test('dry run decides the same and writes nothing', async () => {
+test('a dry run makes the same checks and writes nothing', async () => {
   const { api, client, store } = await createTestApi();
   const target = { resource: resources.configMaps, namespace: 'default' };
   const context = { user: admin };
@@ -333,7 +333,7 @@ test('binding assigns a pod once', async () => {
   });
 });
 
-test('a place that was kept for a pod is told only until the pod is bound', async () => {
+test('nominatedNodeName is cleared on binding and cannot be set afterwards', async () => {
   const { client } = await createTestApi();
   await client.create(resources.pods, pod('a'));
   const nominate = (nominatedNodeName: string) =>
@@ -358,7 +358,7 @@ test('eviction deletes the pod, with the options of its body', async () => {
   expect((await client.get<Pod>(resources.pods, key)).metadata?.deletionGracePeriodSeconds).toBe(7);
 });
 
-test('eviction asks the budget, charges it, and says why the pod goes', async () => {
+test('eviction checks and charges the disruption budget, and records the reason on the pod', async () => {
   const { client } = await createTestApi();
   const labels = { app: 'a' };
   const running = { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] };
@@ -394,7 +394,7 @@ test('eviction asks the budget, charges it, and says why the pod goes', async ()
   expect((await failure(evict('b'))).code).toBe(429);
 });
 
-test('a name with a slash reaches into no other namespace', async () => {
+test('a name with a slash cannot reach another namespace', async () => {
   const { client } = await createTestApi();
   await client.create(resources.configMaps, configMap('a'));
   const error = await failure(client.get(resources.configMaps, { namespace: 'default/a', name: '' }));
@@ -423,7 +423,7 @@ test('ephemeral containers are added through their subresource, and never change
   await client.update<Pod>(resources.pods, { ...changed, spec }, 'ephemeralcontainers');
 });
 
-test('amounts of CPU and memory are changed through the resize subresource, and nothing else is', async () => {
+test('the resize subresource changes only CPU and memory resources', async () => {
   const { client } = await createTestApi();
   const amounts = (cpu: string) => ({ requests: { cpu, memory: '1Mi' }, limits: { cpu, memory: '1Mi' } });
   const containers = [{ name: 'app', image: 'app:1', resources: amounts('1') }];
@@ -449,7 +449,7 @@ test('amounts of CPU and memory are changed through the resize subresource, and 
   expect((await failure(client.update(resources.pods, plain))).code).toBe(422);
 });
 
-test('a write under a term that is over is refused', async () => {
+test('rejects a write that is fenced to an earlier term', async () => {
   const { api, client, proposer } = await createTestApi();
   const leader = createLocalClient(api, { user: admin, fenceTerm: 1 });
   await leader.create(resources.configMaps, configMap('a'));
@@ -458,7 +458,7 @@ test('a write under a term that is over is refused', async () => {
   expect((await client.list(resources.configMaps)).items).toHaveLength(1);
 });
 
-test('an informer takes what another one has from there, and the rest from the store', async () => {
+test("an informer reuses another informer's current objects, and reads the rest from the store", async () => {
   const { client } = await createTestApi();
   const stop = new AbortController();
   const follow = (known?: () => readonly ConfigMap[]) => {
@@ -492,7 +492,7 @@ test('deletecollection deletes what the selector matches', async () => {
   expect(left.items.map((one) => one.metadata?.name)).toEqual(['c']);
 });
 
-test('what authorization refuses is told in upstream words', async () => {
+test("an unauthorized request is Forbidden, with Kubernetes' message", async () => {
   const { api } = await createTestApi();
   const client = createLocalClient(api, { user: { name: 'eve', groups: ['system:authenticated'] } });
   expect(await failure(client.list(resources.pods, { namespace: 'default' }))).toMatchObject({
@@ -501,7 +501,7 @@ test('what authorization refuses is told in upstream words', async () => {
   });
 });
 
-test('a node may write only what is its own', async () => {
+test('a node may write only its own objects', async () => {
   const { api, client } = await createTestApi();
   await client.create(resources.namespaces, namespace('kube-node-lease'));
   await client.create(resources.pods, pod('mine', 'n1'));
@@ -551,7 +551,7 @@ test('a node reads only the secrets that its pods use', async () => {
   expect((await failure(stranger.get(resources.secrets, { namespace: 'default', name: 'used' }))).code).toBe(403);
 });
 
-test('an update that replaces the tolerations of a pod keeps those that every pod has', async () => {
+test("an update that replaces a pod's tolerations keeps the default ones", async () => {
   const { client } = await createTestApi();
   const created = await client.create<Pod>(resources.pods, pod('a'));
   const own = [{ key: 'x', operator: 'Exists', effect: 'NoSchedule' }];

@@ -21,7 +21,7 @@ const newEvent: Event = {
   reportingInstance: 'test-node',
 };
 
-test('an event is one object under both versions, each with its own names', async () => {
+test('an event is one object in both API groups, each with its own field names', async () => {
   const { client } = await createTestApi();
   const created = await client.create<Event>(events, newEvent);
   expect(created).toMatchObject(newEvent);
@@ -59,7 +59,7 @@ test('patch, update, list by field and delete work on the served names', async (
   expect((await client.list(core, {})).items).toEqual([]);
 });
 
-test('a watch sees the served form, whoever wrote', async () => {
+test('a watch gets the served form, regardless of which API wrote the event', async () => {
   const { client } = await createTestApi();
   const { resourceVersion } = await client.list(events, {});
   const stop = new AbortController();

@@ -94,7 +94,7 @@ test('an IntOrString needs no type', async () => {
   await expect(create('unknown', { type: 2n, strVal: 'http' })).rejects.toMatchObject(invalid);
 });
 
-test('a safety switch that is not understood deletes and runs nothing', async () => {
+test('an unrecognized safety option is rejected, and nothing is deleted or run', async () => {
   const key = { namespace, name: 'kept' };
   await client.call(core, 'CreateConfigMap', configMap('kept'));
   await expect(client.call(core, 'DeleteConfigMap', { ...key, propagationPolicy: 7 })).rejects.toMatchObject(invalid);

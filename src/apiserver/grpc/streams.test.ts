@@ -43,7 +43,7 @@ function createMany(objects: readonly object[], as = client, headers?: Record<st
   return creating.toArray();
 }
 
-test('objects are answered in their order, and one that is refused ends nothing', async () => {
+test('responses keep the order of the objects, and a rejected object does not end the stream', async () => {
   const answers = await createMany([
     object('first'),
     object('Größe'),
@@ -75,7 +75,7 @@ test('objects are answered in their order, and one that is refused ends nothing'
   expect(stored('last')).toBeDefined();
 });
 
-test('each object needs its rights, and leaves its trace in the audit log', async () => {
+test('each object is authorized and audited separately', async () => {
   const role = { group: 'rbac.authorization.k8s.io', version: 'v1' };
   const metadata = { name: 'makers', namespace: 'default' };
   const rules = [{ apiGroups: [''], resources: ['configmaps'], verbs: ['create'] }];
@@ -111,7 +111,7 @@ test('each object needs its rights, and leaves its trace in the audit log', asyn
   );
 });
 
-test('options of writes are headers of the stream', async () => {
+test("the stream's headers carry the write options", async () => {
   const [dry] = await createMany([object('dry')], client, { 'dry-run': 'true' });
   expect(dry).toMatchObject({ name: 'dry', resourceVersion: '' });
   expect(stored('dry')).toBeUndefined();
@@ -120,7 +120,7 @@ test('options of writes are headers of the stream', async () => {
   expect(owned.metadata!.managedFields).toMatchObject([{ manager: 'tests' }]);
 });
 
-test('more objects than are taken at a time wait, though nobody reads the answers yet', async () => {
+test('objects beyond the in-flight limit are queued and all created, even if the client reads late', async () => {
   const creating = client.both(core, 'CreateManyConfigMaps');
   const names = Array.from({ length: 2_000 }, (_, index) => `many-${index}`);
   for (const name of names) creating.write(object(name));
@@ -129,7 +129,7 @@ test('more objects than are taken at a time wait, though nobody reads the answer
   expect((await creating.toArray()).map(({ name }: Any) => name)).toEqual(names);
 });
 
-test('what is no message ends the stream, behind the answers to what came before', async () => {
+test('a malformed message gets a failure response', async () => {
   const creating = client.makeBidiStreamRequest(
     '/trimast.api.core.v1.CoreService/CreateManyConfigMaps',
     (value: Buffer) => value,
@@ -144,7 +144,7 @@ test('what is no message ends the stream, behind the answers to what came before
   expect(answers.map(([tag]) => tag! >> 3)).toEqual([6]);
 });
 
-test('a caller that goes takes nothing back, and nobody else notices', async () => {
+test('cancelling a stream keeps the created objects and does not affect other calls', async () => {
   const creating = client.both(core, 'CreateManyConfigMaps');
   const ended = new Promise((resolve) => creating.once('error', resolve));
   creating.write(object('before'));
@@ -179,7 +179,7 @@ async function watchRaw(maxDelayMs: number, resourceVersion: string) {
   return { pieces, names, close: () => connection.close() };
 }
 
-test('changes of a watch may wait for others, and are all told in their order', async () => {
+test('a watch with a delay batches changes and delivers all of them in order', async () => {
   await createMany([object('before-delay')]);
   const { resourceVersion = '' } = stored('before-delay')!.metadata!;
   const watch = await watchRaw(1_000, resourceVersion);
@@ -193,7 +193,7 @@ test('changes of a watch may wait for others, and are all told in their order', 
   watch.close();
 });
 
-test('streams and watches end when their master does, after all that was under way', async () => {
+test('on shutdown, streams and watches end after delivering what was in flight', async () => {
   const ending = await startHttpHarness();
   const caller = new TypedClient(ending, 'admin');
   const watch = caller.stream(core, 'WatchConfigMaps', { namespace: 'default', maxDelayMs: 60_000 });

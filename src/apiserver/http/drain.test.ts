@@ -15,7 +15,7 @@ beforeEach(async () => {
 });
 afterEach(() => harness.stop());
 
-test('drain: requests are served, each HTTP/1.1 answer closes its connection, and /readyz can say why', async () => {
+test('drain: requests are served, each HTTP/1.1 response closes its connection, and /readyz reports the reason', async () => {
   const agent = new Agent({ keepAlive: true, maxSockets: 1 });
   const get = (path: string) =>
     new Promise<{ status: number; connection: string | undefined }>((resolve, reject) => {
@@ -36,7 +36,7 @@ test('drain: requests are served, each HTTP/1.1 answer closes its connection, an
   agent.destroy();
 });
 
-test('drain: a load balancer hears of it at once, by the end of the connection that it asks over', async () => {
+test("drain: closes a load balancer's health check connection immediately", async () => {
   await harness.pki.ensure('lb', loadBalancerCertificate('lb'));
   const endsOf = async (as: string) => {
     const agent = new Agent({ keepAlive: true, maxSockets: 1 });
@@ -56,7 +56,7 @@ test('drain: a load balancer hears of it at once, by the end of the connection t
   for (const { agent } of [balancer, client]) agent.destroy();
 });
 
-test('drain: an HTTP/2 session gets GOAWAY, what is under way on it ends well, and a new session is served too', async () => {
+test('drain: an HTTP/2 session gets GOAWAY, its open requests complete, and a new session is served', async () => {
   const url = `https://127.0.0.1:${harness.server.port}`;
   const session = connect(url, harness.tlsOf('admin') as object);
   const statusOf = (stream: ReturnType<typeof session.request>) =>
@@ -74,7 +74,7 @@ test('drain: an HTTP/2 session gets GOAWAY, what is under way on it ends well, a
   expect(status).toBe(200);
 });
 
-test('drain: who comes meanwhile is asked to leave after the first request, not before it', async () => {
+test('drain: a new session gets GOAWAY only after its first request', async () => {
   harness.server.drain();
   const session = connect(`https://127.0.0.1:${harness.server.port}`, harness.tlsOf('admin') as object);
   const goneAway = new Promise<number>((resolve) => session.once('goaway', (_, lastStreamId) => resolve(lastStreamId)));

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { soon } from './fan-out.ts';
 
-test('streams are served in order, all of them, and others have their turn in between', async () => {
+test('serves all streams in order, and yields to other work in between', async () => {
   const served: number[] = [];
   let othersAt = 0;
   for (let stream = 0; stream < 1_000; stream++) soon(() => served.push(stream));

@@ -19,7 +19,7 @@ async function deputy(mode: string, identity: Partial<PolicyRule>) {
   };
 }
 
-test('constrained impersonation needs both the identity and the request', async () => {
+test('constrained impersonation needs permission for both the identity and the request', async () => {
   const actAs = await deputy('user-info', { resources: ['users'], resourceNames: ['ann'] });
   const impersonationConstraint = 'impersonate:user-info';
   expect(await actAs('ann')).toEqual({ name: 'ann', groups: ['system:authenticated'], impersonationConstraint });
@@ -31,7 +31,7 @@ test('constrained impersonation needs both the identity and the request', async 
   await expect(actAs('ann', [], 'GET', '/metrics')).rejects.toThrow('cannot impersonate resource');
 });
 
-test('user-info covers no node, service account or privileged group, whatever the role says', async () => {
+test('user-info never covers nodes, service accounts or privileged groups, regardless of the role', async () => {
   const actAs = await deputy('user-info', { resources: ['*'] });
   await actAs('ann', ['Impersonate-Group', 'team', 'Impersonate-Extra-a.test%2Fscope', 'x']);
   for (const user of ['system:node:n1', agent]) await expect(actAs(user)).rejects.toThrow('is forbidden');

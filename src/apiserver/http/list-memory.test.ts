@@ -15,7 +15,7 @@ function asker(memory: ListMemory) {
   return { ask, begun, refused };
 }
 
-test('lists begin in their order, as the memory allows', async () => {
+test('lists start in arrival order as memory becomes available', async () => {
   const { ask, begun } = asker(new ListMemory(100));
   await ask('a', 60);
   await ask('b', 50);
@@ -27,7 +27,7 @@ test('lists begin in their order, as the memory allows', async () => {
   expect([...begun.keys()]).toEqual(['a', 'b', 'c']);
 });
 
-test('one that is larger than all of it goes alone', async () => {
+test('a list that exceeds the whole budget runs alone', async () => {
   const { ask, begun } = asker(new ListMemory(100));
   await ask('a', 1);
   await ask('huge', 1_000);
@@ -41,7 +41,7 @@ test('one that is larger than all of it goes alone', async () => {
   expect([...begun.keys()]).toEqual(['a', 'huge', 'b']);
 });
 
-test('a client that goes away makes room for the next', async () => {
+test('a cancelled list lets the next one start', async () => {
   const { ask, begun, refused } = asker(new ListMemory(100));
   const gone = new AbortController();
   await ask('a', 60);

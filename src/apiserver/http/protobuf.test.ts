@@ -47,7 +47,7 @@ test('objects and lists, whole and as metadata, are the same in protobuf as in J
   expect(listed.bytes.includes('pb-b')).toBe(true);
 });
 
-test('errors and deletions are told in protobuf; a table only in JSON', async () => {
+test('errors and deletions can be returned in protobuf, but tables only in JSON', async () => {
   const missing = await get(`${configMaps}/missing`);
   expect(missing.status).toBe(404);
   expect(decode(missing.bytes)).toMatchObject({ kind: 'Status', reason: 'NotFound', code: 404 });
@@ -57,7 +57,7 @@ test('errors and deletions are told in protobuf; a table only in JSON', async ()
   expect((await get(configMaps, `${protobuf}${table}`)).status).toBe(406);
 });
 
-test('a body in protobuf is created, and a watch tells of it in frames', async () => {
+test('creates an object from a protobuf body, and a watch reports it in protobuf frames', async () => {
   const frames: { type: string; object: KubernetesObject }[] = [];
   const target = {
     host: '127.0.0.1',

@@ -9,7 +9,7 @@ const registry = createKindRegistry();
 const minuteMs = 60_000;
 const nowMs = Date.parse('2026-01-02T00:00:00Z');
 
-test('a row is what toTableRow() makes of the object, also when it is asked for again later, or as another kind', () => {
+test('a cached row equals toTableRow(), also at a later time and for another API group', () => {
   const event = {
     apiVersion: 'v1',
     kind: 'Event',
@@ -33,7 +33,7 @@ test('a row is what toTableRow() makes of the object, also when it is asked for 
   expect(shown.size).toBeGreaterThanOrEqual(3);
 });
 
-test('a short row has what tells its object apart, and nothing else of its metadata', () => {
+test('a short row has only the identifying metadata', () => {
   const metadata = { name: 'a', namespace: 'b', uid: 'u', labels: { app: 'web' }, annotations: { note: 'long' } };
   const value = encodeForStorage({ apiVersion: 'v1', kind: 'ConfigMap', metadata });
   const definition = registry.find({ group: '', version: 'v1', resource: 'configmaps' })!;

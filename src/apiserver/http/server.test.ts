@@ -18,7 +18,7 @@ beforeAll(async () => {
 });
 afterAll(() => http.stop());
 
-test('load balancers, and nobody else, are told with /readyz who the masters are', async () => {
+test('/readyz sends the list of masters only to load balancers', async () => {
   const masters = { index: 3, masters: [{ name: 'm1', address: '10.0.0.1:6443' }] };
   const harness = await startHttpHarness({ masters: () => masters });
   await harness.pki.ensure('lb', loadBalancerCertificate('lb'));
@@ -71,7 +71,7 @@ test('JSON patch, strategic merge patch and apply are applied; other patch types
   expect((await patch('application/apply-patch+cbor', {})).status).toBe(415);
 });
 
-test('apply: YAML or JSON, 201 for what is new, conflicts, force; the manager from the query or the program', async () => {
+test('apply creates with 201, reports conflicts, supports force and records the field manager', async () => {
   const name = fresh();
   const apply = (query: string, data: object) =>
     http.call('PATCH', `${configMaps}/${name}?${query}`, {
@@ -94,7 +94,7 @@ test('apply: YAML or JSON, 201 for what is new, conflicts, force; the manager fr
   ]);
 });
 
-test('without a certificate one is anonymous, which allows nothing here; with one of another CA it is a 401', async () => {
+test('a client without a certificate is anonymous and forbidden, and a certificate of another CA gets a 401', async () => {
   expect((await http.call('GET', '/api/v1/pods', { as: 'none' })).body).toMatchObject({
     code: 403,
     message:
@@ -124,7 +124,7 @@ test('without a certificate one is anonymous, which allows nothing here; with on
   }
 });
 
-test('what is not allowed is a 403 in upstream words', async () => {
+test("a forbidden request gets a 403 with Kubernetes' message", async () => {
   expect((await http.call('GET', '/api/v1/namespaces/default/pods', { as: 'eve' })).body).toMatchObject({
     code: 403,
     message: 'pods is forbidden: User "eve" cannot list resource "pods" in API group "" in the namespace "default"',
@@ -134,7 +134,7 @@ test('what is not allowed is a 403 in upstream words', async () => {
   expect((await http.call('GET', '/version', { as: 'eve' })).status).toBe(200);
 });
 
-test('bodies: broken JSON is a 400, too much of it a 413, an unknown type a 415, an invalid object a 422', async () => {
+test('malformed JSON is a 400, an oversized body a 413, an unknown type a 415 and an invalid object a 422', async () => {
   const post = (body: unknown, headers = {}) => http.call('POST', configMaps, { body, headers });
   expect((await post('{"kind":')).body).toMatchObject({ code: 400, reason: 'BadRequest' });
   const large = await post(configMap('large', { a: 'x'.repeat(5 * 1024 * 1024) }));
@@ -148,7 +148,7 @@ test('bodies: broken JSON is a 400, too much of it a 413, an unknown type a 415,
   });
 });
 
-test('YAML is taken and given', async () => {
+test('accepts and returns YAML', async () => {
   const name = fresh();
   const body = `apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: ${name}\ndata:\n  a: b\n`;
   const headers = { 'content-type': 'application/yaml', accept: 'application/yaml' };
@@ -157,7 +157,7 @@ test('YAML is taken and given', async () => {
   expect(answer.text).toContain('a: b');
 });
 
-test('fieldValidation: Warn tells in a header, Strict refuses, Ignore is silent', async () => {
+test('fieldValidation: Warn adds a header, Strict rejects, Ignore is silent', async () => {
   const body = { ...configMap(fresh()), nope: 1 };
   const post = (mode: string) => http.call('POST', `${configMaps}?dryRun=All&fieldValidation=${mode}`, { body });
   expect((await post('Warn')).headers.warning).toBe('299 - "unknown field \\"nope\\""');
@@ -165,7 +165,7 @@ test('fieldValidation: Warn tells in a header, Strict refuses, Ignore is silent'
   expect((await post('Strict')).body).toMatchObject({ code: 400, message: expect.stringContaining('unknown field') });
 });
 
-test('a kind on its way out is answered with a warning', async () => {
+test('a deprecated kind is served with a warning', async () => {
   const answer = await http.call('GET', '/api/v1/namespaces/default/endpoints');
   expect([answer.status, answer.headers.warning]).toEqual([
     200,
@@ -193,7 +193,7 @@ test('lists: selectors, limit and continue over the wire', async () => {
   expect((await http.call('GET', `${configMaps}?resourceVersion=x`)).status).toBe(400);
 });
 
-test('only the list says of which built-in kind its items are', async () => {
+test('items in a list of a built-in kind omit apiVersion and kind', async () => {
   const { apiVersion: _, kind: __, ...item } = await created(fresh(), { a: 'b' }, { untyped: 'yes' });
   const { body } = await http.call('GET', `${configMaps}?labelSelector=untyped`);
   expect([body.kind, body.items]).toEqual(['ConfigMapList', [item]]);
@@ -214,7 +214,7 @@ test('tables and metadata-only forms', async () => {
   expect(partial.body.items[0].data).toBeUndefined();
 });
 
-test('large answers are compressed for those who take it', async () => {
+test('compresses large responses for clients that accept gzip', async () => {
   const name = fresh();
   await created(name, { a: 'x'.repeat(300_000) });
   const headers = { 'accept-encoding': 'gzip' };
@@ -236,7 +236,7 @@ test('dryRun writes nothing', async () => {
   expect((await http.call('POST', `${configMaps}?dryRun=Some`, { body: configMap(name) })).status).toBe(400);
 });
 
-test('a watch from a resourceVersion tells what changed since, and deletions with their revision', async () => {
+test('a watch from a resourceVersion reports later changes, and deletions with their revision', async () => {
   const name = fresh();
   const object = await created(name);
   const path = `${configMaps}?watch=true&fieldSelector=metadata.name%3D${name}`;
@@ -251,7 +251,7 @@ test('a watch from a resourceVersion tells what changed since, and deletions wit
   await events.return(undefined);
 });
 
-test('a watch without resourceVersion begins with what is there', async () => {
+test('a watch without a resourceVersion starts with the existing objects', async () => {
   const name = fresh();
   await created(name);
   const events = http.watch(`${configMaps}?watch=true&fieldSelector=metadata.name%3D${name}`);
@@ -275,7 +275,7 @@ test('streaming lists end their initial events with an annotated bookmark', asyn
   expect((await http.call('GET', `${configMaps}?watch=true&sendInitialEvents=true`)).status).toBe(422);
 });
 
-test('a selector makes ADDED and DELETED of what begins and ceases to match', async () => {
+test('a watch with a selector reports ADDED and DELETED when an object starts and stops matching', async () => {
   const name = fresh();
   const object = await created(name);
   const rv = object.metadata.resourceVersion;
@@ -369,7 +369,7 @@ test('an idle HTTP/1.1 connection is kept for 90 s', async () => {
   expect(headers['keep-alive']).toBe('timeout=90');
 });
 
-test('a client that leaves its watch frees it', async () => {
+test('a client can close its watch and then its session', async () => {
   const session = connectHttp2(
     `https://127.0.0.1:${http.server.port}`,
     http.tlsOf('admin') as SecureClientSessionOptions,
@@ -434,7 +434,7 @@ test('version and health, verbose and by name', async () => {
   expect((await http.call('GET', '/debug/status')).body).toEqual({ appliedIndex: 1 });
 });
 
-test('what there is not is a 404, what cannot be done a 405', async () => {
+test('an unknown path is a 404, and an unsupported method a 405', async () => {
   expect((await http.call('GET', '/api/v1/nopes')).body).toMatchObject({
     code: 404,
     message: 'the server could not find the requested resource',
@@ -447,7 +447,7 @@ test('what there is not is a 404, what cannot be done a 405', async () => {
   expect((await http.call('GET', '/api/v1/namespaces/default%2Fconfigmaps/configmaps/x')).status).toBe(400);
 });
 
-test('who am I, can I, and acting as somebody else', async () => {
+test('supports self-subject reviews, access reviews and impersonation', async () => {
   const review = (kind: string, group: string, spec?: object) => ({ apiVersion: `${group}/v1`, kind, spec });
   const whoami = await http.call('POST', '/apis/authentication.k8s.io/v1/selfsubjectreviews', {
     body: review('SelfSubjectReview', 'authentication.k8s.io'),
@@ -467,7 +467,7 @@ test('who am I, can I, and acting as somebody else', async () => {
   expect((await http.call('GET', '/version', escalation)).status).toBe(403);
 });
 
-test('HTTP/2: a client that gives up many requests keeps its connection', async () => {
+test('HTTP/2: a client that cancels many requests keeps its connection', async () => {
   const session = connectHttp2(
     `https://127.0.0.1:${http.server.port}`,
     http.tlsOf('admin') as SecureClientSessionOptions,
@@ -505,7 +505,7 @@ test('HTTP/2: many requests at once on one connection', async () => {
   session.close();
 });
 
-test('garbage and half a handshake do not disturb the others', async () => {
+test('garbage and incomplete handshakes do not affect other clients', async () => {
   const garbage = connectTcp(http.server.port, '127.0.0.1');
   garbage.on('error', () => undefined);
   garbage.write('GET / HTTP/1.1\r\n\r\n');
@@ -517,7 +517,7 @@ test('garbage and half a handshake do not disturb the others', async () => {
   half.destroy();
 });
 
-test('a client that stalls in its handshake, before it or in the middle of it, is cut off', async () => {
+test('a client that stalls before or during its handshake is disconnected', async () => {
   const other = await startHttpHarness({ handshakeTimeoutMs: 100 });
   const stalled = [Buffer.alloc(0), Buffer.from([0x16, 0x03, 0x01, 0x02, 0x00, 0x01])].map(async (hello) => {
     const socket = connectTcp(other.server.port, '127.0.0.1');
@@ -563,7 +563,7 @@ test('close ends watches and refuses new requests', async () => {
   await expect(other.call('GET', '/version')).rejects.toThrow();
 });
 
-test('what is not stored has no table: 406 for who takes nothing else', async () => {
+test('a virtual resource has no table, so a client that accepts only tables gets a 406', async () => {
   const path = '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews';
   const body = { spec: { nonResourceAttributes: { path: '/', verb: 'get' } } };
   const table = 'application/json;as=Table;v=v1;g=meta.k8s.io';
@@ -571,7 +571,7 @@ test('what is not stored has no table: 406 for who takes nothing else', async ()
   expect((await http.call('POST', path, { body, headers: { accept: tableAccept } })).status).toBe(201);
 });
 
-test('metrics: what was asked is counted under the names of kube-apiserver, and only what is served has a label', async () => {
+test("metrics use kube-apiserver's names, and only served resources get a label", async () => {
   await http.call('GET', '/api/v1/namespaces/default/pods');
   await http.call('GET', '/apis/made.up/v1/things');
   const { status, headers, text } = await http.call('GET', '/metrics');
@@ -583,7 +583,7 @@ test('metrics: what was asked is counted under the names of kube-apiserver, and 
   expect((await http.call('GET', '/metrics', { as: 'eve' })).status).toBe(403);
 });
 
-test('health checks have names, and can be asked for and left out', async () => {
+test('health checks can be requested and excluded by name', async () => {
   expect((await http.call('GET', '/livez?verbose')).text).toContain('[+]ping ok\n[+]log ok\n');
   expect((await http.call('GET', '/livez?verbose&exclude=log&exclude=x')).text).toContain(
     '[+]log excluded: ok\nwarn: some health checks cannot be excluded: no matches for "x"\n',
@@ -592,7 +592,7 @@ test('health checks have names, and can be asked for and left out', async () => 
   expect((await http.call('GET', '/livez/constructor')).status).toBe(404);
 });
 
-test('a watch over a WebSocket: one message per event, and 403 for who may not', async () => {
+test('a watch over a WebSocket sends one message per event, and gets a 403 without permission', async () => {
   const path = `${configMaps}?watch=true&resourceVersion=0`;
   const open = (as: string) =>
     new WebSocket(`wss://127.0.0.1:${http.server.port}${path}`, { ...(http.tlsOf(as) as object) });

@@ -7,17 +7,17 @@ function headersOf(...texts: string[]) {
   return warnings.headers();
 }
 
-test('each text once, in order and in full', () => {
+test('sends each warning once, in order and in full', () => {
   const long = `would violate ${'x'.repeat(3000)}`;
   expect(headersOf('b', long, 'a', '', 'b')).toEqual(['299 - "b"', `299 - "${long}"`, '299 - "a"']);
 });
 
-test('what cannot stand in a header is escaped, other alphabets are UTF-8', () => {
+test('escapes characters that a header cannot contain, and encodes non-ASCII text as UTF-8', () => {
   expect(headersOf('say "a\\b"\nnow')).toEqual(['299 - "say \\"a\\\\b\\" now"']);
   expect(Buffer.from(headersOf('größe')[0]!, 'latin1').toString()).toBe('299 - "größe"');
 });
 
-test('more than 4096 characters together: each is cut to 256, and the rest has no room', () => {
+test('above 4096 characters in total, truncates each warning to 256 and drops those that do not fit', () => {
   const texts = Array.from({ length: 30 }, (_, index) => String.fromCharCode(65 + index).repeat(300));
   const headers = headersOf(...texts);
   expect(headers).toHaveLength(16);

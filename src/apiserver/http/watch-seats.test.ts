@@ -4,7 +4,7 @@ import { WatchSeats } from './watch-seats.ts';
 const ann = { name: 'ann', groups: [] };
 const bob = { name: 'bob', groups: [] };
 
-test('one user cannot take all watches, and all together have a limit; what is given back is free again', () => {
+test('enforces the per-user and total limits, and frees released seats', () => {
   const seats = new WatchSeats({ total: 3, perUser: 2 });
   const giveBack = seats.take(ann);
   seats.take(ann);

@@ -12,7 +12,7 @@ import { MetricsSource } from './metrics-source.ts';
 const time = '2026-01-01T00:00:00Z';
 const usage = { cpu: { time, usageNanoCores: 5 }, memory: { time, workingSetBytes: 2048 } };
 
-test('usage is said in nanocores and Ki, once there is a rate', () => {
+test('reports usage in nanocores and Ki once a CPU rate is available', () => {
   const node: Node = { metadata: { name: 'n', labels: { zone: 'a' }, uid: 'u' } };
   expect(nodeMetrics(node, usage)).toMatchObject({
     kind: 'NodeMetrics',
@@ -29,7 +29,7 @@ test('usage is said in nanocores and Ki, once there is a rate', () => {
   expect(podMetrics(one, { podRef, containers: [{ name: 'c', ...usage, cpu: { time } }] })).toBeUndefined();
 });
 
-test('agents are asked once for many questions, and only those whose pods are wanted', async () => {
+test("caches agents' responses, and queries only the nodes of the requested pods", async () => {
   const { client } = await createTestApi();
   const asked: string[] = [];
   for (const name of ['n1', 'n2', 'dead']) {

@@ -22,7 +22,7 @@ function clientOf(remotes: Partial<RemoteService>[], answers: Record<string, [nu
 }
 const remote = (group: string, version: string, available = true) => ({ group, version, available });
 
-it('reads usage itself, or from the metrics server that is installed', async () => {
+it('reads usage from the built-in source, or from an installed metrics server', async () => {
   expect(await clientOf([]).client.podMetrics('ns')).toBe(own);
   const path = '/apis/metrics.k8s.io/v1beta1/namespaces/ns/pods';
   const { client, asked } = clientOf([remote('metrics.k8s.io', 'v1beta1')], { [path]: [200, { items: [] }] });
@@ -30,7 +30,7 @@ it('reads usage itself, or from the metrics server that is installed', async () 
   expect(asked).toEqual([`autoscaler ${path}`]);
 });
 
-it('asks the first version that answers, and passes on what it says', async () => {
+it('queries the first available version and passes on its responses and errors', async () => {
   const group = 'custom.metrics.k8s.io';
   const message = 'the server could not find the metric x';
   const { client } = clientOf([remote(group, 'v1beta2', false), remote(group, 'v1beta1')], {
@@ -43,7 +43,7 @@ it('asks the first version that answers, and passes on what it says', async () =
   await expect(client.get(group, 'c')).rejects.toThrow(`${group} answers with code 502 and no object`);
 });
 
-it('says at once when nobody answers', async () => {
+it('fails immediately if no metrics API is registered or available', async () => {
   const group = 'external.metrics.k8s.io';
   await expect(clientOf([]).client.get(group, 'a')).rejects.toThrow(`no external metrics API (${group}) registered`);
   const { client, asked } = clientOf([remote(group, 'v1beta1', false)]);

@@ -61,7 +61,7 @@ test('serviceAddress takes a ready endpoint of the port, by name or number', () 
   expect(() => serviceAddress(service, 'web', [], 0)).toThrow('no endpoints available for service "s"');
 });
 
-test('nodeAddress knows the agent by its port', () => {
+test("nodeAddress recognizes the agent's port", () => {
   const node = {
     status: {
       addresses: [{ type: 'InternalIP', address: '10.1.0.1' }],
@@ -73,7 +73,7 @@ test('nodeAddress knows the agent by its port', () => {
   expect(nodeAddress(node, parseProxyName('n:9100', 'node'))).toEqual({ ip: '10.1.0.1', port: 9100 });
 });
 
-test('rewriteUrl leads links of the proxied host back through the proxy', () => {
+test('rewriteUrl routes links to the proxied host through the proxy', () => {
   const rewrite = (url: string) => rewriteUrl(url, '/api/v1/p/proxy', '10.0.0.1:80');
   expect(rewrite('/x?y')).toBe('/api/v1/p/proxy/x?y');
   expect(rewrite('http://10.0.0.1:80/x')).toBe('/api/v1/p/proxy/x');
@@ -82,7 +82,7 @@ test('rewriteUrl leads links of the proxied host back through the proxy', () => 
   }
 });
 
-test('rewriteHtml changes links in tags, and no text', () => {
+test('rewriteHtml rewrites links in tags, but not in text', () => {
   const html = `<p>href="/no"<a href="/a" data='/b'>x</a><img alt="/c" src = '/d'>`;
   expect(rewriteHtml(html, '/p', 'h')).toBe(`<p>href="/no"<a href="/p/a" data='/p/b'>x</a><img alt="/c" src = '/p/d'>`);
 });

@@ -114,7 +114,7 @@ afterAll(async () => {
 
 const root = '/api/v1/namespaces/default';
 
-test('any verb, path, query and body reach the pod, and no credentials', async () => {
+test('forwards the verb, path, query and body to the pod, but not the credentials', async () => {
   const answer = await h.call('PATCH', `${root}/pods/p/proxy/a%20b/?q=1`, {
     body: 'hi',
     headers: { authorization: 'Basic x', 'content-type': 'text/plain' },
@@ -125,7 +125,7 @@ test('any verb, path, query and body reach the pod, and no credentials', async (
   expect(seen.at(-1)?.headers.authorization).toBeUndefined();
 });
 
-test('a read of the bare subresource is sent to its root', async () => {
+test('a GET of the subresource without a trailing slash is redirected to its root', async () => {
   const answer = await h.call('GET', `${root}/pods/p:${port}/proxy?x=1`);
   expect([answer.status, answer.headers.location]).toEqual([301, `${root}/pods/p:${port}/proxy/?x=1`]);
 });
@@ -138,7 +138,7 @@ test('links and redirects lead back through the proxy', async () => {
 const navigation = { 'sec-fetch-site': 'none', 'sec-fetch-dest': 'document' };
 const kubectlProxy = { ...navigation, 'x-forwarded-for': '127.0.0.1' };
 
-test("a page is sandboxed in a browser, and changes nothing of the API server's origin", async () => {
+test('a proxied page is sandboxed and cannot set origin-wide headers', async () => {
   for (const path of ['pods/p', 'services/s:web']) {
     const { headers } = await h.call('GET', `${root}/${path}/proxy/greedy`, { headers: navigation });
     expect(headers['content-security-policy']).toMatch(/^img-src 'none', sandbox /);
@@ -174,7 +174,7 @@ test("a pod sees no cluster's session cookie", async () => {
   expect(seen.at(-1)?.headers.cookie).toBe('own=1');
 });
 
-test('a redirect does not steer a request of the dashboard', async () => {
+test('a pod cannot redirect a request from the dashboard', async () => {
   const headers = { 'sec-fetch-site': 'same-origin', 'sec-fetch-dest': 'empty' };
   expect((await h.call('DELETE', `${root}/pods/p/proxy/away`, { headers })).headers.location).toBeUndefined();
 });
@@ -190,7 +190,7 @@ test('an upgrade and a proxied response are audited when they start', async () =
   expect(audited).toContain('ResponseStarted 418');
 });
 
-test('services by port name, port number and scheme', async () => {
+test('proxies to a Service by port name, port number and scheme', async () => {
   for (const name of ['s:web', 's:80', 'https:s:tls', 'https:s:443']) {
     expect((await h.call('GET', `${root}/services/${name}/proxy/x`)).text).toBe('GET /x ');
   }
@@ -198,13 +198,13 @@ test('services by port name, port number and scheme', async () => {
   expect([missing.status, missing.body.message]).toEqual([503, 'no endpoints available for service "s"']);
 });
 
-test('what cannot be reached is told', async () => {
+test('an unreachable pod is a 503 that names the dial error', async () => {
   const answer = await h.call('GET', `${root}/pods/p:1/proxy/`);
   expect([answer.status, answer.body.reason]).toEqual([503, 'ServiceUnavailable']);
   expect(answer.body.message).toContain('error trying to reach service: dial tcp 127.0.0.1:1');
 });
 
-test('authorized as the verb on the subresource', async () => {
+test("authorizes the request's verb on the proxy subresource", async () => {
   const answer = await h.call('POST', `${root}/pods/p/proxy/x`, { as: 'eve', body: '{}' });
   expect([answer.status, answer.body.message]).toEqual([
     403,
@@ -242,7 +242,7 @@ test.each([
   expect((await h.call('GET', `${root}/services/s:web/proxy/x`)).status).toBe(503);
 });
 
-test("a pod or node does not lead to the master's own host, and calls to an agent are authorized", async () => {
+test("a pod or node address cannot target the master's own host, and calls to an agent are authorized", async () => {
   const status = { podIP: '127.0.0.1', podIPs: [{ ip: '127.0.0.1' }] };
   await h.client.patch(resources.pods, { namespace: 'default', name: 'p' }, 'merge', { status }, 'status');
   for (const [name, type, address] of [

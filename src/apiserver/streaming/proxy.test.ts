@@ -168,12 +168,12 @@ describe('logs', () => {
   test.each([
     [400, 'previous terminated container "main" in pod "web" not found'],
     [404, 'pod "web" does not exist'],
-  ])('an error of a kubelet, %d with a line of text, keeps its words', async (code, words) => {
+  ])("a kubelet's plain-text error with status %d keeps its message", async (code, words) => {
     answer = (_call, response) => response.writeHead(code).end(`${words}\n`);
     expect(await message()).toEqual([code, words]);
   });
 
-  test('a refusal of our own certificate is not blamed on the caller', async () => {
+  test("the agent's rejection of the master's certificate is a 500, not a 403", async () => {
     answer = (_call, response) =>
       response.writeHead(403).end(JSON.stringify(new ApiError('Forbidden', 'no').toStatus()));
     expect((await log()).code).toBe(500);
@@ -191,7 +191,7 @@ describe('logs', () => {
     await closed.promise;
   });
 
-  test('a pod that is not scheduled has none', async () => {
+  test('are empty for an unscheduled pod', async () => {
     pod = { ...pod, spec: { containers: [{ name: 'main' }] } };
     expect(await log()).toEqual({ code: 200, body: '' });
   });
@@ -213,7 +213,7 @@ describe('logs over WebSocket', () => {
     expect(asked[0]?.url).toBe('/containerLogs/default/web/main?tailLines=5');
   });
 
-  test('are base64 in text messages where asked for', async () => {
+  test('are base64 in text messages if the client requests it', async () => {
     const text = ['', Buffer.from('line\n').toString('base64')];
     expect(await messages(['base64.binary.k8s.io'])).toEqual({ protocol: 'base64.binary.k8s.io', messages: text });
   });
@@ -261,7 +261,7 @@ describe('the container', () => {
     expect(asked[0]?.url).toContain('/containerLogs/default/web/b');
   });
 
-  test('must exist; init containers do', async () => {
+  test('must exist, and may be an init container', async () => {
     pod = { ...pod, spec: { nodeName: 'worker-1', containers, initContainers: [{ name: 'i' }] } };
     expect(await message('?container=nope')).toEqual([400, 'container nope is not valid for pod web']);
     expect((await log('?container=i')).code).toBe(200);
@@ -274,7 +274,7 @@ describe('the node', () => {
     expect(await message()).toEqual([503, 'node "worker-1" of pod "web" does not exist']);
   });
 
-  test('whose agent does not answer is a 503 that says where', async () => {
+  test('whose agent is unreachable is a 503 that names the address', async () => {
     node = { ...node, status: { ...node.status, daemonEndpoints: { kubeletEndpoint: { Port: 1 } } } };
     const [code, why] = await message();
     expect(code).toBe(503);
@@ -302,7 +302,7 @@ describe('upgrades', () => {
       },
     }).end();
 
-  test('bytes pass both ways, and only what the agent needs of the headers', async () => {
+  test('relay bytes both ways, and forward only the headers that the agent needs', async () => {
     upgraded = (socket) => {
       socket.write(
         'HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: SPDY/3.1\r\nX-Stream-Protocol-Version: v4.channel.k8s.io\r\n\r\nearly ',
@@ -330,7 +330,7 @@ describe('upgrades', () => {
     ],
     ['attach?stdin=false&stdout=true&stderr=true', '/attach/default/web/main?output=1&error=1'],
     ['portforward?ports=80,81&ports=82', '/portForward/default/web?port=80&port=81&port=82'],
-  ])('%s is asked as a kubelet reads it', async (path, expected) => {
+  ])("%s is translated to the kubelet's query format", async (path, expected) => {
     upgraded = (socket) =>
       socket.end('HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: SPDY/3.1\r\n\r\n');
     const [, socket] = (await once(upgrade(path), 'upgrade')) as [IncomingMessage, Duplex];

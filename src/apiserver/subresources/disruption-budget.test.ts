@@ -48,7 +48,7 @@ test('judgeEviction refuses a pod of two budgets', () => {
   expect(() => judgeEviction(pod('Running', true), [budget(), budget()])).toThrow('more than one PodDisruptionBudget');
 });
 
-test('spend takes one, notes whose it was, and says so when it was the last', () => {
+test('spend uses one disruption, records the pod, and sets the condition when none is left', () => {
   const spent = spend(budget({ disruptedPods: { q: now } }), 'p', now);
   expect(spent.status).toMatchObject({
     disruptionsAllowed: 0,

@@ -17,7 +17,7 @@ async function setUp(terminationGracePeriodSeconds: number, finalizers?: string[
 test.each([
   ['a grace period', 30, undefined],
   ['a finalizer', 0, ['example.com/keep']],
-])('a pod with %s is marked and told why in one write', async (_, seconds, finalizers) => {
+])('a pod with %s gets its deletion mark and the condition in one write', async (_, seconds, finalizers) => {
   const { client, pod, get } = await setUp(seconds, finalizers);
   await client.disrupt!({ ...key, uid: pod.metadata!.uid }, why);
   const { metadata, status } = await get();
@@ -27,7 +27,7 @@ test.each([
   expect(pod.status?.conditions).toBeUndefined();
 });
 
-test('a pod that is being deleted already is told, too, and once', async () => {
+test('a pod that is already terminating also gets the condition, only once', async () => {
   const { client, get } = await setUp(30);
   await client.delete(resources.pods, key);
   await client.disrupt!(key, why);
@@ -37,13 +37,13 @@ test('a pod that is being deleted already is told, too, and once', async () => {
   expect(await get()).toEqual(told);
 });
 
-test('a pod without either is gone', async () => {
+test('a pod without a grace period or finalizers is removed', async () => {
   const { client, get } = await setUp(0);
   await client.disrupt!(key, why);
   await expect(get()).rejects.toMatchObject({ reason: 'NotFound' });
 });
 
-test('another pod of that name is left alone', async () => {
+test('a pod with the same name but another UID is not changed', async () => {
   const { client, pod, get } = await setUp(30);
   await expect(client.disrupt!({ ...key, uid: 'earlier' }, why)).rejects.toMatchObject({ reason: 'Conflict' });
   expect(await get()).toEqual(pod);
