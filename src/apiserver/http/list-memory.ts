@@ -40,8 +40,7 @@ export class ListMemory {
         forget();
         this.#queue.splice(this.#queue.indexOf(waiting), 1);
         this.#startNext();
-        const message =
-          'the lists that are being sent take all the memory that there is for them, please try again later';
+        const message = 'too many large lists are being sent, please try again later';
         reject(new ApiError('TooManyRequests', message, { retryAfterSeconds: retrySeconds }));
       };
       const cancel = this.#clock.setTimer(maxWaitMs, giveUp);

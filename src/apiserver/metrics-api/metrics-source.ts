@@ -112,7 +112,7 @@ export class MetricsSource {
     });
     if (Number(response.headers['content-length'] ?? 0) > maxAnswerBytes) {
       response.destroy();
-      throw new ApiError('InternalError', `node "${name}" answers with too much`);
+      throw new ApiError('InternalError', `the usage summary of node "${name}" is too large`);
     }
     return JSON.parse(await text(response)) as AgentSummary;
   }

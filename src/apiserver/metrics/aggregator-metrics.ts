@@ -4,7 +4,7 @@ import type { RemoteServices } from '../aggregation/remote-services.ts';
 
 const losses = metrics.counter({
   name: 'aggregator_unavailable_apiservice_total',
-  help: 'Times that an APIService was found unavailable after it had answered, or that the reason changed.',
+  help: 'Times that an APIService became unavailable, or that its reason changed.',
   labels: ['name', 'reason'],
 });
 
@@ -13,7 +13,7 @@ export function apiServiceLost(name: string, reason: string): void {
 }
 
 export function observeApiServices(services: RemoteServices): void {
-  const described = { name: 'aggregator_unavailable_apiservice', help: 'Whether an APIService does not answer.' };
+  const described = { name: 'aggregator_unavailable_apiservice', help: 'Whether an APIService is unavailable.' };
   metrics.sampled({ ...described, labels: ['name'], type: 'gauge' }, () =>
     [...services.availability()].map(({ name, available }) => [[name], available ? 0 : 1] as const),
   );

@@ -9,7 +9,7 @@ const day = 24 * hour;
 
 const requests = metrics.counter({
   name: 'authenticated_user_requests',
-  help: 'Requests of known callers, by kinds of their names.',
+  help: 'Authenticated requests, by category of user name.',
   labels: ['username'],
 });
 const certificateLife = metrics.histogram({

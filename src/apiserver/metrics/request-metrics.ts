@@ -18,14 +18,14 @@ const total = metrics.counter({
 });
 const duration = metrics.histogram({
   name: 'apiserver_request_duration_seconds',
-  help: 'From the head of a request to the end of its answer; watches and other streams are left out.',
+  help: 'Time from the request headers to the end of the response, excluding watches and other streams.',
   labels: [...labels, 'dry_run'],
   buckets: secondsBuckets,
   isNative: true,
 });
 const ownDuration = metrics.histogram({
   name: 'apiserver_request_sli_duration_seconds',
-  help: 'The same without the time in which a request waited for its seat or for webhooks.',
+  help: 'Request duration, excluding the time spent waiting for a seat or for webhooks.',
   labels: [...labels, 'dry_run'],
   buckets: secondsBuckets,
   isNative: true,
@@ -37,7 +37,7 @@ const terminations = metrics.counter({
 });
 const deprecated = metrics.gauge({
   name: 'apiserver_requested_deprecated_apis',
-  help: 'Kinds on their way out that somebody has asked for.',
+  help: 'Deprecated APIs that clients have requested.',
   labels: ['group', 'version', 'resource', 'subresource', 'removed_release'],
 });
 const longRunning = metrics.gauge({
@@ -47,12 +47,12 @@ const longRunning = metrics.gauge({
 });
 const inFlight = metrics.gauge({
   name: 'apiserver_current_inflight_requests',
-  help: 'Requests in work, watches and streams aside.',
+  help: 'Requests in progress, excluding watches and streams.',
   labels: ['request_kind'],
 });
 const responseBytes = metrics.histogram({
   name: 'apiserver_response_sizes',
-  help: 'Bytes of answers of a known length.',
+  help: 'Size in bytes of responses with a known length.',
   labels,
   buckets: byteBuckets,
 });
@@ -63,7 +63,7 @@ const watchEvents = metrics.counter({
 });
 const attempts = metrics.counter({
   name: 'authentication_attempts',
-  help: 'Requests whose caller was to be told, by outcome.',
+  help: 'Authentication attempts, by result.',
   labels: ['result'],
 });
 const handshakeErrors = metrics.counter({

@@ -6,7 +6,7 @@ import type { ObjectStore, Transaction, TransactionResult, WriteOptions } from '
 const labels = ['operation', 'group', 'resource'];
 const durations = metrics.histogram({
   name: 'etcd_request_duration_seconds',
-  help: 'From proposing a write to its result on this replica. Reads are answered from memory and not counted.',
+  help: 'Time from proposing a write to its result on this replica. Reads are served from memory and not counted.',
   labels,
   buckets: [0.005, 0.025, 0.05, 0.1, 0.2, 0.4, 0.6, 0.8, 1, 1.25, 1.5, 2, 3, 4, 5, 6, 8, 10, 15, 20, 30, 45, 60],
 });
