@@ -1,4 +1,4 @@
-/** The generic path: what REST, gRPC, the dispatcher and the in-process client all call. */
+/** Types of the generic request path, which REST, gRPC, the dispatcher and the in-process client share. */
 import type { GroupVersionResource } from '../api/types.ts';
 
 export interface UserInfo {
@@ -6,13 +6,16 @@ export interface UserInfo {
   readonly uid?: string | undefined;
   readonly groups: readonly string[];
   readonly extra?: Readonly<Record<string, readonly string[]>> | undefined;
-  /** Of a user who is impersonated under constraints: the verb that allowed it. */
+  /** For constrained impersonation, the verb that allowed it. */
   readonly impersonationConstraint?: string | undefined;
-  /** Absent: no revocation concerns this user. */
+  /** Absent if the user's credential cannot be revoked. */
   readonly credential?: Credential | undefined;
 }
 
-/** What a revocation is compared with. Dashboard sessions and registry tokens carry that of their certificate. */
+/**
+ * The data that revocations are checked against. Dashboard sessions and registry tokens carry the credential of the
+ * certificate that created them.
+ */
 export interface Credential {
   /** The common name of a certificate; for a pod's token, the user name of its node. */
   readonly holder: string;
@@ -21,40 +24,43 @@ export interface Credential {
   readonly expiresMs?: number | undefined;
 }
 
-/** Who asks, and the bounds of the asking. Travels through every call. */
+/** The caller and the lifetime of a request. It is passed through every call. */
 export interface RequestContext {
   readonly user: UserInfo;
   readonly signal?: AbortSignal | undefined;
-  /** Set for leader loops: the write is refused under any other Raft term. */
+  /** Set for a leader's controllers, whose writes are rejected in any other Raft term. */
   readonly fenceTerm?: number | undefined;
-  /** The entrance has authorized the whole operation by a rule of its own. Admission still sees `user`. */
+  /** The listener has already authorized the whole operation by its own rule. Admission still sees `user`. */
   readonly isAuthorized?: boolean | undefined;
   /** Collects `Warning:` headers. */
   readonly warn?: ((message: string) => void) | undefined;
   /** Collects annotations of the request's audit event. */
   readonly annotate?: ((key: string, value: string) => void) | undefined;
-  /** How long the request has waited for others. */
+  /** Accumulates the time that the request has waited for a seat or for webhooks. */
   readonly elsewhere?: { ms: number } | undefined;
 }
 
-/** What authorization decides on. Verbs are Kubernetes' (get, list, watch, create, update, patch, delete, deletecollection). */
+/**
+ * The input of an authorization decision. Verbs are Kubernetes' (get, list, watch, create, update, patch, delete,
+ * deletecollection).
+ */
 export interface Attributes {
   readonly user: UserInfo;
   readonly verb: string;
-  /** Absent for paths that are no resource (`/version`). */
+  /** Absent for non-resource paths, such as `/version`. */
   readonly resource?: GroupVersionResource | undefined;
   readonly subresource?: string | undefined;
   readonly namespace?: string | undefined;
   readonly name?: string | undefined;
-  /** Of a list, watch or deletecollection, as sent. */
+  /** The raw field selector of a list, watch or deletecollection. */
   readonly fieldSelector?: string | undefined;
   readonly path: string;
 }
 
 export type Decision =
-  /** `reason`: by what, for reviews. */
+  /** `reason` names what granted the access, for access reviews. */
   | { readonly allowed: true; readonly reason?: string }
-  /** `final`: nobody else is asked. */
+  /** `final` is an explicit denial: no further authorizer is consulted. */
   | { readonly allowed: false; readonly reason: string; readonly final?: boolean };
 
 export interface Authorizer {
@@ -66,16 +72,16 @@ export const identities = {
   mastersGroup: 'system:masters',
   nodesGroup: 'system:nodes',
   nodeUserPrefix: 'system:node:',
-  /** As whom the leader's loops write that have no user of their own. */
+  /** The user for the leader's loops that have no identity of their own. */
   leaderUser: 'system:trimast-leader',
-  /** As whom each controller writes; its name follows, the same as in every Kubernetes. */
+  /** The prefix of each controller's user name. The controller's name follows, as in Kubernetes. */
   controllerUserPrefix: 'system:serviceaccount:kube-system:',
-  /** Organization of a master's own certificate: the only one that may speak on the Raft port. */
+  /** The organization of masters' certificates. Only they may connect to the Raft port. */
   peersOrganization: 'trimast:masters',
-  /** Organization of load balancers: they are told who the masters are. */
+  /** The organization of load balancers, which receive the list of masters. */
   loadBalancersGroup: 'trimast:load-balancers',
   masterUserPrefix: 'trimast:master:',
-  /** Of the kubeconfig that masters write. */
+  /** The user in the kubeconfig that masters write. */
   administratorUser: 'kubernetes-admin',
   authenticatedGroup: 'system:authenticated',
   unauthenticatedGroup: 'system:unauthenticated',

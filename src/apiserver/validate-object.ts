@@ -1,4 +1,4 @@
-/** The last step before a write: metadata by the common rules, the rest by the kind's. */
+/** Validates an object before a write: its metadata by the common rules, and the rest by the kind's strategy. */
 import type { FieldError, ResourceDefinition, StrategyContext } from '../api/definition.ts';
 import { invalid } from '../api/meta/field-error.ts';
 import { validateObjectMeta, validateObjectMetaUpdate } from '../api/meta/object-meta.ts';
@@ -46,8 +46,8 @@ function changeErrors(
 }
 
 /**
- * Without those that the stored object has, too: an earlier version has taken it, and it must stay possible to label, scale and delete it. Custom resources
- * have rules of their own for that.
+ * Omits errors that the stored object also has. An earlier version accepted that object, and users must still be able
+ * to label, scale and delete it. Custom resources have their own ratcheting.
  */
 function newErrors(
   { strategy, custom }: ResourceDefinition,

@@ -7,7 +7,7 @@ const key = (name: string) => ({ namespace: 'default', name });
 
 it('creates, updates and deletions that come at once are spread over turns of the event loop', async () => {
   const { client, store } = await createTestApi();
-  // Each write takes a millisecond, however fast this machine is.
+  // Simulates one millisecond per write, independent of the host's speed.
   const transact = vi.spyOn(store, 'transact');
   vi.spyOn(performance, 'now').mockImplementation(() => transact.mock.calls.length);
   vi.spyOn(process, 'threadCpuUsage').mockImplementation(() => ({ user: performance.now() * 1_000, system: 0 }));

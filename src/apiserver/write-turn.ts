@@ -3,7 +3,10 @@ import type { ResourceDefinition } from '../api/definition.ts';
 import { turnQueue } from '../lib/async/turn-queue.ts';
 import { identities, type RequestContext } from './types.ts';
 
-/** Undefined: now. Each user is a flow. Nodes share one per resource, or a thousand of them would crowd out everybody else. */
+/**
+ * Returns undefined if the write may proceed now. Each user is a flow. All nodes share one flow per resource, so that a
+ * thousand nodes cannot crowd out other users.
+ */
 export function writeTurn(
   { user }: RequestContext,
   { resource }: ResourceDefinition,
@@ -16,7 +19,7 @@ export function writeTurn(
 /** The writes of a bulk request are cheap, so several share a place in the queue. */
 const bulkPart = 64;
 
-/** Each settles by itself, and none waits for an earlier one to commit. */
+/** Each write succeeds or fails independently, and none waits for an earlier one to commit. */
 export async function writeInTurns<T, R>(
   context: RequestContext,
   definition: ResourceDefinition,

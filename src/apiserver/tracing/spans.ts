@@ -1,7 +1,7 @@
-/** Spans of requests as OpenTelemetry's OTLP/HTTP JSON has them, and W3C trace contexts. Pure. */
+/** Encodes request spans as OTLP/HTTP JSON, and parses W3C trace contexts. Pure. */
 
 export interface TraceContext {
-  /** 32 and 16 hexadecimal digits. */
+  /** The trace ID has 32 hexadecimal digits, and the span ID 16. */
   readonly traceId: string;
   readonly spanId: string;
   readonly sampled: boolean;
@@ -22,7 +22,7 @@ const pattern = /^([\da-f]{2})-([\da-f]{32})-([\da-f]{16})-([\da-f]{2})(?:-.*)?$
 const serverKind = 2;
 const errorStatus = 2;
 
-/** Of the header `traceparent`; undefined for what is none (W3C Trace Context, 3.2). */
+/** Parses the `traceparent` header (W3C Trace Context, 3.2). Returns undefined if it is missing or invalid. */
 export function parseTraceParent(header: string | undefined): TraceContext | undefined {
   const match = pattern.exec(header ?? '');
   if (!match) return undefined;

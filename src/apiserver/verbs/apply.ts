@@ -1,4 +1,4 @@
-/** PATCH with `application/apply-patch+yaml`: server-side apply. Creates what is not there. */
+/** PATCH with `application/apply-patch+yaml`: server-side apply. It creates the object if it does not exist. */
 import { type DecodedKind, decodeValue, type ParsedBody, parseBody } from '../../api/codec/body.ts';
 import { unmarshalErrors } from '../../api/codec/yaml.ts';
 import type { ResourceDefinition } from '../../api/definition.ts';
@@ -30,10 +30,14 @@ import type { RequestContext } from '../types.ts';
 import { createObject } from './create.ts';
 import { replaceObject } from './update.ts';
 
-/** Times that the object may come and go under one apply. */
+/** The maximum number of attempts if the object is created and deleted concurrently. */
 const maxRaces = 4;
 
-/** The caller is authorized to patch. @throws ApiError BadRequest, Conflict, Invalid, NotFound (a subresource's object) */
+/**
+ * The caller must already be authorized to patch.
+ *
+ * @throws ApiError BadRequest, Conflict, Invalid, NotFound (a subresource's object)
+ */
 export async function applyObject(
   core: ApiCore,
   context: RequestContext,
@@ -73,7 +77,10 @@ export async function applyObject(
   }
 }
 
-/** From what is stored to what is to be stored, with its managed fields. The function throws ApiError Conflict. */
+/**
+ * Returns a function that maps the stored object to the applied one, including its managed fields. That function throws
+ * ApiError Conflict.
+ */
 export function applierOf(
   core: ApiCore,
   definition: ResourceDefinition,
@@ -102,15 +109,19 @@ export function checkApplyOptions(options: WriteRequestOptions): void {
   checkFieldManager('PatchOptions', options.fieldManager);
 }
 
-/** The merged object as an object of its kind; it was checked before, so nothing in it is unknown. */
+/** Decodes the merged object. The configuration was validated earlier, so it has no unknown fields. */
 function decodeMerged(core: ApiCore, definition: ResourceDefinition, value: KubernetesObject): KubernetesObject {
   return decodeValue(core.schemas, definition, { value, duplicates: [] }, { fieldValidation: 'Ignore' });
 }
 
 export interface Configuration {
-  /** As it was sent, in the version of the path. */
+  /** The configuration as sent, in the request's API version. */
   readonly configuration: KubernetesObject;
-  /** Comes after conflicts. @throws ApiError BadRequest when a field is there twice, and that is not to be ignored */
+  /**
+   * Reports duplicate fields. It runs after the conflict check.
+   *
+   * @throws ApiError BadRequest with strict field validation
+   */
   checkStrictly(): void;
 }
 

@@ -21,7 +21,7 @@ const values = (results: readonly PromiseSettledResult<Pod>[]) =>
 const failures = (results: readonly PromiseSettledResult<Pod>[]) =>
   results.flatMap((result) => (result.status === 'rejected' ? [result.reason.message] : []));
 
-/** But for what is of each pod alone, the name of its token volume among it. */
+/** Strips the fields that are unique to each pod, including the name of its token volume. */
 function common({ metadata, ...pod }: Pod): unknown {
   const { name: _, uid: __, resourceVersion: ___, ...rest } = metadata!;
   return JSON.parse(JSON.stringify({ ...pod, metadata: rest }).replaceAll(/kube-api-access-\w+/g, 'kube-api-access'));

@@ -1,6 +1,7 @@
 /**
- * Many new objects that differ in nothing but names that are made up for them, such as the pods of a ReplicaSet. One of them goes the way of
- * every create. If admission would treat the others alike, what is the same for all is decided and encoded once; else each goes that way.
+ * Creates many objects that differ only in their generated names, such as the pods of a ReplicaSet. A prototype takes
+ * the normal create path. If admission would treat all copies alike, they reuse its result and encoding. Otherwise each
+ * takes the normal path.
  */
 import type { ResourceDefinition } from '../../api/definition.ts';
 import { isReason } from '../../api/status.ts';
@@ -21,7 +22,7 @@ import { writeInTurns } from '../write-turn.ts';
 import { createObject, insert, nameIt, prepareNew, usableNamespace } from './create.ts';
 import { insertPrepared } from './insert-prepared.ts';
 
-/** Each settles by itself. */
+/** Each copy succeeds or fails independently. */
 export async function createCopies(
   core: ApiCore,
   context: RequestContext,
@@ -59,7 +60,7 @@ export async function createCopies(
     }
     first = { request, stencil, inside: await usableNamespace(core, context, definition, target.namespace, '') };
   } catch (error) {
-    // What is wrong with one is wrong with all.
+    // An error in the prototype applies to every copy.
     return Array.from({ length: count }, () => ({ status: 'rejected', reason: error }) as const);
   }
   const copy = async () => (await insertCopy(core, context, first)) ?? createOne();
@@ -78,11 +79,11 @@ interface Copyable {
 
 interface Stencil {
   readonly object: KubernetesObject;
-  /** What is stored, without the name and the uid that belong between the parts. */
+  /** The stored bytes, split where the name and the uid are inserted. */
   readonly parts: readonly [Uint8Array, Uint8Array, Uint8Array];
 }
 
-/** Undefined if name or uid stand elsewhere, too. */
+/** Returns undefined if the name or uid also appears elsewhere in the object. */
 function stencilOf(prototype: KubernetesObject): Stencil | undefined {
   const text = Buffer.from(encodeForStorage(prototype)).toString();
   const { name = '', uid = '' } = prototype.metadata ?? {};
@@ -98,7 +99,7 @@ function stencilOf(prototype: KubernetesObject): Stencil | undefined {
   };
 }
 
-/** Undefined when something was in the way: its name is taken, or the namespace is another by now. */
+/** Returns undefined if the name is taken, or the namespace was deleted or recreated. */
 function insertCopy(
   core: ApiCore,
   context: RequestContext,

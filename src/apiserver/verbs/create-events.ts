@@ -1,6 +1,7 @@
 /**
- * Many new Events that one component writes for one reason, such as a `Scheduled` for each pod. The first goes the way of every create. If
- * admission treats the others alike, they take over what was filled in for it and who owns its fields, and are only validated.
+ * Creates many Events from one component with one reason, such as a `Scheduled` for each pod. The first takes the
+ * normal create path. If admission would treat the others alike, they reuse its defaults and managed fields, and are
+ * only validated.
  */
 import { canonicalJson, KnownJson } from '../../api/canonical-json.ts';
 import type { Event } from '../../api/generated/types/core-v1.ts';
@@ -19,7 +20,7 @@ import { writeInTurns } from '../write-turn.ts';
 import { createObject, insert, prepareNew, usableNamespace } from './create.ts';
 import { insertPrepared } from './insert-prepared.ts';
 
-/** Each settles by itself. */
+/** Each Event succeeds or fails independently. */
 export async function createEvents(
   core: ApiCore,
   context: RequestContext,
@@ -43,7 +44,7 @@ export async function createEvents(
     const request = await prepareNew(core, context, definition, target, prototype, options);
     return { prototype, request, inside: await usableNamespace(core, context, definition, namespace, '') };
   };
-  // Each is then told what is wrong with itself.
+  // If the prototype fails, each Event is created separately and gets its own error.
   const prepared = await prepare().catch(() => undefined);
   if (!prepared) return Promise.allSettled(occurrences.map(createOne));
   const { prototype, request, inside } = prepared;
@@ -65,7 +66,7 @@ export async function createEvents(
   return writeInTurns(context, definition, occurrences, create);
 }
 
-/** What is empty is neither stored nor owned. */
+/** Empty fields are neither stored nor owned, so such an Event cannot reuse the prototype. */
 const hasAllFields = ({ name, message, count, firstTimestamp, lastTimestamp, involvedObject }: Occurrence) =>
   Boolean(name && message && count && firstTimestamp && lastTimestamp) &&
   Object.values(involvedObject).every((value) => value !== '');

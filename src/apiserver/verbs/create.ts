@@ -30,14 +30,14 @@ import type { RequestContext } from '../types.ts';
 import { validateNew } from '../validate-object.ts';
 import { writeTurn } from '../write-turn.ts';
 
-/** Names tried for one generateName, as upstream. */
+/** The number of names tried for one generateName, as in Kubernetes. */
 const maxGeneratedNames = 8;
 
-/** Times that a namespace may change its identity, or its quotas may be charged by other masters, under a create before we give up. */
+/** The maximum number of attempts if the namespace is recreated, or quotas or allocations change, during a create. */
 const maxRaces = 32;
 
 export interface CreateOptions extends WriteRequestOptions {
-  /** Of an apply, which knows them; else the writer owns what it wrote. */
+  /** Set by an apply, which has already computed them. Otherwise the writer owns what it wrote. */
   readonly managedFields?: readonly ManagedFieldsEntry[] | undefined;
 }
 
@@ -60,7 +60,8 @@ export async function createObject(
   const turn = writeTurn(context, definition);
   if (turn) await turn;
   for (let attempt = 1; ; attempt++) {
-    // What was decoded is ours, but for free-form parts of an object of this process. Each try of another name begins anew.
+    // The decoded object is private, except for the free-form parts of an in-process caller's object. Each attempt
+    // decodes again, but only the first emits warnings.
     const told = attempt === 1 ? context : {};
     const decoded = toStored(definition, decodeObject(core, definition, body, told));
     const object = 'object' in body && definition.custom ? copyJson(decoded) : decoded;
@@ -73,7 +74,10 @@ export async function createObject(
   }
 }
 
-/** True when the name was made up, so that another may be tried. */
+/**
+ * Generates a name if the object has only a `generateName`. Returns true if it did, so the caller may retry with
+ * another.
+ */
 export function nameIt(core: ApiCore, object: KubernetesObject): boolean {
   const meta = metaOf(object);
   if (meta.name || !meta.generateName) return false;
@@ -92,7 +96,7 @@ async function createNamed(
   return insert(core, context, await prepareNew(core, context, definition, target, object, options), object);
 }
 
-/** All but writing it: the object becomes what is stored, in place. */
+/** Runs every step of a create except the write. The object is modified in place into its stored form. */
 export async function prepareNew(
   core: ApiCore,
   context: RequestContext,
@@ -108,7 +112,7 @@ export async function prepareNew(
   stampNew(core, definition, target, object);
   const name = object.metadata?.name ?? '';
   strategy.setDefaults?.(object);
-  // What the writer means, before admission adds to it.
+  // Computed before admission, so that the writer does not own the fields that admission adds.
   const managedFields =
     options.managedFields ??
     managedFieldsOfNew(versionsOf(core, definition), object, writerOf(core, definition, undefined, options));
@@ -128,7 +132,7 @@ export async function prepareNew(
   validateNew(definition, object);
   if (context.warn) for (const warning of strategy.warnings?.(object, undefined) ?? []) context.warn(warning);
   await core.admission.validate(request);
-  // Only storing it fails: a dry run of what "get" printed is fine, and what else is wrong is told first.
+  // Checked last and only for real writes, so a dry run of "get" output succeeds and other errors are reported first.
   if (carriesVersion && !dryRun)
     throw new ApiError('BadRequest', 'resourceVersion should not be set on objects to be created');
   return request;
@@ -143,7 +147,7 @@ export async function insert(
   const key = objectKey(definition, namespace, name);
   const current = () =>
     withStoreErrors(() => core.store.linearizable({ signal: context.signal, timeoutMs: linearizableTimeoutMs }));
-  // In the version that is stored, which may not be the one that the writer sees.
+  // A custom resource is converted to its storage version, which may differ from the request's.
   const converted = definition.custom && (await storedBytes(definition, object));
   if (dryRun) {
     await current();
@@ -156,7 +160,7 @@ export async function insert(
     for (let attempt = 1; ; attempt++) {
       const compare: Compare[] = [{ key, target: 'version', operator: '=', operand: 0 }];
       if (namespace !== undefined) {
-        // Nothing is ever created in a namespace that is gone: decided where the write stands in the log.
+        // The transaction checks that the namespace still exists, so nothing is created in a deleted one.
         const inside = await usableNamespace(core, context, definition, namespace, name);
         compare.push({ key: inside.key, target: 'createRevision', operator: '=', operand: inside.createRevision });
       }
@@ -165,7 +169,7 @@ export async function insert(
       try {
         allocated = allocate(core, definition, object);
       } catch (error) {
-        // Counts only if what this replica knows is current.
+        // This replica may lag, so catch up and retry once before reporting the error.
         if (attempt > 1) throw error;
         await current();
         continue;
@@ -178,7 +182,8 @@ export async function insert(
         success.push(...writes);
       }
       const result = await withStoreErrors(() =>
-        // Not taken back when its client is gone: so it shares an entry of the log with what others write in this turn.
+        // The write is not cancelled when its client disconnects. That lets it share a log entry with the other writes
+        // of this event loop turn.
         timedTransact(
           core.store,
           'create',
@@ -205,7 +210,11 @@ interface Allocated {
   readonly part: TransactionPart | undefined;
 }
 
-/** What the object is given beside what its writer says, and the object with it. @throws ApiError when there is nothing to give */
+/**
+ * Allocates the object's addresses and ports, and returns the completed object.
+ *
+ * @throws ApiError if the allocation fails
+ */
 function allocate(core: ApiCore, definition: ResourceDefinition, object: KubernetesObject): Allocated {
   const allocator = core.allocators.get(`${definition.resource}.${definition.group}`);
   const complete = allocator ? copyJson(object) : object;
@@ -214,7 +223,7 @@ function allocate(core: ApiCore, definition: ResourceDefinition, object: Kuberne
   return { value, part, complete };
 }
 
-/** Other masters were faster every time. */
+/** The error for a create that lost every race for quota or allocations. */
 function race(definition: ResourceDefinition, name: string): ApiError {
   return conflict(definition, name, 'quotas or addresses that it needs are being taken by others; please try again');
 }

@@ -7,7 +7,7 @@ import type { RequestContext } from '../types.ts';
 import { type DeleteOptions, deleteAuthorized } from './delete.ts';
 import { type ListedObjects, type ListRequest, listAuthorized } from './list.ts';
 
-/** Deletions in flight: their writes share rounds of consensus. */
+/** The limit on concurrent deletions. Their writes share consensus rounds. */
 const maxParallelDeletions = 64;
 
 /** Returns what was listed, as upstream does. */
@@ -29,7 +29,7 @@ export async function deleteCollection(
       try {
         await deleteAuthorized(core, context, definition, namespace, name, { ...options, preconditions });
       } catch (error) {
-        // Gone, or another object by now: either way what was listed is no more.
+        // The listed object was already deleted or replaced.
         if (!isReason(error, 'NotFound') && !(isReason(error, 'Conflict') && !options.preconditions)) throw error;
       }
     }

@@ -57,7 +57,7 @@ function isReadable(item: KeyValue): boolean {
     decodeFresh(recordOf(item));
     return true;
   } catch (error) {
-    // A fault of this master's own disk says nothing about the object.
+    // Other errors, such as a fault of this master's disk, do not prove that the object is unreadable.
     if (error instanceof SyntaxError || error instanceof UndecryptableError) return false;
     throw error;
   }

@@ -1,4 +1,4 @@
-/** DELETE of one object: at once, or by degrees (grace period, finalizers). */
+/** DELETE of one object: immediately, or gracefully with a grace period and finalizers. */
 import type { ResourceDefinition } from '../../api/definition.ts';
 import type { KubernetesObject } from '../../api/types.ts';
 import { admissionRequest } from '../admission/request.ts';
@@ -11,11 +11,11 @@ import type { RequestContext } from '../types.ts';
 
 export interface DeleteOptions extends DeleteRequest {
   readonly dryRun?: boolean | undefined;
-  /** It is a part of something that passed admission itself (an eviction). */
+  /** Skips admission, because the enclosing operation has already passed it. */
   readonly admitted?: boolean | undefined;
 }
 
-/** `deleted` false: the object is still there, marked, for its node or a controller to finish. */
+/** If `deleted` is false, the object is only marked, and its node or a controller completes the deletion. */
 export async function deleteObject(
   core: ApiCore,
   context: RequestContext,
@@ -28,8 +28,8 @@ export async function deleteObject(
 }
 
 /**
- * For verbs that imply deletion and have been authorized as themselves (deletecollection, eviction). `amend` replaces
- * members of an object that stays for a while.
+ * For operations that imply deletion and were authorized separately, such as deletecollection. `amend` replaces fields
+ * of an object that is only marked for deletion.
  */
 export function deleteAuthorized(
   core: ApiCore,
@@ -65,7 +65,7 @@ export function deleteAuthorized(
         await core.admission.mutate(request);
         await core.admission.validate(request);
       }
-      // Only the metadata changes, and for few kinds more.
+      // For most kinds only the metadata changes, so a shallow copy is enough.
       const isPlain = !definition.custom && !definition.strategy.prepareForDeletion;
       const object = isPlain ? { ...old, metadata: { ...old.metadata } } : decodeFresh(current);
       const step = planDeletion(definition, object, options, core.clock.nowMs());

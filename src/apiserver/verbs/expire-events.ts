@@ -1,6 +1,6 @@
 /**
- * Removes Events that are over. As with Kubernetes, where they expire in etcd, admission is not asked and finalizers
- * do not count, so no Event has to be read.
+ * Removes expired Events. As in Kubernetes, where they expire in etcd, admission and finalizers do not apply, so no
+ * Event has to be read.
  */
 import { resources } from '../../api/types.ts';
 import type { ObjectVersion } from '../../client/types.ts';
@@ -12,7 +12,11 @@ import { authorize, resolve } from '../target.ts';
 import type { RequestContext } from '../types.ts';
 import { writeInTurns } from '../write-turn.ts';
 
-/** An Event that has changed since that version stays. @throws ApiError the first failure, after all have settled */
+/**
+ * Keeps an Event that has changed since the given version.
+ *
+ * @throws ApiError the first failure, after all deletions have settled
+ */
 export async function expireEvents(
   core: ApiCore,
   context: RequestContext,

@@ -1,4 +1,4 @@
-/** GET of one object, and of those subresources that show the object itself (status). */
+/** GET of one object, or of a subresource that returns the whole object (status). */
 import type { ApiCore } from '../core.ts';
 import { readable } from '../custom-resources/stored-form.ts';
 import { notFound } from '../errors.ts';
@@ -24,7 +24,7 @@ export async function getObject(
   return readObject(core, context, target, options);
 }
 
-/** Without authorization: for those who have authorized something else about the object. */
+/** Reads without authorization, for callers that have authorized another operation on the object. */
 export async function readObject(
   core: ApiCore,
   context: RequestContext,

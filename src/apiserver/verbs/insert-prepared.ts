@@ -1,4 +1,4 @@
-/** The write of one object of a bulk, for which nothing is charged and nothing given out. */
+/** Writes one object of a bulk create that needs no quota charge and no allocation. */
 
 import type { ResourceDefinition } from '../../api/definition.ts';
 import type { KubernetesObject } from '../../api/types.ts';
@@ -14,14 +14,14 @@ export interface Prepared {
   readonly definition: ResourceDefinition;
   readonly namespace: string | undefined;
   readonly name: string;
-  /** Its namespace, as it was when the object was admitted. */
+  /** The namespace as it was when the object was admitted. */
   readonly inside: KeyValue;
   readonly value: Uint8Array;
-  /** What reading the value would give, if somebody is likely to. */
+  /** The decoded value, to cache if a read is likely. */
   readonly object?: KubernetesObject | undefined;
 }
 
-/** Undefined when something was in the way: its name is taken, or the namespace is another by now. */
+/** Returns undefined if the name is taken, or the namespace was deleted or recreated. */
 export async function insertPrepared(
   core: ApiCore,
   context: RequestContext,

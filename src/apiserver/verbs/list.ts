@@ -1,4 +1,4 @@
-/** GET of a collection: whole or in pages, at the version that was asked for. */
+/** GET of a collection, whole or in pages, at the requested resource version. */
 import type { ResourceDefinition } from '../../api/definition.ts';
 import { ApiError } from '../../api/status.ts';
 import { StoreError } from '../../store/types.ts';
@@ -19,7 +19,7 @@ export interface ListRequest extends SelectorOptions {
   readonly resourceVersionMatch?: string | undefined;
   readonly limit?: number | undefined;
   readonly continue?: string | undefined;
-  /** Nobody asks how many objects follow a page. */
+  /** Skips counting the objects that remain after a page. */
   readonly uncounted?: boolean | undefined;
 }
 
@@ -81,7 +81,7 @@ export async function listAuthorized(
   }
 }
 
-/** A page may be asked of another replica than the one before it. */
+/** The next page may be requested from another replica, which must first reach the token's revision. */
 function tokenFreshness(token: ContinueToken): Freshness {
   return token.revision === -1 ? { kind: 'linearizable' } : { kind: 'not-older-than', revision: token.revision };
 }
@@ -91,7 +91,7 @@ function readRevision(core: ApiCore, freshness: Freshness, token: ContinueToken 
   return freshness.kind === 'exact' ? freshness.revision : core.store.revision;
 }
 
-/** As the filter wants to look at them. */
+/** Converts the records to the served version if the filter needs it. */
 async function view(
   definition: ResourceDefinition,
   { shown }: ObjectFilter,
@@ -113,7 +113,7 @@ async function page(
   const { key: prefix, end } = collectionRange(definition, namespace);
   // The next key after `after` in byte order is `after` with a zero byte.
   const start = after === undefined ? prefix : `${prefix}${after}\0`;
-  // A selector decides how many keys fill a page, so only without one does the store know where to stop.
+  // With a selector, the number of keys that fill a page is unknown, so the store cannot apply the limit.
   const result = core.store.range({ key: start, end, revision, limit: matches ? 0 : limit, uncounted });
   const items: ObjectRecord[] = [];
   const records = await view(definition, filter, result.items.map(recordOf));

@@ -27,7 +27,11 @@ export async function patchObject(
   return replaceObject(core, context, target, definition, options, derive, { patched: true });
 }
 
-/** Of a patch that is no apply. @throws ApiError Invalid */
+/**
+ * Validates the options of a non-apply patch.
+ *
+ * @throws ApiError Invalid
+ */
 export function checkPatchOptions(options: WriteRequestOptions): void {
   if (options.force !== undefined) {
     const error = fieldForbidden('force', 'may not be specified for non-apply patch');

@@ -39,7 +39,7 @@ export async function updateObject(
   let isFirst = true;
   const wanted = (current: ObjectRecord): KubernetesObject => {
     if (definition.needsResourceVersion && unversioned) throw versionMissing(definition, target.name);
-    // What was decoded is ours, but for free-form parts of an object of this process.
+    // The decoded object is private, except for the free-form parts of an in-process caller's object.
     const object = 'object' in body && definition.custom ? copyJson(decoded) : isFirst ? decoded : decode({});
     isFirst = false;
     if (!isPartial(definition, target, body)) return object;
@@ -49,7 +49,7 @@ export async function updateObject(
   try {
     return await replaceObject(core, context, target, definition, options, wanted);
   } catch (error) {
-    // Only what names no version is meant to be new.
+    // An update creates the object only if it has no resourceVersion.
     if (!creates || !unversioned || !isReason(error, 'NotFound')) throw error;
     const { name, ...collection } = target;
     const again = decode({});
@@ -58,7 +58,7 @@ export async function updateObject(
   }
 }
 
-/** Of an object of this process only the status counts here, so the rest is not decoded. */
+/** Whether this is a status update from an in-process caller, for which only metadata and status are decoded. */
 function isPartial({ strategy }: ResourceDefinition, { subresource }: NamedTarget, body: Body): boolean {
   return subresource === 'status' && 'object' in body && strategy.leavesOld === true;
 }
@@ -76,28 +76,28 @@ function versionMissing(definition: ResourceDefinition, name: string): ApiError 
   return invalid(kind, name, [error]);
 }
 
-/** How a write keeps the managed fields. */
+/** Controls how a write updates the managed fields. */
 export interface Management {
-  /** Where the write came in, if that is not what it changes (`scale`). */
+  /** The subresource that received the write, if it changes the parent object (`scale`). */
   readonly through?: string | undefined;
-  /** An apply: what `derive` gives has its managed fields already. */
+  /** True for an apply, whose `derive` has already set the managed fields. */
   readonly applied?: boolean | undefined;
-  /** Any other kind of patch. */
+  /** True for any other kind of patch. */
   readonly patched?: boolean | undefined;
-  /** What the client sees of the object, if that is something else: admission sees it too. */
+  /** The client's view of the object, such as a Scale. Admission sees this view too. */
   readonly view?: ObjectView | undefined;
 }
 
 export interface ObjectView {
   readonly kind: GroupVersionKind;
   of(object: KubernetesObject): KubernetesObject;
-  /** Puts what admission made of the view into the object, in place. */
+  /** Writes the admitted view back into the object, in place. */
   put(view: KubernetesObject, object: KubernetesObject): void;
 }
 
 /**
- * The common end of update and patch. `derive` makes the wanted object, in its stored form, from what is stored (with its resourceVersion), as a private copy;
- * it is called again when somebody else wrote in between.
+ * The shared path of update and patch. `derive` maps the current record to a private copy of the desired object in its
+ * stored form. It is called again after a conflict.
  */
 export async function replaceObject(
   core: ApiCore,
@@ -116,7 +116,7 @@ export async function replaceObject(
     const object = derive(current);
     const requested = object.metadata?.managedFields;
     stampUpdate(definition, target, object, stored);
-    // Not into a spec that is the old one itself: others read it, too.
+    // Skips defaulting if the spec is the stored object's own, because that one is shared.
     const hasOwnSpec = object.spec === undefined || object.spec !== stored.spec;
     if (hasOwnSpec) definition.strategy.setDefaults?.(object);
     const old = hasOwnSpec ? withDefaults(definition, stored) : stored;
@@ -126,7 +126,8 @@ export async function replaceObject(
       const given = management.through === undefined && subresource === undefined ? requested : undefined;
       return managedFieldsAfterUpdate(core, definition, { old, object, requested: given, writer }) as typeof requested;
     };
-    // Of the object itself: what its writer means, before admission adds to it. Of a subresource: what it let through.
+    // For the main resource, ownership is computed before admission adds fields. For a subresource it is computed
+    // later, from the fields that the subresource accepts.
     const early = management.applied ? requested : subresource === undefined ? track() : undefined;
     const { view } = management;
     const request = admissionRequest(context, {
@@ -161,8 +162,9 @@ export async function replaceObject(
 }
 
 /**
- * A copy with the defaults that this version gives. What an earlier version stored without one is not changed by who writes next: a Job with such a template could
- * not even be labelled, for the template may not change. Custom resources are read with their defaults.
+ * Returns a copy with this version's defaults, so that a default missing from an older stored object does not count as
+ * the writer's change. Otherwise a Job with such an immutable template could not even be labelled. Custom resources are
+ * already defaulted on read.
  */
 function withDefaults({ strategy, custom }: ResourceDefinition, stored: KubernetesObject): KubernetesObject {
   if (!strategy.setDefaults || custom) return stored;
@@ -189,7 +191,7 @@ function prepareOf(definition: ResourceDefinition, subresource: string | undefin
   }
 }
 
-/** For kinds without a strategy of their own: everything but status (and the metadata that the server keeps) stays. */
+/** The default status strategy: keeps everything from the old object except the status. */
 function prepareStatusOnly(object: KubernetesObject, old: KubernetesObject): void {
   const { status } = object;
   for (const field of Object.keys(object)) delete object[field];

@@ -114,7 +114,7 @@ test('the local client sees the same events, from where its list ended', async (
   expect(seen).toEqual(['ADDED b', 'DELETED a']);
 });
 
-/** The batches that wait, until there are none. */
+/** Takes all queued batches. */
 function waiting({ live }: WatchStream): (readonly WatchRecord[])[] {
   const batches: (readonly WatchRecord[])[] = [];
   for (let batch = live?.take(); batch; batch = live?.take()) batches.push(batch);

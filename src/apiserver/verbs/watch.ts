@@ -1,7 +1,7 @@
 /**
- * Watch of a collection. Kubernetes API concepts, "Efficient detection of changes" and "Streaming lists".
+ * Watch of a collection. See Kubernetes API concepts, "Efficient detection of changes" and "Streaming lists".
  *
- * The consumer pulls batches; what it has not pulled yet waits in a bounded queue, and a consumer that lets it fill up is cut off.
+ * The consumer pulls batches from a bounded queue. If the queue overflows, the watch ends.
  */
 import { setMaxListeners } from 'node:events';
 import { getHeapStatistics } from 'node:v8';
@@ -29,14 +29,14 @@ export interface WatchRequest extends SelectorOptions {
   readonly bookmarkIntervalMs?: number | undefined;
   /** Receives a function that queues a bookmark at once. Only for consumers in this process. */
   readonly offerBookmarks?: ((sendBookmark: () => void) => void) | undefined;
-  /** The consumer is an informer in this process, which is never blocked, only behind. */
+  /** The consumer is an in-process informer, which may fall behind but never stalls. */
   readonly isInformer?: boolean | undefined;
   /**
    * Ends the watch after the initial events and those that are queued. It sends no ERROR, because client-go lists again
    * after one, while it resumes a watch that has ended from its last event.
    */
   readonly until?: AbortSignal | undefined;
-  /** Absent or 0: {@link defaultWatchSeconds}, or up to twice that. */
+  /** If absent or 0, a random time between {@link defaultWatchSeconds} and twice that. */
   readonly timeoutSeconds?: number | undefined;
 }
 
@@ -44,45 +44,51 @@ export type WatchRecord =
   | {
       readonly type: 'ADDED' | 'MODIFIED' | 'DELETED';
       readonly record: ObjectRecord;
-      /** Only until the filter has looked at it. */
+      /** Present only until the filter has evaluated it. */
       readonly previous?: ObjectRecord | undefined;
     }
   | { readonly type: 'BOOKMARK'; readonly revision: number; readonly initialEventsEnd: boolean }
   | { readonly type: 'ERROR'; readonly error: ApiError };
 
-/** Batches in order; ends after an ERROR, at the timeout, when the context's signal aborts, or when the consumer was too slow. */
+/**
+ * Yields batches in order. It ends after an ERROR, at the timeout, when the context's signal aborts, or when the
+ * consumer is too slow.
+ */
 export interface WatchStream extends AsyncIterable<readonly WatchRecord[]> {
   readonly definition: ResourceDefinition;
-  /** For a consumer that takes the rest from `live`. What was there at the start, and the bookmark behind it. */
+  /** Yields the initial events and the bookmark after them, for a consumer that reads the rest from `live`. */
   initial(): AsyncIterable<readonly WatchRecord[]>;
-  /** What comes after the initial events, without a promise for each batch; absent where events have to be converted first. */
+  /** The events after the initial ones, without a promise per batch. Absent if events must be converted first. */
   readonly live?: LiveEvents | undefined;
-  /** Frees everything; for a consumer that does not iterate to the end. */
+  /** Releases the watch. Needed if the consumer does not iterate to the end. */
   close(): void;
 }
 
 export interface LiveEvents {
-  /** Nothing comes any more but what waits already. */
+  /** True if no more events will be queued. */
   readonly finished: boolean;
-  /** Events that wait to be taken. */
+  /** The number of queued events. */
   readonly waiting: number;
-  /** The oldest batch that waits. One that all watchers of a range share is the same array for each of them. */
+  /** Removes and returns the oldest batch. Watchers of the same range without selectors get the same array. */
   take(): readonly WatchRecord[] | undefined;
-  /** `wake` is called with every batch and at the end, in the turn that applies: it must only make a note of it. */
+  /**
+   * `wake` is called for every batch and at the end. It runs while the store applies an entry, so it must only schedule
+   * work.
+   */
   onReady(wake: () => void): void;
 }
 
-/** Events that may wait for a consumer. */
+/** The limit on queued events per consumer. */
 export const maxQueuedEvents = 10_000;
 /**
- * The same for an informer. A burst of writes can leave it a whole cluster behind. Cutting it off then would
- * make it list everything again, and fall behind once more meanwhile.
+ * The limit for an informer, which a burst of writes can leave far behind. Ending its watch would make it relist
+ * everything and fall behind again meanwhile.
  */
 const maxInformerEvents = Math.max(maxQueuedEvents, getHeapStatistics().heap_size_limit / 8_192);
 
 /** The longest that a timer can run: 24 days. */
 const maxTimerMs = 2 ** 31 - 1;
-/** A watch without timeoutSeconds ends by itself, so that watchers spread over replicas again. */
+/** A watch without timeoutSeconds still ends eventually, so that watchers rebalance across replicas. */
 export const defaultWatchSeconds = 1_800;
 
 export const defaultBookmarkMs = 60_000;
@@ -108,7 +114,7 @@ export async function watchObjects(
   const range = single ? { key: objectKey(definition, namespace, name) } : collectionRange(definition, namespace);
   const nameOnly =
     target.name === undefined ? undefined : (object: KubernetesObject) => object.metadata?.name === target.name;
-  // The key says all that the selector does: then events are not looked at, and shared by all who watch the object.
+  // If the key alone implements the selector, events need no filtering and are shared by all watchers of the object.
   const selectsMore = !filter.nameIsAll || (filter.name !== undefined && filter.name !== name);
   const matches = single && !selectsMore ? undefined : and(filter.matches, nameOnly);
 
@@ -116,7 +122,7 @@ export async function watchObjects(
   const revision = initial || freshness.kind !== 'not-older-than' ? core.store.revision : freshness.revision;
   let snapshot = initial ? core.store.range({ ...range, revision }).items : [];
   let cancelWatch: () => void;
-  /** Everything before it has been handed to the queue. */
+  /** All events before this revision have been queued. */
   let nextRevision = () => revision + 1;
   try {
     const watch = core.store.watch(
@@ -137,7 +143,7 @@ export async function watchObjects(
     nextRevision = watch.nextRevision;
   } catch (error) {
     if (error instanceof StoreError && error.code === 'compacted') {
-      // Told in the stream: clients look for it there.
+      // Reported as an ERROR event, because clients expect it in the stream.
       queue.push([{ type: 'ERROR', error: tooOld(revision, core.store.compactedRevision) }]);
       queue.finish();
       cancelWatch = () => undefined;
@@ -149,7 +155,7 @@ export async function watchObjects(
     cancelTimers();
     queue.finish();
   };
-  // One signal ends all the watches of a leader's loops: many listeners are no leak.
+  // All watches of a leader's controllers share one signal, so many listeners are not a leak.
   if (context.signal) setMaxListeners(0, context.signal);
   context.signal?.addEventListener('abort', close, { once: true });
   if (context.signal?.aborted) close();
@@ -213,7 +219,7 @@ function watchFreshness(request: WatchRequest): Freshness {
   return readFreshness(request.resourceVersion);
 }
 
-/** Unset and "0" have always begun with what is there; a watch from a version has not, unless it asks. */
+/** By default, only a watch with an unset or "0" resourceVersion starts with the existing objects. */
 function wantsInitialEvents(request: WatchRequest, freshness: Freshness): boolean {
   return request.sendInitialEvents ?? freshness.kind !== 'not-older-than';
 }
@@ -222,7 +228,8 @@ function startTimers(core: ApiCore, request: WatchRequest, queue: WatchQueue, ne
   const seconds = request.timeoutSeconds || defaultWatchSeconds * (1 + core.random());
   const { bookmarkIntervalMs = defaultBookmarkMs } = request;
   const bookmark = (): void => {
-    // Not the store's revision: a watch that begins in the past, or whose replica was given a snapshot, has yet to be told of what lies between.
+    // Not the store's revision: a watch that started in the past, or whose replica installed a snapshot, may not have
+    // received all events up to it.
     queue.push([{ type: 'BOOKMARK', revision: nextRevision() - 1, initialEventsEnd: false }]);
   };
   request.offerBookmarks?.(bookmark);
@@ -241,7 +248,7 @@ function startTimers(core: ApiCore, request: WatchRequest, queue: WatchQueue, ne
   };
 }
 
-/** What the events of one batch mean to all who see everything: made for the first of them, and the same for the others. */
+/** Caches the last unfiltered batch, so that it is translated once for all watchers without selectors. */
 const lastUntouched: { events: readonly StoreEvent[]; records: readonly WatchRecord[] } = { events: [], records: [] };
 
 function untouched(events: readonly StoreEvent[]): readonly WatchRecord[] {
@@ -252,7 +259,7 @@ function untouched(events: readonly StoreEvent[]): readonly WatchRecord[] {
   return lastUntouched.records;
 }
 
-/** What the events mean to one who sees only what matches. */
+/** Translates store events into watch events for a watcher that sees only matching objects. */
 function translate(
   events: readonly StoreEvent[],
   matches: ((object: KubernetesObject) => boolean) | undefined,
@@ -272,7 +279,7 @@ function translate(
   return records;
 }
 
-/** What a batch of all events means to one who sees only objects that look right in the version asked for. */
+/** Filters a batch by a selector on the served version of a custom resource. */
 async function select(
   definition: ResourceDefinition,
   batch: readonly WatchRecord[],
@@ -331,7 +338,7 @@ class WatchQueue implements LiveEvents {
   push(records: readonly WatchRecord[]): void {
     if (this.#finished || records.length === 0) return;
     if (this.#waiting + records.length > this.#limit) {
-      // What waits is useless without what is missing: the client resumes from the last event that it saw.
+      // Discards the queue. The client resumes from the last event that it received.
       this.overflowed = true;
       this.#batches = [];
       this.#waiting = 0;
@@ -343,7 +350,7 @@ class WatchQueue implements LiveEvents {
     this.#wake?.();
   }
 
-  /** What is queued is still delivered. */
+  /** Ends the watch because of a store error. Queued events are still delivered. */
   end(error: StoreError): void {
     if (error.code !== 'slow') {
       const told = fromStoreError(error);
@@ -368,7 +375,7 @@ class WatchQueue implements LiveEvents {
     return batch;
   }
 
-  /** All that waits, or what comes next; undefined at the end. */
+  /** Returns the queued events, or waits for the next ones. Returns undefined at the end. */
   async next(): Promise<readonly WatchRecord[] | undefined> {
     if (this.#waiting === 0 && !this.#finished) {
       await new Promise<void>((resolve) => {
@@ -377,7 +384,7 @@ class WatchQueue implements LiveEvents {
       this.#wake = undefined;
     }
     if (this.#waiting === 0) return undefined;
-    // So that a long backlog is freed as it is worked off.
+    // Returns a long backlog one batch at a time, so that its memory is freed progressively.
     if (this.#waiting > maxQueuedEvents) return this.take();
     const batches = this.#batches;
     this.#batches = [];

@@ -1,4 +1,7 @@
-/** authorization.k8s.io/v1 SubjectAccessReview, LocalSubjectAccessReview and SelfSubjectAccessReview: may somebody do something? */
+/**
+ * authorization.k8s.io/v1 SubjectAccessReview, LocalSubjectAccessReview and SelfSubjectAccessReview, which check
+ * whether a user may perform an action.
+ */
 import type { SubjectAccessReview } from '../../api/generated/types/authorization-v1.ts';
 import { fieldInvalid, invalid } from '../../api/meta/field-error.ts';
 import { parseFieldSelector } from '../../api/meta/field-selector.ts';
@@ -111,7 +114,9 @@ function attributesOf(review: Review, user: UserInfo): Attributes | undefined {
   };
 }
 
-/** As the string form; what it cannot say is left out, which asks for more. */
+/**
+ * Returns the selector in string form. Requirements that it cannot express are dropped, which checks broader access.
+ */
 function fieldSelectorOf({ spec }: Review): string | undefined {
   const { rawSelector, requirements } = spec?.resourceAttributes?.fieldSelector ?? {};
   if (rawSelector) return isReadable(() => parseFieldSelector(rawSelector)) ? rawSelector : undefined;

@@ -1,4 +1,7 @@
-/** v1 Binding as a resource of its own, `/api/v1/namespaces/NAMESPACE/bindings`: what `pods/NAME/binding` does, with the pod named by the body. */
+/**
+ * The v1 Binding resource at `/api/v1/namespaces/NAMESPACE/bindings`. It is equivalent to `pods/NAME/binding`, with the
+ * pod's name in the body.
+ */
 import { fieldRequired, invalid } from '../../api/meta/field-error.ts';
 import { type KubernetesObject, resources } from '../../api/types.ts';
 import { virtualKind } from './define-virtual.ts';

@@ -1,6 +1,6 @@
 /**
- * ComponentStatus is computed for each read. Scheduler and controllers are no processes of their own, so the only
- * component is the replicated store, which is healthy if this master can confirm a read with a quorum.
+ * ComponentStatus is computed for each read. The scheduler and controllers are not separate processes, so the only
+ * component is the replicated store. It is healthy if this master can confirm a read with a quorum.
  */
 import type { ResourceDefinition } from '../../api/definition.ts';
 import { ApiError } from '../../api/status.ts';

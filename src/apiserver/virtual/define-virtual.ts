@@ -1,4 +1,4 @@
-/** What discovery and decoding need to know of a resource that only answers. */
+/** Describes a virtual resource for discovery and decoding. */
 import type { ServedResource } from '../../api/discovery/groups.ts';
 
 export function virtualKind(group: string, kind: string, resource: string): ServedResource {

@@ -1,4 +1,4 @@
-/** Resources that are never stored: a POST asks, the answer comes back at once. */
+/** Virtual resources are never stored: a POST computes and returns the result. */
 import type { ServedResource } from '../../api/discovery/groups.ts';
 import type { GroupVersionResource } from '../../api/types.ts';
 import type { Body } from '../body.ts';
@@ -32,7 +32,11 @@ function find(resource: GroupVersionResource): VirtualResource | undefined {
   );
 }
 
-/** Undefined when the target is none of these. @throws ApiError MethodNotAllowed */
+/**
+ * Returns undefined if the target is not a virtual resource.
+ *
+ * @throws ApiError MethodNotAllowed
+ */
 export function createVirtual(
   api: ResourceApi,
   context: RequestContext,

@@ -1,4 +1,4 @@
-/** authentication.k8s.io/v1 TokenReview: whose token is this? */
+/** authentication.k8s.io/v1 TokenReview, which authenticates a token and returns its user. */
 import type { TokenReview } from '../../api/generated/types/authentication-v1.ts';
 import { ApiError } from '../../api/status.ts';
 import type { KubernetesObject } from '../../api/types.ts';
