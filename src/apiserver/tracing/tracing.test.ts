@@ -23,7 +23,7 @@ test.each([
   expect(parseTraceParent(header)).toEqual(expected);
 });
 
-test('a request of a sampled trace becomes a span of it; others do not', async () => {
+test('exports a span only for requests in a sampled trace', async () => {
   let tracer: Tracer | undefined;
   const late = { begin: (...args: Parameters<Tracer['begin']>) => tracer?.begin(...args) } as Tracer;
   const h = await startHttpHarness({ tracer: late });

@@ -75,8 +75,8 @@ function deployment(spec: object = {}, template: object = {}): KubernetesObject 
   };
 }
 
-describe('writers that do not apply', () => {
-  test('the creator owns what it wrote and what is the default, not what the server adds', async () => {
+describe('field ownership of writes other than apply', () => {
+  test('the creator owns the fields that it wrote and the defaults, but not those that the server adds', async () => {
     const object = await create(pods, pod('p'), { userAgent: 'kubectl/v1.35.0 (linux/amd64)' });
     expect(object.metadata?.managedFields).toEqual([
       {
@@ -110,7 +110,7 @@ describe('writers that do not apply', () => {
     ]);
   });
 
-  test('a Deployment as kubectl creates it', async () => {
+  test('records the fields of a Deployment that kubectl creates', async () => {
     const object = await create(deployments, deployment(), { fieldManager: 'kubectl-create' });
     expect(owners(object)).toEqual({
       'kubectl-create Update': {
@@ -146,7 +146,7 @@ describe('writers that do not apply', () => {
     });
   });
 
-  test('a headless Service and a DaemonSet: what follows from another field has no owner, a count that every writer says has', async () => {
+  test("a headless Service's derived fields have no owner, but a DaemonSet's always-serialized counts do", async () => {
     const service = { apiVersion: 'v1', kind: 'Service', metadata: { name: 's' }, spec: { clusterIP: 'None' } };
     const headless = await create(resources.services, service, { fieldManager: 'one' });
     expect(headless.spec).toMatchObject({ clusterIP: 'None', clusterIPs: ['None'] });
@@ -167,7 +167,7 @@ describe('writers that do not apply', () => {
     });
   });
 
-  test('an update takes the fields that it changes from their owner; its time is that of the last change', async () => {
+  test('an update takes ownership of the fields that it changes, and each entry has the time of its last change', async () => {
     await create(configMaps, map({ a: '1', b: '1' }), { fieldManager: 'one' });
     nowMs += 60_000;
     const object = await update(configMaps, map({ a: '2', b: '1', c: '1' }), 'two');
@@ -181,13 +181,13 @@ describe('writers that do not apply', () => {
     ]);
   });
 
-  test('an update that changes nothing writes nothing, whoever sends it and whenever', async () => {
+  test('an update that changes nothing writes nothing, even from another manager at a later time', async () => {
     const before = await create(configMaps, map({ a: '1' }), { fieldManager: 'one' });
     nowMs += 60_000;
     expect(await update(configMaps, map({ a: '1' }), 'two')).toEqual(before);
   });
 
-  test('the status endpoint has an entry of its own, and the main one does not count what it ignores', async () => {
+  test('a status write gets its own entry, and the main endpoint does not own the ignored status', async () => {
     const before = await create(deployments, deployment(), { fieldManager: 'one' });
     const status = { replicas: 3, observedGeneration: 1 };
     expect(await update(deployments, { ...before, status }, 'one')).toEqual(before);
@@ -197,7 +197,7 @@ describe('writers that do not apply', () => {
     });
   });
 
-  test('the scale endpoint takes the replicas', async () => {
+  test('a write to the scale endpoint takes ownership of the replicas', async () => {
     await create(deployments, deployment(), { fieldManager: 'one' });
     const scale = { type: 'merge', patch: { spec: { replicas: 5 } } } as const;
     await api.patchScale(context, target(deployments, 'd', 'scale'), scale, { fieldManager: 'two' });
@@ -209,7 +209,7 @@ describe('writers that do not apply', () => {
   test.each([
     ['an empty list', []],
     ['one empty entry', [{}]],
-  ])('%s resets the managers; then nobody keeps track until the first apply', async (_, managedFields) => {
+  ])('%s resets the managers, and fields stay untracked until the next apply', async (_, managedFields) => {
     const before = await create(configMaps, map({ a: '1' }), { fieldManager: 'one' });
     const reset = await update(configMaps, { ...before, metadata: { ...before.metadata, managedFields } }, 'one');
     expect(reset.metadata?.managedFields).toBeUndefined();
@@ -237,7 +237,7 @@ describe('writers that do not apply', () => {
     expect(owners(object)).toEqual({ 'kubectl Apply': { 'f:data': { '.': {}, 'f:a': {} } } });
   });
 
-  test('entries that are none are passed over', async () => {
+  test('ignores invalid managedFields entries', async () => {
     const before = await create(configMaps, map({ a: '1' }), { fieldManager: 'one' });
     const managedFields = [{ manager: 'x', operation: 'Steal', apiVersion: 'v1', fieldsType: 'FieldsV1' }];
     const object = await update(configMaps, { ...before, metadata: { ...before.metadata, managedFields } }, 'x');
@@ -265,7 +265,7 @@ describe('apply', () => {
     expect(object.metadata).not.toHaveProperty('managedFields');
   });
 
-  test('creates what is not there', async () => {
+  test('creates a missing object', async () => {
     const record = await api.patch(
       context,
       target(configMaps, 'm'),
@@ -285,13 +285,13 @@ describe('apply', () => {
     ]);
   });
 
-  test('twice is as once, at any time', async () => {
+  test('is idempotent, even at a later time', async () => {
     const first = await apply(deployments, deployment({ replicas: 2 }), 'one');
     nowMs += 60_000;
     expect(await apply(deployments, deployment({ replicas: 2 }), 'one')).toEqual(first);
   });
 
-  test('what is not applied any more goes, unless another owns it', async () => {
+  test('removes a field that is no longer applied, unless another manager owns it', async () => {
     await apply(configMaps, map({ a: '1', b: '1', c: '1' }), 'one');
     await apply(configMaps, map({ b: '1' }), 'two');
     const object = await apply(configMaps, map({ a: '1' }), 'one');
@@ -302,13 +302,13 @@ describe('apply', () => {
     });
   });
 
-  test('what an updater set stays', async () => {
+  test('keeps fields that an update set', async () => {
     await apply(configMaps, map({ a: '1' }), 'one');
     await update(configMaps, map({ a: '1', z: '1' }), 'two');
     expect((await apply(configMaps, map({}), 'one')).data).toEqual({ z: '1' });
   });
 
-  test('changing what another owns is a conflict; with the same value it is shared', async () => {
+  test("changing another manager's field is a conflict, and applying the same value shares it", async () => {
     await create(deployments, deployment({ replicas: 1 }), { fieldManager: 'kubectl' });
     await apply(deployments, deployment({ replicas: 1 }), 'one');
     const failure = await apply(deployments, deployment({ replicas: 2 }), 'one').catch((error) => error.toStatus());
@@ -335,7 +335,7 @@ describe('apply', () => {
     expect(owners(forced)['kubectl Update']).not.toHaveProperty(['f:spec', 'f:replicas']);
   });
 
-  test('conflicts with several managers are told by manager', async () => {
+  test('groups conflicts by manager', async () => {
     await apply(configMaps, map({ a: '1', b: '1' }), 'one');
     await update(configMaps, map({ a: '1', b: '1', c: '1' }), 'two');
     await expect(apply(configMaps, map({ a: '2', b: '2', c: '2' }), 'three')).rejects.toMatchObject({
@@ -344,7 +344,7 @@ describe('apply', () => {
     });
   });
 
-  test('items of a list with keys belong to whoever applies them; new ones stand after those before them', async () => {
+  test('tracks the items of a keyed list separately, and keeps new items in their applied order', async () => {
     const containers = (...names: string[]) => ({ containers: names.map((name) => ({ name, image: name })) });
     await apply(deployments, deployment({}, containers('a', 'b')), 'one');
     const injected = await apply(deployments, deployment({}, containers('x', 'b')), 'two', { force: true });
@@ -356,7 +356,7 @@ describe('apply', () => {
     expect(names(await apply(deployments, deployment({}, containers('c', 'b')), 'one'))).toEqual(['x', 'c', 'b']);
   });
 
-  test('environment variables, ports, and atomic lists', async () => {
+  test('merges environment variables and ports by key, and treats atomic lists as one value', async () => {
     const container = (extra: object) => ({ containers: [{ name: 'main', image: 'busybox', ...extra }] });
     await apply(deployments, deployment({}, container({ env: [{ name: 'A', value: '1' }], args: ['x'] })), 'one');
     const two = { env: [{ name: 'B', value: '1' }], ports: [{ containerPort: 80 }] };
@@ -372,19 +372,19 @@ describe('apply', () => {
     });
   });
 
-  test('sets: finalizers of two appliers', async () => {
+  test('merges the finalizers of two appliers as a set', async () => {
     await apply(configMaps, map({ k: '1' }, { finalizers: ['a/a'] }), 'one');
     await apply(configMaps, map({ k: '1' }, { finalizers: ['b/b'] }), 'two');
     const object = await apply(configMaps, map({ k: '1' }), 'one');
     expect(object.metadata?.finalizers).toEqual(['b/b']);
   });
 
-  test('the default comes back when nobody owns a field any more', async () => {
+  test('restores the default when a field loses its last owner', async () => {
     await apply(deployments, deployment({ replicas: 3 }), 'one');
     expect(await apply(deployments, deployment(), 'one')).toHaveProperty('spec.replicas', 1);
   });
 
-  test('the status through its own endpoint only', async () => {
+  test('applies the status only through the status endpoint', async () => {
     await apply(deployments, { ...deployment(), status: { replicas: 7 } }, 'one');
     const status = { ...deployment(), status: { replicas: 3 } };
     const object = await apply(deployments, status, 'two', { subresource: 'status' });
@@ -395,7 +395,7 @@ describe('apply', () => {
     await expect(apply(deployments, missing, 'two', { subresource: 'status' })).rejects.toMatchObject({ code: 404 });
   });
 
-  test('a scale owns the replicas', async () => {
+  test('an applied Scale owns the replicas', async () => {
     await apply(deployments, deployment({ replicas: 4 }), 'one');
     const patch = { apiVersion: 'autoscaling/v1', kind: 'Scale', metadata: { name: 'd' }, spec: { replicas: 4 } };
     const at = target(deployments, 'd', 'scale');
@@ -407,7 +407,7 @@ describe('apply', () => {
     });
   });
 
-  test('replicas that nobody owns: a scale of another writer leaves them so, an applied one meets the first owner', async () => {
+  test('unowned replicas stay unowned after a scale patch, and conflict with an applied Scale', async () => {
     await apply(deployments, deployment(), 'one');
     const at = target(deployments, 'd', 'scale');
     await api.patchScale(context, at, { type: 'merge', patch: { spec: { replicas: 4 } } }, { fieldManager: 'two' });
@@ -420,7 +420,7 @@ describe('apply', () => {
     expect(Object.keys(owners(await get(deployments, 'd')))).toEqual(['one Apply', 'three Apply scale']);
   });
 
-  test('kubectl takes over what it applied on the client side, and keeps the annotation true', async () => {
+  test('kubectl takes over its client-side-applied fields and keeps the annotation up to date', async () => {
     const annotation = 'kubectl.kubernetes.io/last-applied-configuration';
     const applied = map({ a: '1', b: '1' });
     const annotated = map({ a: '1', b: '1' }, { annotations: { [annotation]: JSON.stringify(applied) } });
@@ -431,7 +431,7 @@ describe('apply', () => {
     expect(JSON.parse(object.metadata!.annotations![annotation]!)).toEqual(map({ a: '2' }));
   });
 
-  test('an applier that speaks another version keeps one entry', async () => {
+  test('an applier that switches API versions keeps one entry', async () => {
     const hpa = (version: string, spec: object): KubernetesObject => ({
       apiVersion: `autoscaling/${version}`,
       kind: 'HorizontalPodAutoscaler',
@@ -513,11 +513,11 @@ describe('apply', () => {
       },
     ],
     ['with a field of the wrong type', { ...map({}), data: { a: 1 } }, {}, { code: 400 }],
-  ])('%s it is refused', async (_, object, options, expected) => {
+  ])('%s, the apply is rejected', async (_, object, options, expected) => {
     await expect(apply(configMaps, object, 'one', options)).rejects.toMatchObject(expected);
   });
 
-  test('an item that is there twice is refused', async () => {
+  test('rejects a duplicate list item', async () => {
     await expect(apply(deployments, deployment({}, { containers: twice }), 'one')).rejects.toMatchObject({
       code: 400,
       message:
@@ -534,7 +534,7 @@ describe('apply', () => {
   });
 });
 
-test('whatever is applied or said of the managers, the answer is an object or a refusal with a reason', async () => {
+test('any configuration or managedFields input yields an object or an error with a reason', async () => {
   await apply(deployments, deployment({ replicas: 1 }), 'one');
   const paths = ['metadata', 'metadata.labels', 'metadata.managedFields', 'spec', 'spec.replicas', 'spec.template'];
   const deep = ['spec.template.spec.containers', 'spec.template.spec.containers.0', 'spec.strategy', 'status', 'kind'];

@@ -27,7 +27,7 @@ function common({ metadata, ...pod }: Pod): unknown {
   return JSON.parse(JSON.stringify({ ...pod, metadata: rest }).replaceAll(/kube-api-access-\w+/g, 'kube-api-access'));
 }
 
-it('makes what as many creates make, in one entry of the log', async () => {
+it('creates the same objects as separate creates, in one log entry', async () => {
   const clock = { nowMs: () => 1_000_000, monotonicMs: () => 0, setTimer: () => () => undefined };
   const { client, proposer } = await createTestApi({ clock });
   const single = await client.create(resources.pods, template);
@@ -42,14 +42,14 @@ it('makes what as many creates make, in one entry of the log', async () => {
   expect(items).toEqual([...made, single].sort(byName));
 });
 
-it('lets other work in between the parts of a large request', async () => {
+it('splits a large request, so that other work can run in between', async () => {
   const { client, proposer } = await createTestApi();
   const entries = proposer.log.length;
   expect(values(await client.createCopies(resources.pods, template, 500))).toHaveLength(500);
   expect(proposer.log.length).toBeGreaterThan(entries + 1);
 });
 
-it('tries another name for one that is taken', async () => {
+it('retries with another name if one is taken', async () => {
   let draws = 0;
   // The same five characters for the first three pods.
   const random = () => (draws++ < 15 ? 0 : Math.random());
@@ -69,7 +69,7 @@ it('lets admission see each pod that it may treat differently', async () => {
   expect(api.count({ resource: resources.pods })).toBe(5);
 });
 
-it('holds each pod to the quota', async () => {
+it('enforces the quota for each pod', async () => {
   const { client } = await createTestApi();
   const quota = { group: '', version: 'v1', resource: 'resourcequotas' } as const;
   const metadata = { name: 'few', namespace: 'default' };
@@ -83,7 +83,7 @@ it('holds each pod to the quota', async () => {
   expect(failures(results)).toEqual([refusal, refusal]);
 });
 
-it('tells of each why there is none', async () => {
+it('reports a failure for each copy', async () => {
   const { api, client, proposer } = await createTestApi();
   const wrong = { ...template, spec: { containers: [] } };
   expect(failures(await client.createCopies(resources.pods, wrong, 2))).toHaveLength(2);

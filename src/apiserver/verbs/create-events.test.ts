@@ -30,7 +30,7 @@ const occurrence = (name: string, more: Partial<Occurrence> = {}): Occurrence =>
 const outcomes = (results: readonly PromiseSettledResult<unknown>[]) =>
   results.map((result) => (result.status === 'rejected' ? result.reason.reason : 'made'));
 
-it('stores the very bytes that as many creates store', async () => {
+it('stores the same bytes as separate creates', async () => {
   const all = [
     occurrence('a', { message: '' }),
     occurrence('bb'),
@@ -57,7 +57,7 @@ it('lets admission see each event that it may treat differently', async () => {
   expect(seen.sort()).toEqual(['a', 'b', 'c']);
 });
 
-it('tells of each by itself why there is none', async () => {
+it("reports each event's failure separately", async () => {
   const { api, client, proposer, clientFor } = await createTestApi();
   const create = async (all: Occurrence[], by = client) => outcomes(await by.createEvents!(common, all));
   const elsewhere = occurrence('x', { involvedObject: { namespace: 'other' } });
@@ -72,7 +72,7 @@ it('tells of each by itself why there is none', async () => {
   expect(api.count({ resource: resources.events })).toBe(3);
 });
 
-it("takes a recorder's events of several namespaces and reasons, and a repeat that comes meanwhile", async () => {
+it("stores a recorder's events for several namespaces and reasons, including a concurrent repeat", async () => {
   const { client } = await createTestApi();
   await client.create(resources.namespaces, namespace('other'));
   const clock = new ManualClock();

@@ -29,7 +29,7 @@ test('an object that cannot be decoded is deleted only with the option and its p
   expect([await remove('/broken', unsafe, 'eve'), await remove('/broken', unsafe, 'eve')]).toEqual([200, 404]);
 });
 
-test('a readable object stays', async () => {
+test('the option does not delete a readable object', async () => {
   await http.client.create(resources.configMaps, configMap('sound'));
   expect([await remove('/sound', unsafe), await remove('', unsafe)]).toEqual([409, 422]);
   expect((await http.call('GET', `${path}/sound`)).status).toBe(200);

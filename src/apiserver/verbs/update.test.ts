@@ -8,7 +8,7 @@ import { createTestApi } from '../testing/test-api.ts';
 const roles = { group: 'rbac.authorization.k8s.io', version: 'v1', resource: 'clusterroles' };
 
 it.each([{}, { rules: [] }, { aggregationRule: { clusterRoleSelectors: [{ matchLabels: { a: 'b' } }] } }])(
-  'a role that is given back as it was read stays as it is: %j',
+  'updating a role with its unchanged contents changes nothing: %j',
   async (more) => {
     const { client } = await createTestApi();
     await client.create<ClusterRole>(roles, {
@@ -22,7 +22,7 @@ it.each([{}, { rules: [] }, { aggregationRule: { clusterRoleSelectors: [{ matchL
   },
 );
 
-it('an address of a load balancer is a virtual one, unless its cloud says otherwise', async () => {
+it('a load balancer address defaults to ipMode VIP', async () => {
   const { client } = await createTestApi();
   const key = { name: 'web', namespace: 'default' };
   const spec = { type: 'LoadBalancer', ports: [{ port: 80 }] };
@@ -48,7 +48,7 @@ it.each([
   ['Job', resources.jobs, { template: runOnce }],
   ['Deployment', resources.deployments, { selector: { matchLabels: { app: 'a' } }, template }],
 ] as const)(
-  'a %s that was stored before there was a default can be labelled, and that is no change of its spec',
+  'a %s stored before a default existed can be labelled without counting as a spec change',
   async (kind, resource, spec) => {
     const { client, store } = await createTestApi();
     const apiVersion = resource.group ? `${resource.group}/${resource.version}` : resource.version;
@@ -68,7 +68,7 @@ it.each([
   },
 );
 
-it('what an earlier version took and this one would refuse can be labelled and scaled, but not made worse', async () => {
+it('an invalid object that an earlier version accepted can be labelled and scaled, but cannot gain new errors', async () => {
   const { client, store } = await createTestApi();
   const volumes = [{ name: 'v', csi: { driver: 'disks.example.com' } }];
   const spec = {

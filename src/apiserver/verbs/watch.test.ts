@@ -30,7 +30,7 @@ async function take(stream: WatchStream, count: number): Promise<string[]> {
   return seen;
 }
 
-test('a bookmark comes every minute, with the revision up to which nothing was missed', async () => {
+test('sends a bookmark every minute, with the revision up to which all events were delivered', async () => {
   const clock = new ManualClock(1_700_000_000_000);
   const { api, client, store } = await createTestApi({ clock });
   const request = { resourceVersion: String(store.revision), allowWatchBookmarks: true };
@@ -55,7 +55,7 @@ test('a bookmark does not run ahead of a watch that begins in the past', async (
   expect(await take(stream, 2)).toEqual([`BOOKMARK ${past}`, 'ADDED a']);
 });
 
-test('a watch without a timeout ends by itself', async () => {
+test('a watch without a timeout ends after the default timeout', async () => {
   const clock = new ManualClock(1_700_000_000_000);
   const { api, store } = await createTestApi({ clock, random: () => 0 });
   const stream = await api.watch({ user: admin }, target, { resourceVersion: String(store.revision) });
@@ -63,7 +63,7 @@ test('a watch without a timeout ends by itself', async () => {
   expect(await take(stream, 1)).toEqual([]);
 });
 
-test('a watcher that does not keep up is cut off, and the others go on', async () => {
+test('a slow watcher is cut off without affecting the others', async () => {
   const { api, client, store } = await createTestApi();
   await client.create(resources.configMaps, configMap('a'));
   const request = { resourceVersion: String(store.revision) };
@@ -121,7 +121,7 @@ function waiting({ live }: WatchStream): (readonly WatchRecord[])[] {
   return batches;
 }
 
-test('all who watch one object by name are handed the same batch; who asks for more is handed what it asked for', async () => {
+test('watchers of one name share a batch, and watchers with further selectors get only their matches', async () => {
   const { api, client, store } = await createTestApi();
   const context = { user: admin };
   const resourceVersion = String(store.revision);
