@@ -1,10 +1,13 @@
-/** Runs handlers written as async functions under grpc-js: failures are mapped, cancellation is a signal, writes wait for the reader. */
+/**
+ * Adapts async handlers to grpc-js. Errors are mapped to gRPC statuses, cancellation becomes an AbortSignal, and writes
+ * apply backpressure.
+ */
 import type * as grpc from '@grpc/grpc-js';
 import { ApiError } from '../api/status.ts';
 import type { Logger } from '../lib/logger.ts';
 import { toGrpcFailure } from './grpc-status.ts';
 
-/** For a unary method. */
+/** Adapts the handler of a unary method. */
 export function unary<Request, Response>(
   logger: Logger,
   handle: (request: Request, call: grpc.ServerUnaryCall<Request, Response>) => Promise<Response>,
@@ -17,7 +20,9 @@ export function unary<Request, Response>(
   };
 }
 
-/** For a method that answers with a stream. `signal` aborts when the caller has cancelled, gone, or run out of time. */
+/**
+ * Adapts the handler of a server-streaming method. `signal` aborts when the client cancels, disconnects or times out.
+ */
 export function serverStream<Request, Response>(
   logger: Logger,
   handle: (
@@ -41,7 +46,7 @@ export function serverStream<Request, Response>(
   };
 }
 
-/** Resolves when the transport takes more, or nobody is there any longer. */
+/** Resolves when the transport can accept more data, or the call is cancelled. */
 function write<Response>(
   call: grpc.ServerWritableStream<unknown, Response>,
   response: Response,

@@ -1,4 +1,4 @@
-/** Who calls: the subject of the client certificate that the handshake has verified. */
+/** Identifies the caller by the subject of its verified client certificate. */
 import type * as grpc from '@grpc/grpc-js';
 import { ApiError } from '../api/status.ts';
 import { identities, type UserInfo } from '../apiserver/types.ts';

@@ -3,15 +3,15 @@ import * as grpc from '@grpc/grpc-js';
 import { Health, HealthCheckResponse_ServingStatus as Status } from '../gen/grpc/health/v1/health_pb.ts';
 import { addService } from '../lib/grpc/service.ts';
 
-/** How old an answer may be. */
+/** How often readiness is polled. */
 const refreshIntervalMs = 500;
-/** Of one server; more are refused with RESOURCE_EXHAUSTED. */
+/** The limit on health watches per server. Further ones get RESOURCE_EXHAUSTED. */
 const maxWatches = 1_000;
 
 export interface HealthService {
-  /** Looks at readiness now instead of at the next interval. */
+  /** Checks readiness immediately instead of at the next interval. */
   refresh(): void;
-  /** NOT_SERVING for good; to be called before the server shuts down. */
+  /** Reports NOT_SERVING permanently. Call it before the server shuts down. */
   stop(): void;
 }
 

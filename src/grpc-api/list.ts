@@ -1,4 +1,4 @@
-/** List as a stream of pages of one moment. */
+/** Streams a list as pages of one consistent snapshot. */
 import { create, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import { splitByBytes } from '../api/grpc-pages.ts';
 import type { GroupVersionResource, KubernetesObject } from '../api/types.ts';
@@ -39,7 +39,7 @@ function bytesOf(object: MessageInitShape<typeof ResourceObjectSchema>): number 
   return toBinary(ResourceObjectSchema, create(ResourceObjectSchema, object)).length;
 }
 
-/** At least one, also of an empty list. Stops when the signal aborts. */
+/** Yields at least one page, even for an empty list. Stops when the signal aborts. */
 export async function* pages(
   client: ApiClient,
   resource: GroupVersionResource,

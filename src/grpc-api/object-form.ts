@@ -1,4 +1,4 @@
-/** Objects on the wire of `trimast.resource.v1`: as JSON bytes, or as a structure. */
+/** Encodes and decodes objects for `trimast.resource.v1`, as JSON bytes or as a protobuf Struct. */
 import type { JsonObject, MessageInitShape } from '@bufbuild/protobuf';
 import { ApiError } from '../api/status.ts';
 import type { KubernetesObject, TypedObject } from '../api/types.ts';
@@ -10,7 +10,7 @@ export function encodeObject(object: TypedObject, form: ObjectForm): MessageInit
     : { content: { case: 'json', value: Buffer.from(JSON.stringify(object)) } };
 }
 
-/** @throws ApiError `BadRequest` when there is none, or it is no JSON object. */
+/** @throws ApiError `BadRequest` if the object is missing or is not a JSON object */
 export function decodeObject(message: ResourceObject | undefined): KubernetesObject {
   switch (message?.content.case) {
     case 'struct':

@@ -12,7 +12,7 @@ import { methodDefinition } from '../lib/grpc/service.ts';
 
 type Call = grpc.ServerDuplexStream<ServerReflectionRequest, MessageInitShape<typeof ServerReflectionResponseSchema>>;
 
-/** The older name has the same messages. */
+/** v1alpha has the same messages as v1. */
 const paths = ['grpc.reflection.v1', 'grpc.reflection.v1alpha'].map(
   (version) => `/${version}.ServerReflection/ServerReflectionInfo`,
 );
@@ -20,7 +20,7 @@ const paths = ['grpc.reflection.v1', 'grpc.reflection.v1alpha'].map(
 /** Announces the services and the health service. */
 export function addReflectionService(server: grpc.Server, services: readonly DescService[]): void {
   const all = [...services, Health];
-  // Made when somebody asks for the first time, which in most processes nobody does.
+  // Built on the first reflection request, which most processes never receive.
   let index: ReflectionIndex | undefined;
   const definition = methodDefinition(ServerReflection.method.serverReflectionInfo);
   const handler = (call: Call) => {
@@ -29,7 +29,7 @@ export function addReflectionService(server: grpc.Server, services: readonly Des
         withImports(all.map(({ file }) => file)),
         all.map(({ typeName }) => typeName),
       );
-      // A caller that does not read its answers is not read from either.
+      // Stops reading from a client that does not read its responses.
       const written = call.write({
         validHost: request.host,
         originalRequest: request,

@@ -223,7 +223,7 @@ describe('unary methods', () => {
 describe('list', () => {
   test('comes page by page, with the version of the whole', async () => {
     const list = api.list.bind(api);
-    // The fake client knows no pages: the continue token is where the next one begins.
+    // The fake client has no pagination, so this adds it, with the next index as the continue token.
     api.list = async <T extends TypedObject>(resource: GroupVersionResource, options: ListOptions = {}) => {
       const all = await list<T>(resource, options);
       const start = Number(options.continue ?? 0);
@@ -326,7 +326,7 @@ describe('watch', () => {
     };
     const stream = client.serverStream(method.watch, { resource: configMaps, resourceVersion: '1' });
     stream.on('error', () => undefined);
-    // A grpc-js client that has never read takes everything; one that has read and stopped does not.
+    // A grpc-js client applies backpressure only after it has started reading and then paused.
     await once(stream, 'data');
     stream.pause();
     let before = -1;
@@ -340,7 +340,7 @@ describe('watch', () => {
   });
 });
 
-/** Bytes in, bytes out, as tools without generated code make their calls. */
+/** Makes calls with raw bytes, as tools without generated code do. */
 async function raw<T>(use: (client: grpc.Client) => Promise<T>): Promise<T> {
   const rawClient = new grpc.Client(address, clientCredentials(pki.files('admin')), {
     'grpc.ssl_target_name_override': 'localhost',

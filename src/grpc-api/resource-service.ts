@@ -1,5 +1,6 @@
 /**
- * `trimast.resource.v1.ResourceService` over an {@link ApiClient} per caller: the same handlers, rights and admission as REST.
+ * `trimast.resource.v1.ResourceService`, implemented with an {@link ApiClient} per caller. It uses the same handlers,
+ * authorization and admission as REST.
  */
 import type * as grpc from '@grpc/grpc-js';
 import { asksForDryRun, headerSwitch } from '../api/header-switch.ts';
@@ -37,7 +38,7 @@ const propagationPolicies: Readonly<Partial<Record<PropagationPolicy, DeleteOpti
 
 type Call = Pick<grpc.ServerUnaryCall<unknown, unknown>, 'getAuthContext' | 'getPeer' | 'metadata'>;
 
-/** `clientFor` gives a client with the rights of the user; it is called once per call. */
+/** `clientFor` returns a client that acts as the user. It is called once per gRPC call. */
 export function addResourceService(
   server: grpc.Server,
   clientFor: (user: UserInfo, call: Pick<grpc.ServerUnaryCall<unknown, unknown>, 'getPeer'>) => ApiClient,

@@ -1,4 +1,7 @@
-/** Watch as a stream. The next event is taken only when the reader has taken the last one, so a slow one is the API server's to cut off. */
+/**
+ * Streams a watch. It takes the next event only after the client has accepted the previous one, so the API server ends
+ * the watch of a slow client.
+ */
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { ApiError } from '../api/status.ts';
 import type { GroupVersionResource, KubernetesObject, TypedObject } from '../api/types.ts';
@@ -15,7 +18,11 @@ const eventTypes = {
 
 type Write = (response: MessageInitShape<typeof WatchResponseSchema>) => Promise<void>;
 
-/** Resolves when the signal aborts or the watch ends. @throws ApiError of an ERROR event: `Expired` means to list again. */
+/**
+ * Resolves when the signal aborts or the watch ends.
+ *
+ * @throws ApiError from an ERROR event. `Expired` means that the client must list again.
+ */
 export async function streamWatch(
   client: ApiClient,
   resource: GroupVersionResource,

@@ -1,4 +1,4 @@
-/** Which transactions etcd takes: how many operations, and that no key is written twice. */
+/** Enforces etcd's rules for transactions: a limit on operations, and no key written twice. */
 import { covers } from '../../store/command.ts';
 import type { KeyRange, Operation, Transaction } from '../../store/types.ts';
 import { etcdError } from './errors.ts';
@@ -24,7 +24,10 @@ interface Writes {
   readonly deletes: readonly KeyRange[];
 }
 
-/** What a list of operations puts and deletes. Only one branch of a nested transaction runs, so its branches may write the same. */
+/**
+ * Returns the keys that the operations put and delete. Only one branch of a nested transaction runs, so both may write
+ * the same key.
+ */
 function checkWrites(operations: readonly Operation[]): Writes {
   const puts = new Set<string>();
   const deletes: KeyRange[] = operations.filter((operation) => operation.type === 'delete');

@@ -1,6 +1,7 @@
 /**
- * etcdserverpb.Cluster over Raft's membership. Every member joins as a learner here, whatever the request says, since one that votes before it
- * has the log only endangers the others; `etcdctl member promote` (or the autopilot) gives it its vote.
+ * etcdserverpb.Cluster on top of Raft membership. Every member joins as a learner, because a voter without the log
+ * endangers the quorum. It is promoted automatically once it has caught up, or with `etcdctl member promote` if it was
+ * added as a learner.
  */
 import {
   MemberAddRequestSchema,
@@ -26,7 +27,7 @@ export type Membership = Pick<RaftNode<unknown>, 'members' | 'changeMembership'>
 export interface MemberDirectory {
   /** host:port where etcd clients reach a member; undefined while it is not known. */
   etcdAddress(member: RaftMember): string | undefined;
-  /** An id that no member has had before. */
+  /** Returns an ID that no member has ever had. */
   newMemberId(): number | Promise<number>;
   beforeRemoval?(member: RaftMember): Promise<void>;
 }
@@ -64,7 +65,7 @@ export function clusterMethods(
         const address = addressOf(peerURLs);
         if (raft.members().some((member) => member.address === address)) throw etcdError('peerUrlExists');
         const id = await directory.newMemberId();
-        // etcd's own would vote at once; here it does as soon as it has caught up.
+        // In etcd, a non-learner votes immediately. Here it is promoted once it has caught up.
         const member = { id, name: '', address };
         const members = await change({ type: 'add-learner', member, ...(!isLearner && { promote: true }) });
         const added = members.find((member) => member.id === id);
@@ -118,7 +119,7 @@ function memberMessage(member: RaftMember, directory: MemberDirectory) {
   };
 }
 
-/** One URL, as `https://host:port`. */
+/** Requires exactly one URL of the form `https://host:port`. */
 function addressOf(peerUrls: readonly string[]): string {
   const match = /^https?:\/\/((?:[^/:[\]]+|\[[^\]]+\]):\d{1,5})$/.exec(peerUrls[0] ?? '');
   if (!match || peerUrls.length !== 1) throw etcdError('memberBadUrls');

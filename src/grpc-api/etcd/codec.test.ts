@@ -1,4 +1,4 @@
-/** The codec written by hand, held against the generated one. */
+/** Compares the handwritten codec with the generated one. */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';

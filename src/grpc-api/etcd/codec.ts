@@ -1,6 +1,6 @@
 /**
- * Requests and answers of the KV and Watch services, between bytes and the store's own terms. Written by hand, because these are the hot
- * ones; a test holds them against the generated code.
+ * Decodes requests and encodes responses of the KV and Watch services, directly to and from the store's types. It is
+ * handwritten because these are the hot paths. A test compares it with the generated code.
  */
 
 import { type Pieces, ProtoReader, ProtoWriter, varintBytes } from '../../lib/lean-grpc/index.ts';
@@ -32,7 +32,7 @@ const sortOrders = ['none', 'ascend', 'descend'] as const;
 const compareOperators = ['=', '>', '<', '!='] as const satisfies readonly CompareOperator[];
 const compareTargets = ['version', 'createRevision', 'modRevision', 'value', 'lease'] as const;
 
-/** etcd's range end as ours: absent for one key, '' for "to the end". */
+/** Converts etcd's range end to the store's: absent for a single key, and '' for no upper bound. */
 export function rangeOf(key: string, rangeEnd: string): KeyRange {
   if (rangeEnd === '') return { key };
   return { key, end: rangeEnd === '\0' ? '' : rangeEnd };
@@ -177,7 +177,7 @@ export function readDelete(reader: ProtoReader): DeleteOperation {
   return { type: 'delete', ...rangeOf(key, rangeEnd), previous };
 }
 
-/** Nesting deeper than this is refused as too many operations; each level needs one at least. */
+/** Deeper nesting is rejected as too many operations, because each level needs at least one. */
 const maxDepth = 128;
 
 export function readTransaction(reader: ProtoReader, maxOps: number, depth = 0): Transaction {
@@ -226,7 +226,7 @@ function readOperation(reader: ProtoReader, maxOps: number, depth: number): Oper
         reader.skip();
     }
   }
-  // etcd's answer to an operation that is none.
+  // etcd returns this error for an empty operation.
   if (!operation) throw etcdError('keyNotFound');
   return operation;
 }
@@ -275,9 +275,9 @@ function readCompare(reader: ProtoReader): Compare {
   return { ...range, target, operator, operand: number };
 }
 
-// --- answers ---
+// --- responses ---
 
-/** A KeyValue as field `field`. */
+/** Writes a KeyValue as field `field`. */
 export function writeKeyValue(writer: ProtoWriter, field: number, item: KeyValue, withValue = true): void {
   const start = writer.open(field);
   writer.byteString(1, item.key);
@@ -289,7 +289,7 @@ export function writeKeyValue(writer: ProtoWriter, field: number, item: KeyValue
   writer.close(start);
 }
 
-/** KeyValues as repeated field `field`. When they are many bytes, they are written when they are sent. */
+/** Writes KeyValues as the repeated field `field`. A large list is encoded lazily, as it is sent. */
 export function writeKeyValues(writer: ProtoWriter, field: number, items: readonly KeyValue[]): void {
   let valueBytes = 0;
   for (const item of items) valueBytes += item.length ?? item.value.length;
@@ -297,9 +297,9 @@ export function writeKeyValues(writer: ProtoWriter, field: number, items: readon
   else for (const item of items) writeKeyValue(writer, field, item);
 }
 
-/** From here on an answer is made in pieces of about this size. */
+/** Larger responses are encoded lazily, in chunks of about this size. */
 const laterBytes = 64 * 1024;
-/** What a KeyValue is beside its value, roughly. */
+/** The approximate size of a KeyValue without its value. */
 const keyValueOverheadBytes = 48;
 const referenceBytes = 8;
 
@@ -325,7 +325,7 @@ function keyValuePieces(field: number, items: readonly KeyValue[]): Pieces {
   };
 }
 
-/** How long {@link writeKeyValue} makes the message, without reading the value. */
+/** Returns the message length that {@link writeKeyValue} produces, without reading the value. */
 function keyValueBytes(item: KeyValue): number {
   const number = (value: number) => (value === 0 ? 0 : 1 + varintBytes(value));
   const bytes = (length: number) => (length === 0 ? 0 : 1 + varintBytes(length) + length);
@@ -336,14 +336,14 @@ function keyValueBytes(item: KeyValue): number {
   return bytes(key.length) + numbers + bytes(item.length ?? item.value.length) + lease;
 }
 
-/** The fields of a RangeResponse behind its header. */
+/** Writes the fields of a RangeResponse after its header. */
 export function writeRangeAnswer(writer: ProtoWriter, answer: RangeAnswer): void {
   writeKeyValues(writer, 2, answer.items);
   writer.bool(3, answer.more);
   writer.number(4, answer.count);
 }
 
-/** A header that has only a revision, as etcd puts it into the parts of a transaction's answer. */
+/** Writes a header with only a revision, as etcd does for the results within a transaction. */
 function writeRevision(writer: ProtoWriter, revision: number): void {
   const start = writer.open(1);
   writer.number(3, revision);
@@ -351,7 +351,8 @@ function writeRevision(writer: ProtoWriter, revision: number): void {
 }
 
 /**
- * The fields of a TxnResponse behind its header. `base` is the revision before the transaction; parts from the first write on tell the next.
+ * Writes the fields of a TxnResponse after its header. `base` is the revision before the transaction. Results from the
+ * first write on report the next revision.
  */
 export function writeTransactionResults(
   writer: ProtoWriter,
@@ -382,7 +383,7 @@ export function writeTransactionResults(
   }
 }
 
-/** Whether anything of these results is a write. */
+/** Whether any of the results is a write. */
 export function hasWritten(results: readonly OperationResult[]): boolean {
   return results.some(
     (result) =>
@@ -392,7 +393,7 @@ export function hasWritten(results: readonly OperationResult[]): boolean {
   );
 }
 
-/** An Event as field 11 of a WatchResponse. */
+/** Writes an Event as field 11 of a WatchResponse. */
 export function writeEvent(writer: ProtoWriter, event: WatchEvent, withPrevious: boolean): void {
   const start = writer.open(11);
   const { current, previous } = event;
@@ -425,7 +426,7 @@ export type WatchCommand =
   | { readonly type: 'cancel'; readonly watchId: number }
   | { readonly type: 'progress' };
 
-/** Undefined: something that this version does not know. */
+/** Returns undefined for a command that this version does not know. */
 export function readWatchCommand(bytes: Uint8Array): WatchCommand | undefined {
   const reader = new ProtoReader(bytes);
   let command: WatchCommand | undefined;
@@ -468,7 +469,7 @@ function readWatchCreate(reader: ProtoReader): WatchCommand {
         progressNotify = reader.bool();
         break;
       case 5:
-        // Packed, as proto3 does, or one by one.
+        // The filters may be packed, as in proto3, or repeated individually.
         if (reader.isBytes) for (const value of reader.bytes()) addFilter(value);
         else addFilter(reader.number());
         break;

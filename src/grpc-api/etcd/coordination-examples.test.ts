@@ -1,4 +1,6 @@
-/** The examples of docs/integrate/coordination.md: locks, elections and queues, with several programs at a time. */
+/**
+ * Runs the examples of docs/integrate/coordination.md (locks, elections and queues) with several concurrent clients.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { credentials } from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -71,7 +73,7 @@ test('each job is done once, and one whose worker dies is done by another', asyn
   expect(done).toHaveLength(10);
 
   await put(etcd, 'mail', 'parcel');
-  // As when a worker dies: its lease ends in the middle of its work.
+  // Simulates a worker's death by revoking its lease during the job.
   const dead = work(etcd, 'mail', async () => {
     const { leases } = await ask(etcd.leases, 'LeaseLeases', {});
     for (const { ID } of leases) await ask(etcd.leases, 'LeaseRevoke', { ID });

@@ -86,7 +86,7 @@ export function electionMethods(store: Store, header: HeaderSource): [string, Me
   ];
 }
 
-/** Tells every value that a leader has, in order. */
+/** Streams every value of each successive leader, in order. */
 function observe(store: Store, header: HeaderSource, prefix: string, call: Call): void {
   let leading: string | undefined;
   const tell = (item: KeyValue, revision: number): void => {

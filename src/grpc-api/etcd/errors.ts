@@ -1,4 +1,4 @@
-/** What etcd answers when something is wrong: the same codes and messages, since clients tell errors apart by them. */
+/** etcd's error codes and messages. They must match exactly, because clients distinguish errors by them. */
 
 import { GrpcError, type GrpcStatus, grpcStatus } from '../../lib/lean-grpc/index.ts';
 import { StoreError, type StoreErrorCode } from '../../store/types.ts';
@@ -68,7 +68,7 @@ const ofProposal: Readonly<Record<string, EtcdErrorName>> = {
   stopped: 'stopped',
 };
 
-/** Errors of the store as etcd's; any other as it is. */
+/** Converts a StoreError to etcd's equivalent. Other errors are returned unchanged. */
 export function toEtcdError(error: unknown): unknown {
   if (!(error instanceof StoreError)) return error;
   const known = ofStore[error.code];

@@ -308,7 +308,7 @@ describe('Watch', () => {
     await client(KV).unary(KV.method.deleteRange, { key: bytes('a') });
     const last = await next();
     expect([last.watchId, events(last)]).toEqual([7n, ['del a=']]);
-    // A client that has no more to ask goes on watching.
+    // A client that half-closes the stream keeps its watches.
     stream.end();
     await put('a', '4');
     await client(KV).unary(KV.method.deleteRange, { key: bytes('a') });
@@ -445,7 +445,7 @@ describe('plain HTTP', () => {
       stream.on('end', () => seen.push('end'));
       stream.on('error', ({ code }: { code?: unknown }) => seen.push(code));
       await expect.poll(() => seen.length).toBeGreaterThan(0);
-      // A later call on the same connection would overtake no end of the stream.
+      // If the stream had ended, that would arrive before the response to this later call on the same connection.
       await client.unary(Health.method.check, {});
       const told = [...seen];
       stream.cancel();
@@ -473,7 +473,7 @@ describe('plain HTTP', () => {
     expect((await post('kv/range', { key: 1 })).status).toBe(400);
     expect((await post('kv/nothing', {})).status).toBe(404);
     const granted = (await post('lease/grant', { TTL: 60 })).body as { ID: string };
-    // As a number, which JavaScript cannot hold.
+    // Sends the lease ID as a JSON number that is too large for a JavaScript number.
     const text = `{"key": "YQ==", "lease": ${granted.ID}}`;
     expect((await fetch(`http://${address}/v3/kv/put`, { method: 'POST', body: text })).status).toBe(200);
     expect((await post('lease/keepalive', { ID: granted.ID })).body).toMatchObject({

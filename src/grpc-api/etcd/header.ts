@@ -1,4 +1,4 @@
-/** The header of every answer: which cluster and member, the store's revision, the Raft term. */
+/** The header of every response: cluster ID, member ID, store revision and Raft term. */
 import { createHash } from 'node:crypto';
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { ResponseHeaderSchema } from '../../gen/etcd/etcdserverpb/rpc_pb.ts';
@@ -8,7 +8,7 @@ import type { Store } from '../../store/types.ts';
 
 const clusterIdBytes = 6;
 
-/** etcd's cluster ids are numbers: the first 48 bits of the hash of ours. */
+/** etcd's cluster IDs are numbers, so this uses the first 48 bits of the hash of Trimast's cluster ID. */
 export function numericClusterId(clusterId: string): number {
   return createHash('sha256').update(clusterId).digest().readUIntBE(0, clusterIdBytes);
 }
@@ -44,7 +44,7 @@ export class HeaderSource {
     };
   }
 
-  /** As field 1 of an answer. */
+  /** Writes the header as field 1 of a response. */
   write(writer: ProtoWriter, revision: number): void {
     const start = writer.open(1);
     writer.number(1, this.clusterId);

@@ -1,4 +1,4 @@
-/** grpc.health.v1.Health, as etcd's clients ask for it: serving while a leader is known. */
+/** grpc.health.v1.Health for etcd clients. The status is SERVING while a leader is known. */
 import { type Call, GrpcError, grpcStatus, type Method, ProtoReader, ProtoWriter } from '../../lib/lean-grpc/index.ts';
 
 const checkIntervalMs = 1_000;
@@ -25,7 +25,7 @@ export function healthMethods(ready: () => boolean): [string, Method][] {
     call.reply(answer(now()));
   };
   const watch = (request: Uint8Array, call: Call): void => {
-    // It might come to be known, so the stream stays open (gRPC's health checking protocol).
+    // gRPC's health checking protocol keeps the stream open, because the service might be registered later.
     if (!isKnown(request)) {
       call.send(answer(status.serviceUnknown));
       return;

@@ -1,4 +1,4 @@
-/** The etcd v3 interface of one master, on a listener of its own: etcd's services, and `trimast.kv.v1` beside them. */
+/** A master's etcd v3 API, on its own listener: etcd's services and `trimast.kv.v1`. */
 
 import type { TLSSocket } from 'node:tls';
 import type { Serving } from '../../lib/cluster-protocol/serving.ts';
@@ -26,10 +26,10 @@ import { watchMethods } from './watch-service.ts';
 
 export type { MemberDirectory } from './cluster-service.ts';
 
-/** Organizations whose certificates may use this interface: it is the whole store, Kubernetes' Secrets included. */
+/** The organizations whose certificates may use this API. It exposes the whole store, including Kubernetes Secrets. */
 export const etcdClientOrganizations: readonly string[] = ['trimast:etcd-clients', 'system:masters', 'trimast:masters'];
 
-/** Programs that use etcd open many connections at once; see LeanServer. */
+/** etcd clients open many connections at once. See LeanServer. */
 const acceptors = 16;
 
 export interface EtcdApiOptions {
@@ -41,11 +41,11 @@ export interface EtcdApiOptions {
     'status' | 'leadership' | 'onLeadership' | 'members' | 'changeMembership' | 'transferLeadership'
   >;
   readonly directory: MemberDirectory;
-  /** Absent: plain text, for tests. */
+  /** If absent, the listener uses no TLS. For tests. */
   readonly tls?: { readonly caFile: string; readonly certFile: string; readonly keyFile: string } | undefined;
-  /** Absent: every client of the organizations above may call everything. */
+  /** If absent, every client in the organizations above may call every method. */
   readonly entrance?: EtcdEntrance | undefined;
-  /** Absent: only watches that ask for a leader end without one. */
+  /** If absent, only watches that require a leader end when there is none. */
   readonly serving?: Serving | undefined;
   readonly userLimits?: EtcdUserLimits | undefined;
   readonly logger: Logger;
@@ -53,7 +53,7 @@ export interface EtcdApiOptions {
 
 export interface EtcdEntrance {
   readonly screen: ScreenClient;
-  /** The method with its access rule in front of it. */
+  /** Wraps the method with its access rule. */
   guard(path: string, method: Method): Method;
 }
 

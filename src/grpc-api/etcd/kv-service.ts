@@ -43,7 +43,7 @@ export function kvMethods(store: Store, header: HeaderSource, gate: ReadGate): [
     else gate.enter((error) => (error === undefined ? answer() : call.failWith(toEtcdError(error))));
   };
 
-  /** Proposes one operation and answers with what `write` makes of its result. */
+  /** Proposes the transaction, and responds with its result as encoded by `writeResult`. */
   const write = (
     bytes: Uint8Array,
     call: Call,
@@ -99,7 +99,7 @@ export function kvMethods(store: Store, header: HeaderSource, gate: ReadGate): [
     ['/etcdserverpb.KV/Txn', { kind: 'unary', handle: transact }],
     [
       '/etcdserverpb.KV/Compact',
-      // Memory is always free when `compact` has resolved: `physical` asks for nothing more.
+      // `compact` resolves only after the memory is freed, so `physical` needs no extra handling.
       unary(CompactionRequestSchema, CompactionResponseSchema, async ({ revision }) => {
         const target = Number(revision);
         if (target <= 0 || (target <= store.compactedRevision && store.compactedRevision > 1))

@@ -1,6 +1,6 @@
 /**
- * Calls whose client asks for a leader (`hasleader: true`, as etcd's `WithRequireLeader` does) are refused while there is none, and streams that run end when
- * there was none for a while: so clients leave a member that is cut off.
+ * Implements `hasleader: true` (etcd's `WithRequireLeader`). Such calls are rejected while there is no leader, and
+ * their streams end if there has been none for a while. Clients thus leave a partitioned member.
  */
 import type { Call, Method } from '../../lib/lean-grpc/index.ts';
 import type { Proposer } from '../../raft/types.ts';
@@ -9,7 +9,7 @@ import { leaderlessLimitMs } from './limits.ts';
 
 export type LeaderSource = Pick<Proposer<unknown>, 'leadership' | 'onLeadership'>;
 
-/** The same methods, but refusing such calls at once. */
+/** Wraps the methods, so that they reject calls that require a leader while there is none. */
 export function requiringLeader(source: LeaderSource, methods: readonly [string, Method][]): Map<string, Method> {
   const { status, message } = etcdError('noLeader');
   const refuses = (call: Call): boolean => {
@@ -31,14 +31,14 @@ function wantsLeader(call: Call): boolean {
 
 interface Guard {
   readonly calls: Set<Call>;
-  /** How many there may be before those that have ended are dropped. */
+  /** The size of `calls` at which ended calls are removed. */
   sweepAt: number;
 }
 
 const guards = new WeakMap<LeaderSource, Guard>();
 const minSweep = 64;
 
-/** Ends this stream when there is no leader for a while, if its client wants that. */
+/** If the client requires a leader, ends this stream when there has been none for a while. */
 export function requireLeader(call: Call, source: LeaderSource): void {
   if (!wantsLeader(call)) return;
   let guarded = guards.get(source);
@@ -54,7 +54,7 @@ export function requireLeader(call: Call, source: LeaderSource): void {
   guarded.sweepAt = Math.max(minSweep, 2 * calls.size);
 }
 
-/** For tests: those that are remembered. */
+/** For tests: the number of tracked calls. */
 export function guardedCalls(source: LeaderSource): number {
   return guards.get(source)?.calls.size ?? 0;
 }

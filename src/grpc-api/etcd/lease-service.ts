@@ -73,7 +73,7 @@ function keepAliveStream(call: Call, store: Store, header: HeaderSource): void {
   let inFlight = 0;
   let ended = false;
   const keepAlive = async (id: bigint): Promise<void> => {
-    // Taken before: a lease that is revoked later must not look kept alive at a later revision.
+    // The header is taken first, so that a lease that is revoked meanwhile does not appear alive at a later revision.
     const before = header.message();
     const [ttl] = await store.keepAlive([id]);
     call.send(encode(LeaseKeepAliveResponseSchema, { header: before, ID: id, TTL: BigInt(ttl ?? 0) }));

@@ -1,16 +1,16 @@
-/** Bounds of the etcd interface; the numbers are etcd's defaults where it has them. */
+/** The limits of the etcd API. They equal etcd's defaults where those exist. */
 
-/** Of one request, without what gRPC adds. */
+/** The size limit of one request, without gRPC overhead. */
 export const maxRequestBytes = 1.5 * 1024 * 1024;
-/** Compares, or operations of a branch, of one transaction with all that is nested in it. */
+/** The limit on a transaction's compares, and on the operations of each branch, including nested ones. */
 export const maxTransactionOps = 128;
-/** Watches of one stream. */
+/** The limit on watches per stream. */
 export const maxWatchesPerStream = 10_000;
-/** Keep-alives of one stream that are not answered. */
+/** The limit on pending keep-alives per stream. */
 export const maxKeepAlivesInFlight = 1_000;
-/** Of one message of a snapshot. */
+/** The size of one snapshot message. */
 export const snapshotMessageBytes = 32 * 1024;
-/** A lock or candidacy without a lease of its own gets one of this length. */
+/** The TTL of the lease that is granted for a lock or campaign without one. */
 export const defaultSessionSeconds = 60;
-/** A stream that wants a leader ends when none was known for this long. */
+/** A stream that requires a leader ends when none has been known for this long. */
 export const leaderlessLimitMs = 3_000;

@@ -1,4 +1,7 @@
-/** etcdserverpb.Maintenance, and what etcdserverpb.Auth answers where there are no users: who may call is decided by certificates. */
+/**
+ * etcdserverpb.Maintenance, and a minimal etcdserverpb.Auth. There are no users or roles: client certificates determine
+ * access.
+ */
 import { createHash } from 'node:crypto';
 import {
   AlarmRequest_AlarmAction as AlarmAction,
@@ -40,13 +43,13 @@ import type { HeaderSource } from './header.ts';
 import { snapshotMessageBytes } from './limits.ts';
 import { encode, unary } from './unary.ts';
 
-/** Of etcd's interface that this is; clients choose features by it. */
+/** The etcd version whose API this implements. Clients select features by it. */
 export const apiVersion = '3.6.8';
 export const storageVersion = '3.6.0';
 const clusterVersion = '3.6';
 
 export type MaintainedRaft = Pick<RaftNode<unknown>, 'status' | 'leadership' | 'members' | 'transferLeadership'>;
-/** A database file as etcd's tools read it: how large it will be, and its bytes. */
+/** Produces a database file in etcd's format: its size and its bytes. */
 export type SnapshotSource = () => { readonly bytes: number; readonly chunks: Iterable<Uint8Array> };
 
 export function maintenanceMethods(
@@ -70,7 +73,7 @@ export function maintenanceMethods(
           header: header.message(),
           version: apiVersion,
           storageVersion,
-          // Never 0, by which etcdctl divides.
+          // Never 0, because etcdctl divides by it.
           dbSize: BigInt(Math.max(usage.allocatedBytes, usage.bytes, 4_096)),
           dbSizeInUse: BigInt(usage.bytes),
           dbSizeQuota: BigInt(usage.quotaBytes),
@@ -93,13 +96,13 @@ export function maintenanceMethods(
             grpcStatus.failedPrecondition,
             `etcdserver: alarm ${alarm === AlarmType.NOSPACE ? 'NOSPACE' : alarm} cannot be raised by hand: it stands while the quota is used up`,
           );
-        // It ends by itself as soon as there is room; saying so earlier frees nothing.
+        // The alarm clears itself once space is available, so disarming it has no effect.
         return { header: header.message(), alarms: [] };
       }),
     ],
     [
       '/etcdserverpb.Maintenance/Defragment',
-      // Memory is given back as keys and old versions go; there is no file with holes.
+      // A no-op: memory is freed as keys and old versions are removed, and there is no file to defragment.
       unary(DefragmentRequestSchema, DefragmentResponseSchema, () => ({ header: header.message() })),
     ],
     [
@@ -142,7 +145,7 @@ export function maintenanceMethods(
     [
       '/etcdserverpb.Maintenance/Downgrade',
       unary(DowngradeRequestSchema, DowngradeResponseSchema, ({ action }) => {
-        // etcd too is content when there is nothing to cancel.
+        // etcd also succeeds when there is no downgrade to cancel.
         if (action === DowngradeAction.CANCEL) return { header: header.message(), version: clusterVersion };
         throw new GrpcError(
           grpcStatus.unimplemented,
@@ -165,7 +168,7 @@ export function maintenanceMethods(
   ];
 }
 
-/** The file in messages of equal size, then the digest over it: etcdctl appends it, etcdutl checks it. */
+/** Sends the file in chunks, followed by its SHA-256 digest, which etcdctl appends and etcdutl verifies. */
 async function sendSnapshot(call: Call, { bytes, chunks }: ReturnType<SnapshotSource>): Promise<void> {
   const digest = createHash('sha256');
   let remaining = bytes;
@@ -189,7 +192,7 @@ async function sendSnapshot(call: Call, { bytes, chunks }: ReturnType<SnapshotSo
       await send(part);
       if (call.ended) return;
     }
-    // Between chunks others have their turn.
+    // Yields to the event loop between chunks.
     await new Promise((resolve) => setImmediate(resolve));
   }
   await send(digest.digest());

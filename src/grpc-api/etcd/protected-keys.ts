@@ -1,16 +1,16 @@
 /**
- * Kubernetes objects live in the same key space, where everyone may read and watch them. Writing them past the Kubernetes API would
- * skip its rules, so this interface refuses it.
+ * Kubernetes objects share the key space, and etcd clients may read and watch them. Writes are rejected, because they
+ * would bypass the rules of the Kubernetes API.
  */
 
 import { GrpcError, grpcStatus } from '../../lib/lean-grpc/index.ts';
 import type { KeyRange, Operation, Transaction } from '../../store/types.ts';
 
-/** Objects of the Kubernetes API, and what masters keep for themselves. Each ends with a slash. */
+/** The prefixes of Kubernetes objects and of the masters' internal keys. Each ends with a slash. */
 export const protectedPrefixes: readonly string[] = ['/registry/', '/trimast/'];
 
 export function protectedPrefixOf(range: KeyRange): string | undefined {
-  // What most keys of users begin with.
+  // A fast path: most user keys do not start with a slash.
   if (range.end === undefined && range.key.charCodeAt(0) !== 0x2f) return undefined;
   return protectedPrefixes.find((prefix) => overlaps(range, prefix));
 }

@@ -1,6 +1,6 @@
 /**
- * Linearizable reads of one turn of the event loop wait for the leader's word together, with one promise for all. When nobody else waits
- * for it, a read does not wait for the rest of the turn either.
+ * Batches linearizable reads, so that those of one event loop turn share one confirmation from the leader. If no
+ * confirmation is pending, a read does not wait for the end of the turn.
  */
 import type { Store } from '../../store/types.ts';
 
@@ -9,17 +9,20 @@ type Waiting = (error: unknown) => void;
 export class ReadGate {
   readonly #store: Pick<Store, 'linearizable'>;
   #waiting: Waiting[] = [];
-  /** Questions that are not answered. */
+  /** The number of pending confirmations. */
   #asked = 0;
 
   constructor(store: Pick<Store, 'linearizable'>) {
     this.#store = store;
   }
 
-  /** Calls back when this replica has everything that was acknowledged before this call; with an error when it cannot know. */
+  /**
+   * Calls back once this replica has every write that was acknowledged before this call, or with an error if it cannot
+   * confirm that.
+   */
   enter(then: Waiting): void {
     if (this.#waiting.push(then) > 1) return;
-    // Whoever comes until the question is asked is answered by it.
+    // Reads that arrive before the confirmation is requested share it.
     if (this.#asked === 0) queueMicrotask(this.#ask);
     else setImmediate(this.#ask);
   }

@@ -8,7 +8,8 @@ const watchPaths = new Set(['/etcdserverpb.Watch/Watch', '/v3electionpb.Election
 export function whileServing(serving: Serving | undefined, methods: readonly [string, Method][]): [string, Method][] {
   if (!serving) return [...methods];
   const fail = (call: Call): void => {
-    // etcd's client passes "no leader" on to its caller. After any other UNAVAILABLE it resumes the watch by itself.
+    // etcd's client passes "no leader" on to its caller. After any other UNAVAILABLE, it resumes the watch
+    // automatically.
     const wantsLeader = call.header('hasleader') === 'true';
     const message = wantsLeader ? etcdError('noLeader').message : `etcdserver: ${serving.staleReason()}`;
     call.fail(grpcStatus.unavailable, message);

@@ -1,6 +1,6 @@
 /**
- * What locks and elections share: everyone who waits has a key under a common prefix, made with its lease, and the oldest key holds. So
- * the order is that of the log, and who loses its lease loses its place.
+ * The queue that locks and elections share. Each waiter creates a key with its lease under a common prefix, and the
+ * oldest key is the holder. Waiters are thus ordered by the log, and one whose lease expires leaves the queue.
  */
 import { type KeyValue, prefixEnd, type Store, StoreError, type Watch } from '../../store/types.ts';
 import { defaultSessionSeconds } from './limits.ts';
@@ -8,11 +8,11 @@ import { refuseProtectedRange } from './protected-keys.ts';
 
 export interface Place {
   readonly key: string;
-  /** Of the key's creation. */
+  /** The key's create revision. */
   readonly revision: number;
-  /** What is there already, when this lease had its place before. */
+  /** The existing key, if this lease was already in the queue. */
   readonly present: KeyValue | undefined;
-  /** The store's revision of the answer. */
+  /** The store's revision for the response header. */
   readonly answered: number;
 }
 
@@ -20,7 +20,11 @@ export async function leaseOrNew(store: Store, leaseId: bigint): Promise<bigint>
   return leaseId === 0n ? (await store.grantLease({ ttlSeconds: defaultSessionSeconds })).id : leaseId;
 }
 
-/** Takes a place in the queue, or finds the one that this lease has. @throws StoreError lease-not-found */
+/**
+ * Joins the queue, or returns the lease's existing place.
+ *
+ * @throws StoreError lease-not-found
+ */
 export async function takePlace(store: Store, prefix: string, leaseId: bigint, value: Uint8Array): Promise<Place> {
   const key = `${prefix}${BigInt.asUintN(64, leaseId).toString(16)}`;
   refuseProtectedRange({ key });
@@ -34,7 +38,7 @@ export async function takePlace(store: Store, prefix: string, leaseId: bigint, v
   return { key, revision: present?.createRevision ?? revision, present, answered: revision };
 }
 
-/** The key that holds: the oldest under the prefix. */
+/** Returns the holder's key: the oldest under the prefix. */
 export function holderOf(store: Store, prefix: string): KeyValue | undefined {
   return store.range({
     key: prefix,
@@ -79,14 +83,14 @@ function waitForDeletion(store: Store, key: string, signal: AbortSignal): Promis
         onEvents: (events) => {
           if (events.some((event) => event.type === 'delete')) end(resolve);
         },
-        // Looking again says more than history that is not there any more.
+        // If the watch closes, for example after a compaction, the caller rechecks the current state.
         onClose: () => end(resolve),
       },
     );
   });
 }
 
-/** Gives a place up, unless someone else has it by now. */
+/** Leaves the queue, unless the key has been recreated meanwhile. */
 export async function leavePlace(store: Store, key: string, revision: number): Promise<number> {
   const result = await store.transact({
     compare: [{ key, target: 'createRevision', operator: '=', operand: revision }],

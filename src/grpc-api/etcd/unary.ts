@@ -1,4 +1,4 @@
-/** Methods of which there are few calls: generated code reads and writes their messages. */
+/** Helpers for low-volume methods, whose messages are encoded and decoded by generated code. */
 import {
   create,
   type DescMessage,

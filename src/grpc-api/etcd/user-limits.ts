@@ -1,4 +1,7 @@
-/** Counts what each client certificate holds open on this port, so that one cannot leave the others without. */
+/**
+ * Limits the connections, calls and watches of each client certificate on this port, so that one client cannot starve
+ * the others.
+ */
 
 export interface EtcdUserLimits {
   readonly connections: number;
@@ -19,7 +22,10 @@ export class UserCounter {
     this.#what = what;
   }
 
-  /** Returns why the user gets no more. Undefined: it is counted until {@link release}. */
+  /**
+   * Returns an error message if the user is at the limit. Otherwise counts one more until {@link release}, and returns
+   * undefined.
+   */
   take(user: string): string | undefined {
     const count = this.#counts.get(user) ?? 0;
     if (count >= this.#limit)

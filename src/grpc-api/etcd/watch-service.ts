@@ -1,6 +1,6 @@
 /**
- * etcdserverpb.Watch: many watches on one stream. A client that does not read stops its watches, which go on from history later, so that
- * a slow one costs no memory. Events are encoded once, whoever watches them.
+ * etcdserverpb.Watch, with many watches per stream. If the client stops reading, its watches pause and later resume
+ * from history, so a slow client costs no memory. Events are encoded once for all watchers.
  */
 
 import { type Call, type Method, ProtoWriter } from '../../lib/lean-grpc/index.ts';
@@ -62,7 +62,7 @@ class WatchStream {
   readonly #watches = new Map<number, OpenWatch>();
   #nextId = 0;
   #full = false;
-  /** A progress request that not all watches have answered yet. */
+  /** A progress request that some watches have not reported for yet. */
   #progress: { readonly missing: Set<number>; revision: number } | undefined;
 
   constructor(store: Store, header: HeaderSource, call: Call, perUser: UserCounter) {
@@ -71,7 +71,7 @@ class WatchStream {
     this.#header = header;
     this.#call = call;
     call.onMessage = (message) => this.#command(message);
-    // A client that has said all it wants goes on watching, as with etcd.
+    // As in etcd, a client that half-closes the stream keeps its watches.
     call.onCancel = () => this.#closeAll();
     call.onClosed(() => this.#closeAll());
     call.onDrain = () => this.#setFull(false);
@@ -229,7 +229,7 @@ class WatchStream {
   #setFull(full: boolean): void {
     if (this.#full === full) return;
     this.#full = full;
-    // The other side's commands wait too: their answers would pile up.
+    // The client's commands are paused too, because their responses would pile up.
     if (full) this.#call.pause();
     for (const { watch } of this.#watches.values()) {
       if (full) watch?.pause();
@@ -246,7 +246,7 @@ class WatchStream {
   }
 }
 
-/** Each event as field 11 of an answer; made once for all watches of the batch. */
+/** Encodes each event as field 11 of a WatchResponse, once for all watches of the batch. */
 function encodedEvents(events: readonly WatchEvent[], batch: WatchBatch, withPrevious: boolean): readonly Uint8Array[] {
   const slot = withPrevious ? encodingSlots.withPrevious : encodingSlots.plain;
   const known = batch.encodings[slot] as readonly Uint8Array[] | undefined;

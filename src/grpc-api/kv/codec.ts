@@ -1,4 +1,7 @@
-/** `trimast.kv.v1` between bytes and the store's own terms, by hand: it is the hot path of bulk writers. */
+/**
+ * Converts `trimast.kv.v1` messages directly to and from the store's types. It is handwritten because this is the hot
+ * path for bulk writers.
+ */
 
 import { GrpcError, grpcStatus, ProtoReader, type ProtoWriter } from '../../lib/lean-grpc/index.ts';
 import type {
@@ -21,14 +24,14 @@ export type StreamCall =
       readonly operation: RangeOperation;
       readonly serializable: boolean;
     }
-  /** Not understood: why. */
+  /** An invalid call, with the reason. */
   | { readonly number: number; readonly type: 'invalid'; readonly message: string };
 
 const noBytes: Uint8Array = new Uint8Array(0);
 const noCompares = [] as const;
 const operators: readonly (CompareOperator | undefined)[] = [undefined, '=', '!=', '<', '>'];
 
-/** @throws GrpcError when the bytes are no StreamRequest */
+/** @throws GrpcError if the bytes are not a valid StreamRequest */
 export function readCalls(bytes: Uint8Array, visit: (call: StreamCall) => void): void {
   const reader = new ProtoReader(bytes);
   while (reader.next()) {
@@ -190,9 +193,9 @@ function malformed(message: string): GrpcError {
   return new GrpcError(grpcStatus.invalidArgument, message);
 }
 
-// --- answers ---
+// --- responses ---
 
-/** As field 2 of a StreamResponse. */
+/** Writes a committed result as field 2 of a StreamResponse. */
 export function writeCommitted(
   writer: ProtoWriter,
   number: number,
@@ -234,7 +237,7 @@ function writeKeyValue(writer: ProtoWriter, item: KeyValue): void {
   writer.close(start);
 }
 
-/** `reason` 0: unknown whether it was carried out. */
+/** A `reason` of 0 means that the outcome is unknown. */
 export function writeFailure(writer: ProtoWriter, number: number, reason: number, message: string): void {
   const result = writer.open(2);
   writer.number(1, number);

@@ -1,4 +1,4 @@
-/** `trimast.kv.v1.KvService`: see its contract for what a client may count on. */
+/** `trimast.kv.v1.KvService`. Its `.proto` file documents the guarantees for clients. */
 import { Reason } from '../../gen/trimast/kv/v1/kv_pb.ts';
 import { type Call, GrpcError, type Method, ProtoWriter } from '../../lib/lean-grpc/index.ts';
 import { maxMessageBytes } from '../../lib/lean-grpc/limits.ts';
@@ -121,7 +121,7 @@ class KvStream {
     this.#answered();
   }
 
-  /** Answers of one turn of the event loop leave together. */
+  /** The responses of one event loop turn are sent together. */
   #answered(): void {
     this.#inFlight--;
     if (this.#writer.length >= responseBytes) this.#flush();
@@ -155,7 +155,7 @@ class KvStream {
   }
 }
 
-/** Why this transaction may not write what it would; undefined when it may. */
+/** Returns an error message if the transaction writes a protected key, otherwise undefined. */
 function protectionOf(transaction: Extract<StreamCall, { type: 'write' }>['transaction']): string | undefined {
   const [first] = transaction.success;
   if (transaction.success.length === 1 && !transaction.failure && first?.type === 'put') {

@@ -1,10 +1,10 @@
-/** Bounds of the streaming interface. */
+/** The limits of the streaming KV API. */
 
-/** Unanswered calls of one stream; the server stops reading beyond that. */
+/** The limit on pending calls per stream. Beyond it, the server stops reading. */
 export const maxCallsInFlight = 4_096;
-/** Reading goes on when this few are left. */
+/** Reading resumes when fewer calls than this are pending. */
 export const resumeCallsInFlight = 2_048;
-/** Operations and comparisons of one transaction, each. */
+/** The limit on a transaction's comparisons, and on the operations of each branch. */
 export const maxTransactionOperations = 128;
-/** Answers travel together up to about this many bytes. */
+/** Responses are batched up to about this many bytes. */
 export const responseBytes = 64 * 1024;

@@ -1,4 +1,6 @@
-/** Which path of etcd's JSON gateway stands for which method (the `google.api.http` options of its contracts). */
+/**
+ * Maps the paths of etcd's JSON gateway to gRPC methods, following the `google.api.http` options in its `.proto` files.
+ */
 import type { DescMethod, DescService } from '@bufbuild/protobuf';
 import { Auth, Cluster, KV, Lease, Maintenance, Watch } from '../../../gen/etcd/etcdserverpb/rpc_pb.ts';
 import { Election } from '../../../gen/etcd/v3electionpb/v3election_pb.ts';

@@ -1,6 +1,6 @@
 /**
- * etcd's JSON gateway: each method as a POST whose body is the request in protobuf's JSON. The very handlers of the gRPC interface answer; what they send
- * on a stream becomes a line each, `{"result": …}`.
+ * etcd's JSON gateway. Each method is a POST whose body is the request in protobuf's JSON mapping. The gRPC handlers
+ * serve it, and each streamed message becomes one line, `{"result": …}`.
  */
 import { type DescMethod, fromBinary, fromJson, type JsonValue, toBinary, toJson } from '@bufbuild/protobuf';
 import {
@@ -18,7 +18,7 @@ import { defaultLimits } from '../../../lib/lean-grpc/limits.ts';
 import { gatewayRoutes } from './gateway-routes.ts';
 
 const json = 'application/json';
-/** JSON is made as a whole, and text has its limits. */
+/** A JSON response is built as one string, whose length is limited. */
 const maxAnswerBytes = 64 * 1024 * 1024;
 const prefixBytes = 5;
 
@@ -39,7 +39,7 @@ const httpStatus: Readonly<Partial<Record<GrpcStatus, number>>> = {
 };
 
 export interface GatewayOptions {
-  /** Of the gRPC interface, by path. */
+  /** The gRPC methods, by path. */
   readonly methods: ReadonlyMap<string, Method>;
   readonly onFailure: (path: string, error: unknown) => void;
 }
@@ -64,7 +64,10 @@ export async function handleGateway(options: GatewayOptions, exchange: HttpExcha
   new GatewayCall(options, exchange, described, grpcPath, method).run(request);
 }
 
-/** Clients write lease ids as numbers, which have 63 bits: protobuf's JSON takes them as text too. */
+/**
+ * Clients send 63-bit lease IDs as JSON numbers. They are kept as strings, which protobuf's JSON also accepts, to avoid
+ * rounding.
+ */
 function exactNumber(_name: string, value: unknown, context?: { readonly source?: string }): unknown {
   return typeof value === 'number' && Number.isInteger(value) && !Number.isSafeInteger(value)
     ? (context?.source ?? value)
@@ -75,7 +78,7 @@ function refuse(exchange: HttpExchange, status: GrpcStatus, message: string): vo
   respond(exchange, httpStatus[status] ?? 500, json, JSON.stringify(errorOf(status, message)));
 }
 
-/** `error` is how etcd up to 3.5 says it, and clients look for either. */
+/** etcd up to 3.5 uses the field `error` for the message, and clients read either field. */
 function errorOf(code: GrpcStatus, message: string): object {
   return { error: message, code, message, details: [] };
 }

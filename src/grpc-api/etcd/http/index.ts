@@ -1,4 +1,4 @@
-/** Plain HTTP at etcd's port. The same certificates may ask as over gRPC. */
+/** Plain HTTP on the etcd port. It accepts the same client certificates as gRPC. */
 import { type HttpExchange, type HttpHandler, respond } from '../../../lib/lean-grpc/index.ts';
 import type { Store } from '../../../store/types.ts';
 import type { MaintainedRaft } from '../maintenance-service.ts';

@@ -1,4 +1,4 @@
-/** What etcd answers at its clients' port beside gRPC: health, versions and metrics, in its words. */
+/** The health, version and metrics pages that etcd serves on its client port, in etcd's format. */
 import { metrics, textContentType } from '../../../lib/metrics/registry.ts';
 import type { Store } from '../../../store/types.ts';
 import type { MaintainedRaft } from '../maintenance-service.ts';
@@ -12,10 +12,10 @@ export interface Page {
 
 const json = 'application/json';
 const plain = 'text/plain; charset=utf-8';
-/** A member that cannot reach the others must say so before whoever asks gives up. */
+/** A member that cannot reach the others must report that before the health checker times out. */
 const readTimeoutMs = 2_000;
 
-/** Undefined: there is no such page. `query` as etcd has it: `serializable=true`, `exclude=NOSPACE`. */
+/** Returns undefined for an unknown path. `query` takes etcd's parameters: `serializable=true`, `exclude=NOSPACE`. */
 export async function pageOf(
   path: string,
   query: URLSearchParams,
@@ -47,7 +47,7 @@ export async function pageOf(
   }
 }
 
-/** Empty: none. */
+/** Returns an empty string if the member is healthy. */
 async function problemOf(query: URLSearchParams, store: Store, raft: MaintainedRaft): Promise<string> {
   if (store.usage().alarm !== undefined && !query.getAll('exclude').includes('NOSPACE')) return 'ALARM NOSPACE';
   if (raft.leadership().leaderId === undefined) return 'RAFT NO LEADER';
@@ -60,7 +60,7 @@ async function problemOf(query: URLSearchParams, store: Store, raft: MaintainedR
   }
 }
 
-/** Those of etcd's that dashboards and alerts are made of, and that have the same meaning here. */
+/** The etcd metrics that dashboards and alerts commonly use, and that have the same meaning here. */
 async function etcdMetrics(store: Store, raft: MaintainedRaft): Promise<string> {
   const status = await raft.status();
   const usage = store.usage();

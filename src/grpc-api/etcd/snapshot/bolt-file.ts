@@ -1,6 +1,7 @@
 /**
- * Writes a bbolt database (the file format of etcd's storage) from start to end, so that it can be streamed. The sizes of all entries must be
- * known in advance: they decide which page everything lies on, and the first pages tell that. All numbers are little-endian.
+ * Writes a bbolt database (etcd's storage format) sequentially, so that it can be streamed. All entry sizes must be
+ * known in advance, because they determine the page layout, which the first pages record. All numbers are
+ * little-endian.
  *
  *   file    = meta(0) meta(1) freelist pages*                         pages of 4096 bytes, numbered from 0
  *   page    = id (8) flags (2) count (2) overflow (4) content         overflow: pages that follow and belong to it
@@ -9,7 +10,7 @@
  *   leaf    = element* (key value)*  element = flags (4) position (4) key size (4) value size (4); position counts from the element
  *   bucket  = root page (8) sequence (8), as the value of an element with flag 1 in the root bucket
  *
- * Keys of a page ascend, and a branch names the first key of each page below.
+ * The keys of a page are sorted, and a branch holds the first key of each child page.
  */
 
 const pageBytes = 4_096;
@@ -20,7 +21,7 @@ const magic = 0xed0cdaed;
 const version = 2;
 const freelistPage = 2;
 const firstContentPage = 3;
-/** Pages are handed out together until there are this many bytes. */
+/** Pages are joined into chunks of about this size. */
 const chunkBytes = 256 * 1024;
 
 /** Entries in the order of their keys. */
@@ -28,20 +29,20 @@ export interface BoltBucket {
   readonly name: string;
   readonly count: number;
   key(index: number): Uint8Array;
-  /** How long `value(index)` will be. */
+  /** The length of `value(index)`. */
   valueBytes(index: number): number;
   value(index: number): Uint8Array;
 }
 
 export interface BoltFile {
   readonly bytes: number;
-  /** Its parts in order. To be read once. */
+  /** The file's chunks in order. They can be iterated only once. */
   readonly chunks: Iterable<Uint8Array>;
 }
 
 interface PagePlan {
   readonly id: number;
-  /** Of the first entry, or of the first page below. */
+  /** The index of the page's first entry, or of its first child page. */
   readonly start: number;
   readonly end: number;
   readonly pages: number;
@@ -91,7 +92,7 @@ function planBucket(bucket: BoltBucket, firstPage: number): BucketPlan {
   return { bucket, levels };
 }
 
-/** Fills one page after the other; what is larger than a page has several for itself. */
+/** Fills pages in order. An entry that is larger than a page gets its own overflow pages. */
 function planLevel(count: number, bytesOf: (index: number) => number, firstPage: number): PagePlan[] {
   const plans: PagePlan[] = [];
   let id = firstPage;
@@ -198,7 +199,7 @@ function branchPage(
   return page;
 }
 
-/** There are two, so that one of them is always whole; the one with the higher transaction counts. */
+/** bbolt keeps two meta pages, so that one is always intact. It uses the one with the higher transaction ID. */
 function metaPage(id: number, rootPage: number, pageCount: number, transactionId: number): Buffer {
   const page = emptyPage({ id, start: 0, end: 0, pages: 1 }, flags.meta);
   const meta = page.subarray(pageHeaderBytes);

@@ -1,6 +1,6 @@
 /**
- * The store as a database of etcd: `etcdutl snapshot status` reads it, and an etcd that is restored from it has the same keys, revisions
- * and leases. It holds every key as it is at one revision; older versions are as if compacted.
+ * Exports the store as an etcd database. `etcdutl snapshot status` can read it, and an etcd restored from it has the
+ * same keys, revisions and leases. It holds every key at one revision, and older versions appear compacted.
  *
  *   bucket key      = revision (8, big-endian) '_' place within it (8, big-endian) ['t' for a deletion] → KeyValue
  *   bucket lease    = id (8, big-endian) → { id = 1, TTL = 2, remaining TTL = 3 }
@@ -16,7 +16,7 @@ import { type BoltBucket, type BoltFile, boltFile } from './bolt-file.ts';
 const clusterVersion = '3.6.0';
 const revisionBytes = 17;
 
-/** Of the state at this very moment; the bytes may be taken later. */
+/** Captures the current state. The bytes may be read later. */
 export function bboltSnapshot(
   store: Pick<Store, 'range' | 'revision' | 'leases' | 'timeToLive'>,
   members: readonly RaftMember[],
@@ -59,7 +59,7 @@ function byKey([a]: Entry, [b]: Entry): number {
   return a < b ? -1 : 1;
 }
 
-/** A bucket of few entries, in order. */
+/** Builds a small bucket from sorted entries. */
 function entries(name: string, list: readonly Entry[]): BoltBucket {
   return {
     name,
@@ -75,7 +75,7 @@ function keyBucket(unordered: readonly KeyValue[], revision: number): BoltBucket
   const places = new Uint32Array(items.length);
   for (let index = 1; index < items.length; index++)
     if (items[index]!.modRevision === items[index - 1]!.modRevision) places[index] = places[index - 1]! + 1;
-  // When the last thing that happened was a deletion, a mark of it keeps the revision.
+  // If the last write was a deletion, a tombstone preserves its revision.
   const mark = revision > 1 && (items.at(-1)?.modRevision ?? 0) < revision;
   const writer = new ProtoWriter();
   return {
@@ -101,7 +101,7 @@ function keyBucket(unordered: readonly KeyValue[], revision: number): BoltBucket
   };
 }
 
-/** Of a KeyValue on the wire. */
+/** Returns the encoded size of a KeyValue. */
 function keyValueBytes({ key, value, createRevision, modRevision, version, leaseId = 0n }: KeyValue): number {
   const bytesField = (length: number) => (length === 0 ? 0 : 1 + varintBytes(length) + length);
   const numberField = (number: number) => (number === 0 ? 0 : 1 + varintBytes(number));
