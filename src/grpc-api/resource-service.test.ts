@@ -113,7 +113,7 @@ describe('unary methods', () => {
     expect(sizes).toEqual([3, 3]);
   });
 
-  test('create, get, update, patch and delete reach the API with the rights of the certificate', async () => {
+  test("create, get, update, patch and delete reach the API as the certificate's user", async () => {
     const created = await client.unary(method.create, {
       resource: configMaps,
       object: json(configMap('a', { x: '1' })),
@@ -136,7 +136,7 @@ describe('unary methods', () => {
     expect(users[0]).toEqual({ name: 'kubernetes-admin', groups: ['system:masters', 'system:authenticated'] });
   });
 
-  test('an apply goes with its field manager and its force', async () => {
+  test('an apply passes on its field manager and force option', async () => {
     await client.unary(method.create, { resource: configMaps, object: json(configMap('a', { x: '1' })) });
     const patch = vi.spyOn(api, 'patch');
     const applied = configMap('a', { x: '2' });
@@ -152,7 +152,7 @@ describe('unary methods', () => {
     expect(patch).toHaveBeenCalledWith(expect.anything(), key('a'), 'apply', applied, undefined, options);
   });
 
-  test('objects can be given and taken as structures', async () => {
+  test('objects can be sent and received as Structs', async () => {
     const { object } = await client.unary(method.create, {
       resource: configMaps,
       object: { content: { case: 'struct', value: configMap('s', { x: '1' }) } },
@@ -189,7 +189,7 @@ describe('unary methods', () => {
     },
   );
 
-  test('a failure of ours is INTERNAL and keeps its text to itself', async () => {
+  test('an unexpected error is INTERNAL and does not reveal its message', async () => {
     api.intercept = () => {
       throw new Error('secret');
     };
@@ -221,7 +221,7 @@ describe('unary methods', () => {
 });
 
 describe('list', () => {
-  test('comes page by page, with the version of the whole', async () => {
+  test("streams pages that carry the list's resource version", async () => {
     const list = api.list.bind(api);
     // The fake client has no pagination, so this adds it, with the next index as the continue token.
     api.list = async <T extends TypedObject>(resource: GroupVersionResource, options: ListOptions = {}) => {
@@ -253,7 +253,7 @@ describe('watch', () => {
     event.object && parsed(event.object).metadata?.name,
   ];
 
-  test('without a version it begins with what there is, marks the end of that, and goes on', async () => {
+  test('without a version, sends the existing objects, a bookmark and then live events', async () => {
     await api.create(configMaps, configMap('a'));
     const stream = client.serverStream(method.watch, { resource: configMaps, namespace: 'default' });
     const events = stream[Symbol.asyncIterator]();
@@ -281,7 +281,7 @@ describe('watch', () => {
     expect(error.code).toBe(grpc.status.OUT_OF_RANGE);
   });
 
-  test('a cancelled call ends the watch behind it', async () => {
+  test('cancelling the call ends the underlying watch', async () => {
     const seen = Promise.withResolvers<AbortSignal>();
     const watch = api.watch.bind(api);
     api.watch = (resource, options) => {
@@ -296,7 +296,7 @@ describe('watch', () => {
     await once(signal, 'abort');
   });
 
-  test('a deadline ends the watch behind it', async () => {
+  test('a deadline ends the underlying watch', async () => {
     const seen = Promise.withResolvers<AbortSignal>();
     const watch = api.watch.bind(api);
     api.watch = (resource, options) => {
@@ -315,7 +315,7 @@ describe('watch', () => {
     if (!signal.aborted) await once(signal, 'abort');
   });
 
-  test('a reader that does not read holds back the source', async () => {
+  test('a client that stops reading applies backpressure to the source', async () => {
     let taken = 0;
     api.watch = async function* () {
       for (;;) {
@@ -380,7 +380,7 @@ describe('standard services', () => {
   });
 
   test.each(['grpc.reflection.v1', 'grpc.reflection.v1alpha'])(
-    '%s lists the services and gives their files',
+    '%s lists the services and returns their file descriptors',
     (version) =>
       raw(async (rawClient) => {
         const stream = rawClient.makeBidiStreamRequest(`/${version}.ServerReflection/ServerReflectionInfo`, same, same);

@@ -42,7 +42,7 @@ const lease = fc.oneof(fc.constant(0n), fc.bigInt({ min: -(2n ** 63n), max: 2n *
 const positive = (value: number) => (value > 0 ? value : undefined);
 const endOf = (end: Uint8Array) => (end.length === 0 ? undefined : text(end) === '\0' ? '' : text(end));
 
-test('puts', () => {
+test('decodes puts', () => {
   fc.assert(
     fc.property(key, bytes, lease, fc.boolean(), (key, value, leaseId, previous) => {
       const request = create(PutRequestSchema, { key, value, lease: leaseId, prevKv: previous });
@@ -60,7 +60,7 @@ test('puts', () => {
   );
 });
 
-test('ranges', () => {
+test('decodes ranges', () => {
   const end = fc.oneof(fc.constant(Uint8Array.of()), fc.constant(Uint8Array.of(0)), key);
   const flags = fc.tuple(fc.boolean(), fc.boolean(), fc.boolean());
   const bounds = fc.tuple(number, number, number, number);
@@ -118,7 +118,7 @@ test('ranges', () => {
   );
 });
 
-test('transactions, nested ones included', () => {
+test('decodes transactions, including nested ones', () => {
   const request = create(TxnRequestSchema, {
     compare: [
       {
@@ -226,7 +226,7 @@ test.each([
   expect(read).toThrow(message);
 });
 
-test('any bytes are read or refused, never worse', () => {
+test('arbitrary bytes are either decoded or rejected with a GrpcError', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       for (const read of [readPut, readRange, readDelete, (reader: ProtoReader) => readTransaction(reader, 128)]) {
@@ -262,7 +262,7 @@ const message = (item: KeyValue) =>
     lease: item.leaseId ?? 0n,
   });
 
-test('range answers', () => {
+test('encodes range responses', () => {
   const writer = new ProtoWriter();
   fc.assert(
     fc.property(fc.array(keyValue, { maxLength: 5 }), fc.boolean(), number, (items, more, count) => {
@@ -273,14 +273,14 @@ test('range answers', () => {
   );
 });
 
-test('a large value needs a length of several bytes', () => {
+test('encodes a large value with a multi-byte length', () => {
   const item: KeyValue = { key: 'k', value: Buffer.alloc(300_000, 1), createRevision: 1, modRevision: 2, version: 3 };
   const writer = new ProtoWriter().begin();
   writeKeyValue(writer, 2, item);
   expect(fromBinary(RangeResponseSchema, Uint8Array.from(writer.finish())).kvs[0]!.value.length).toBe(300_000);
 });
 
-test('an answer that is made as it is sent is the same, within other messages too', () => {
+test('a lazily encoded response has the same bytes, also inside other messages', () => {
   const rest: Partial<KeyValue>[] = [
     {},
     { leaseId: 1n << 62n },
@@ -316,7 +316,7 @@ test('an answer that is made as it is sent is the same, within other messages to
   );
 });
 
-test('events', () => {
+test('encodes watch events', () => {
   const writer = new ProtoWriter();
   fc.assert(
     fc.property(
@@ -341,7 +341,7 @@ test('events', () => {
   );
 });
 
-test('results of a transaction tell the revision that each part saw', () => {
+test('each result of a transaction has the revision that its operation saw', () => {
   const results: OperationResult[] = [
     { type: 'range', items: [], more: false, count: 0 },
     { type: 'delete', deleted: 0 },
@@ -359,7 +359,7 @@ test('results of a transaction tell the revision that each part saw', () => {
   expect(read.succeeded).toBe(true);
 });
 
-test('watch commands', () => {
+test('decodes watch commands', () => {
   const read = (init: Parameters<typeof create<typeof WatchRequestSchema>>[1]) =>
     readWatchCommand(toBinary(WatchRequestSchema, create(WatchRequestSchema, init)));
   expect(

@@ -40,7 +40,7 @@ afterAll(async () => {
   await server.stop();
 });
 
-test('a lock is held by one at a time', async () => {
+test('a lock has at most one holder at a time', async () => {
   let holding = 0;
   let most = 0;
   const one = () =>
@@ -53,7 +53,7 @@ test('a lock is held by one at a time', async () => {
   expect([most, holding]).toEqual([1, 0]);
 });
 
-test('candidates lead one after the other, and everybody can ask who it is', async () => {
+test('candidates lead in turn, and the current leader can be queried', async () => {
   const led: string[] = [];
   const candidate = (name: string) =>
     lead(etcd, 'office', name, async () => void led.push(await leaderOf(etcd, 'office')));

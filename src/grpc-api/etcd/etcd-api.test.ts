@@ -114,7 +114,7 @@ const put = (key: string, value = key, options = {}) =>
   client(KV).unary(KV.method.put, { key: bytes(key), value: bytes(value), ...options });
 
 describe('KV', () => {
-  test('put, get, delete, with previous values, in one header', async () => {
+  test('puts, gets and deletes, returning previous values and the revision', async () => {
     const kv = client(KV);
     expect((await put('a', '1')).header?.revision).toBe(2n);
     const again = await put('a', '2', { prevKv: true });
@@ -198,13 +198,13 @@ describe('KV', () => {
       11,
       'etcdserver: mvcc: required revision is a future revision',
     ],
-  ])('%s is answered as etcd does, and changes nothing', async (_what, call, code, details) => {
+  ])("%s gets etcd's error and changes nothing", async (_what, call, code, details) => {
     const { hash } = memory.store.stateHash();
     await expect(call()).rejects.toMatchObject({ code, details });
     expect(memory.store.stateHash().hash).toBe(hash);
   });
 
-  test('what was compacted cannot be read, nor compacted again', async () => {
+  test('a compacted revision cannot be read or compacted again', async () => {
     const kv = client(KV);
     for (const value of ['1', '2', '3']) await put('a', value);
     await kv.unary(KV.method.compact, { revision: 3n, physical: true });
@@ -213,21 +213,24 @@ describe('KV', () => {
     await expect(kv.unary(KV.method.compact, { revision: 3n })).rejects.toMatchObject(compacted);
   });
 
-  test.each(['no-leader', 'unknown', 'overloaded'] as const)('consensus says %s', async (failure) => {
-    const details = {
-      'no-leader': 'etcdserver: no leader',
-      unknown: 'etcdserver: request timed out',
-      overloaded: 'etcdserver: too many requests',
-    };
-    memory.proposer.setFailure(failure);
-    await expect(put('a')).rejects.toMatchObject({ details: details[failure] });
-  });
+  test.each(['no-leader', 'unknown', 'overloaded'] as const)(
+    "maps the consensus failure %s to etcd's error",
+    async (failure) => {
+      const details = {
+        'no-leader': 'etcdserver: no leader',
+        unknown: 'etcdserver: request timed out',
+        overloaded: 'etcdserver: too many requests',
+      };
+      memory.proposer.setFailure(failure);
+      await expect(put('a')).rejects.toMatchObject({ details: details[failure] });
+    },
+  );
 });
 
 describe('Kubernetes objects', () => {
   const range = { key: bytes('/registry/core/pods/a') };
 
-  test('are read, and protected from every kind of write', async () => {
+  test('can be read, but are protected from every kind of write', async () => {
     const kv = client(KV);
     await memory.store.transact({
       compare: [],
@@ -266,7 +269,7 @@ describe('Kubernetes objects', () => {
     expect([(await kv.unary(KV.method.range, range)).count, hash.length > 0]).toEqual([1n, true]);
   });
 
-  test('keys beside the prefix are everyone’s', async () => {
+  test('do not restrict keys just outside their prefix', async () => {
     for (const key of ['/registry', '/registry0', '/registryx/a', 'registry/a', '/trimas']) await put(key);
     const { deleted } = await client(KV).unary(KV.method.deleteRange, {
       key: bytes('/registry0'),
@@ -291,7 +294,7 @@ describe('Watch', () => {
         `${type === 0 ? 'put' : 'del'} ${text(kv!.key)}=${text(kv!.value)}${prevKv ? ` was ${text(prevKv.value)}` : ''}`,
     );
 
-  test('history first, then live; previous values and filters; cancel', async () => {
+  test('replays history and then live events, with previous values, filters and cancellation', async () => {
     await put('a', '1');
     const stream = open();
     const next = reader(stream);
@@ -316,7 +319,7 @@ describe('Watch', () => {
     stream.on('error', () => undefined).cancel();
   });
 
-  test('a revision that was compacted ends the watch and says from where to go on', async () => {
+  test('a compacted start revision cancels the watch and reports the compact revision', async () => {
     for (const value of ['1', '2', '3']) await put('a', value);
     await memory.store.compact(3);
     const stream = open();
@@ -347,7 +350,7 @@ describe('Watch', () => {
     stream.cancel();
   });
 
-  test('progress on request, of all watches at once', async () => {
+  test('a progress request gets one response for all watches of the stream', async () => {
     await put('a');
     const stream = open();
     const next = reader(stream);
@@ -360,7 +363,7 @@ describe('Watch', () => {
     stream.cancel();
   });
 
-  test('large answers come in fragments if asked for', async () => {
+  test('large responses are fragmented if the client requests it', async () => {
     const stream = open();
     const next = reader(stream);
     create(stream, { key: bytes('\0'), rangeEnd: bytes('\0'), fragment: true });
@@ -402,7 +405,7 @@ test('a list of more than 64 MiB arrives, and other calls of the connection go o
   expect([kvs.length, kvs.every((one) => value.equals(one.value))]).toEqual([66, true]);
 });
 
-test('who asks for a leader is refused at once while there is none', async () => {
+test('a call that requires a leader is rejected immediately while there is none', async () => {
   hasLeader = false;
   const metadata = new grpc.Metadata();
   metadata.set('hasleader', 'true');
@@ -435,7 +438,7 @@ describe('plain HTTP', () => {
     expect([answer.status, await answer.json()]).toEqual([503, { health: 'false', reason: 'RAFT NO LEADER' }]);
   });
 
-  test('gRPC health: who watches a service that nobody knows is told so, and goes on watching', async () => {
+  test('gRPC health: watching an unknown service returns SERVICE_UNKNOWN and keeps the stream open', async () => {
     const client = new GrpcClient(Health, address, grpc.credentials.createInsecure());
     clients.push(client);
     const statuses = async (service: string) => {
@@ -459,7 +462,7 @@ describe('plain HTTP', () => {
     });
   });
 
-  test('the gateway speaks protobuf’s JSON, with errors by status and code', async () => {
+  test("the gateway uses protobuf's JSON mapping, and reports errors with an HTTP status and a code", async () => {
     const written = await post('kv/put', { key: base64('a'), value: base64('1'), nonsense: 1 });
     expect(written).toMatchObject({ status: 200, body: { header: { revision: '2', member_id: '1' } } });
     expect((await post('kv/range', { key: base64('a') })).body).toMatchObject({
@@ -481,7 +484,7 @@ describe('plain HTTP', () => {
     });
   });
 
-  test('a watch is a line of JSON for each answer, until the client goes', async () => {
+  test('a gateway watch sends one JSON line per response until the client disconnects', async () => {
     const answer = await fetch(`http://${address}/v3/watch`, {
       method: 'POST',
       body: JSON.stringify({ create_request: { key: base64('a') } }),
@@ -493,7 +496,7 @@ describe('plain HTTP', () => {
     await lines.cancel();
   });
 
-  test('over HTTP/2 too, beside gRPC', async () => {
+  test('the gateway also works over HTTP/2, on the same port as gRPC', async () => {
     const session = connectHttp2(`http://${address}`);
     const stream = session.request({ ':method': 'POST', ':path': '/v3/kv/put' });
     stream.end(JSON.stringify({ key: base64('a'), value: base64('x'.repeat(100_000)) }));
@@ -505,7 +508,7 @@ describe('plain HTTP', () => {
 });
 
 describe('Lease', () => {
-  test('grant, attach, look, keep alive, revoke', async () => {
+  test('grants, attaches, inspects, renews and revokes a lease', async () => {
     const leases = client(Lease);
     const { ID, TTL } = await leases.unary(Lease.method.leaseGrant, { TTL: 100n });
     expect(TTL).toBe(100n);
@@ -555,7 +558,7 @@ describe('Lease', () => {
 });
 
 describe('Lock and Election', () => {
-  test('a lock goes to the next one when it is given back', async () => {
+  test('an unlocked lock passes to the next waiter', async () => {
     const locks = client(Lock);
     const first = await locks.unary(Lock.method.lock, { name: bytes('l') });
     const second = client(Lock).unary(Lock.method.lock, { name: bytes('l') });
@@ -567,7 +570,7 @@ describe('Lock and Election', () => {
     expect(text((await second).key)).toMatch(/^l\/[0-9a-f]+$/);
   });
 
-  test('who gives up waiting loses the place', async () => {
+  test('a cancelled waiter leaves the queue', async () => {
     const { key } = await client(Lock).unary(Lock.method.lock, { name: bytes('l') });
     const controller = new AbortController();
     const waiting = client(Lock).unary(Lock.method.lock, { name: bytes('l') }, { signal: controller.signal });
@@ -634,7 +637,7 @@ describe('Cluster, Maintenance, Auth', () => {
     expect((await cluster.unary(Cluster.method.memberRemove, { ID: 77n })).members.length).toBe(2);
   });
 
-  test('status, hashes, alarms, moves', async () => {
+  test('status, hashes, alarms and leadership transfer', async () => {
     const maintenance = client(Maintenance);
     await put('a');
     expect(await maintenance.unary(Maintenance.method.status, {})).toMatchObject({
@@ -674,7 +677,7 @@ describe('trimast.kv.v1', () => {
     return byNumber;
   }
 
-  test('many calls in flight, each with its answer', async () => {
+  test('each of many concurrent calls gets its response', async () => {
     const stream = open();
     const calls = Array.from({ length: 10_000 }, (_, index) => ({
       number: BigInt(index + 1),
@@ -692,7 +695,7 @@ describe('trimast.kv.v1', () => {
     await once(stream, 'status');
   });
 
-  test('every kind of call and of answer', async () => {
+  test('supports every kind of call and response', async () => {
     await put('a', '1');
     const compare = (value: string) => ({
       comparisons: [{ key: bytes('a'), operator: Operator.EQUAL, operand: { case: 'value', value: bytes(value) } }],
