@@ -44,7 +44,10 @@ export function addHealthService(
     },
     watch(call) {
       if (watches.size >= maxWatches) {
-        call.emit('error', { code: grpc.status.RESOURCE_EXHAUSTED, details: `${maxWatches} watches of health` });
+        call.emit('error', {
+          code: grpc.status.RESOURCE_EXHAUSTED,
+          details: `at most ${maxWatches} health watches are allowed`,
+        });
         return;
       }
       const known = names.has(call.request.service);
