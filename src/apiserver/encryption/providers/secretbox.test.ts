@@ -20,5 +20,5 @@ test('reads and writes the stored format, at any byte offset', () => {
 test('refuses another key and changed or truncated data', () => {
   expect(() => openBox(Buffer.alloc(32, 3), nonce, stored)).toThrow('another key');
   expect(() => openBox(key, nonce, stored.with(20, stored[20]! ^ 1))).toThrow('changed');
-  expect(() => openBox(key, nonce, stored.subarray(0, 15))).toThrow('cut short');
+  expect(() => openBox(key, nonce, stored.subarray(0, 15))).toThrow('truncated');
 });

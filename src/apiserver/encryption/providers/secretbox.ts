@@ -30,7 +30,7 @@ export function sealBox(key: Uint8Array, nonce: Uint8Array, plain: Uint8Array): 
 
 /** @throws Error if the value was modified or encrypted with another key */
 export function openBox(key: Uint8Array, nonce: Uint8Array, sealed: Uint8Array): Buffer {
-  if (nonce.length < nonceBytes || sealed.length < tagBytes) throw new Error('it is cut short');
+  if (nonce.length < nonceBytes || sealed.length < tagBytes) throw new Error('the encrypted value is truncated');
   try {
     return Buffer.from(xsalsa20poly1305(key, nonce).decrypt(sealed));
   } catch (cause) {
