@@ -36,7 +36,7 @@ export class Round {
     this.#account = account;
     this.index = request.reinvocation?.round ?? 0;
     const { output } = account;
-    if (this.index === 1 && output && !isDeepStrictEqual(output, request.object)) this.#askAgain();
+    if (this.index === 1 && output && !isDeepStrictEqual(output, request.object)) this.#scheduleReinvocation();
   }
 
   isDue(id: string): boolean {
@@ -46,7 +46,7 @@ export class Round {
   /** Records a call. `wantsMore` requests a reinvocation if the object changes afterwards. */
   asked(id: string, { changed, wantsMore }: { readonly changed: boolean; readonly wantsMore: boolean }): void {
     if (changed) {
-      this.#askAgain();
+      this.#scheduleReinvocation();
       if (this.#request.reinvocation) this.#request.reinvocation.wanted = true;
     }
     if (wantsMore) this.#account.asked.add(id);
@@ -56,7 +56,7 @@ export class Round {
     this.#account.output = structuredClone(this.#request.object);
   }
 
-  #askAgain(): void {
+  #scheduleReinvocation(): void {
     const { asked, again } = this.#account;
     for (const id of asked) again.add(id);
     asked.clear();

@@ -15,8 +15,8 @@ import type { Aggregator } from './aggregator.ts';
 import { apiServices, type RemoteService } from './remote-services.ts';
 
 /** The check interval for unavailable servers. Available servers use the longer interval below. */
-const impatientMs = 1_000;
-const patientMs = 10_000;
+const unavailableIntervalMs = 1_000;
+const availableIntervalMs = 10_000;
 const timeoutMs = 5_000;
 const checksAtOnce = 16;
 
@@ -34,7 +34,7 @@ export function startAvailability(
     const remotes = aggregator.services.list();
     const due = remotes.filter(({ object, available }) => {
       const last = lastCheckedMs.get(`${object.metadata?.uid} ${object.metadata?.generation}`);
-      return last === undefined || !available || nowMs - last >= patientMs;
+      return last === undefined || !available || nowMs - last >= availableIntervalMs;
     });
     for (let at = 0; at < due.length && !signal.aborted; at += checksAtOnce) {
       await Promise.all(due.slice(at, at + checksAtOnce).map((remote) => check(remote, nowMs)));
@@ -47,7 +47,12 @@ export function startAvailability(
     lastCheckedMs.set(`${metadata?.uid} ${metadata?.generation}`, nowMs);
     const verdict = await judge(client, aggregator, remote);
     try {
-      await tell(client, remote.object, verdict, new Date(clock.nowMs()).toISOString().replace(/\.\d+Z$/, 'Z'));
+      await writeCondition(
+        client,
+        remote.object,
+        verdict,
+        new Date(clock.nowMs()).toISOString().replace(/\.\d+Z$/, 'Z'),
+      );
     } catch (error) {
       if (!isReason(error, 'Conflict') && !isReason(error, 'NotFound')) {
         logger.warn(
@@ -62,7 +67,7 @@ export function startAvailability(
       await round().catch((error: unknown) =>
         logger.warn({ error: String(error) }, 'could not check the availability of APIServices'),
       );
-      await delay(clock, impatientMs, signal);
+      await delay(clock, unavailableIntervalMs, signal);
     }
   };
   void loop();
@@ -103,7 +108,7 @@ export async function judge(
   }
 }
 
-async function tell(client: ApiClient, service: APIService, verdict: Verdict, now: string): Promise<void> {
+async function writeCondition(client: ApiClient, service: APIService, verdict: Verdict, now: string): Promise<void> {
   const conditions = service.status?.conditions ?? [];
   const old = conditions.find(({ type }) => type === 'Available');
   // The error message may differ on every attempt, so the condition is updated only when the status or reason changes.

@@ -53,14 +53,14 @@ export class ServiceAllocator implements Allocator {
     const [service, before] = [object as Service | undefined, old as Service | undefined];
     const part = { compare: [] as Compare[], success: [] as Operation[] };
     if (service?.spec) {
-      this.#giveAddresses(service, before, part);
-      this.#givePorts(service, before, part);
+      this.#allocateAddresses(service, before, part);
+      this.#allocatePorts(service, before, part);
     }
     this.#release(service, before, part);
     return part;
   }
 
-  #giveAddresses(service: Service, before: Service | undefined, part: Part): void {
+  #allocateAddresses(service: Service, before: Service | undefined, part: Part): void {
     const spec = service.spec!;
     if (!needsClusterIp(spec)) return;
     const hadAddress = before?.spec !== undefined && needsClusterIp(before.spec);
@@ -78,7 +78,7 @@ export class ServiceAllocator implements Allocator {
       const asked = spec.clusterIPs?.[index];
       const address = asked ? canonicalAddress(asked) : this.#freeAddress(ranges, family as IpFamily);
       if (!held.has(address)) {
-        if (asked) this.#checkAsked(service, asked, address, ranges);
+        if (asked) this.#checkRequested(service, asked, address, ranges);
         this.#take(service, address, part);
       }
       return asked ?? address;
@@ -98,7 +98,7 @@ export class ServiceAllocator implements Allocator {
     throw internal('failed to allocate a serviceIP: range is full');
   }
 
-  #checkAsked(service: Service, asked: string, address: string, ranges: readonly AddressRange[]): void {
+  #checkRequested(service: Service, asked: string, address: string, ranges: readonly AddressRange[]): void {
     const fail = (why: string): ApiError => {
       const detail = `failed to allocate IP ${asked}: ${why}`;
       return invalid(kind, service.metadata?.name ?? '', [
@@ -123,7 +123,7 @@ export class ServiceAllocator implements Allocator {
     part.success.push({ type: 'put', key, value });
   }
 
-  #givePorts(service: Service, before: Service | undefined, part: Part): void {
+  #allocatePorts(service: Service, before: Service | undefined, part: Part): void {
     const held = new Set(portsOf(before));
     const { store, random } = this.#options;
     const isFree = (port: number): boolean => store.get(nodePortKey(port)) === undefined;

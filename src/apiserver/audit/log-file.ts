@@ -117,7 +117,7 @@ export class AuditLogFile implements AuditSink {
       if (full && this.#fileBytes + text.length > 0 && this.#config.path !== '-') {
         if (text !== '') await this.#send(text);
         text = '';
-        await this.#turnOver();
+        await this.#rotate();
       }
       text += line;
     }
@@ -161,7 +161,7 @@ export class AuditLogFile implements AuditSink {
     return stream;
   }
 
-  async #turnOver(): Promise<void> {
+  async #rotate(): Promise<void> {
     const { path, maxBackups = defaultBackups, maxAgeDays } = this.#config;
     const old = this.#stream as WriteStream | undefined;
     if (old) await new Promise<void>((resolve) => old.end(resolve));

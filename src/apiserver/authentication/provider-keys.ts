@@ -8,7 +8,7 @@ import type { Clock } from '../../lib/clock.ts';
 import type { HttpsEndpoint } from '../outgoing/https-endpoint.ts';
 
 const timeoutMs = 10_000;
-const lifeMs = 10 * 60_000;
+const maxAgeMs = 10 * 60_000;
 /** The minimum time between fetches, so that tokens with bogus keys cannot flood the provider. */
 const pauseMs = 10_000;
 
@@ -21,7 +21,7 @@ export class ProviderKeys {
   readonly #clock: Clock;
   #known: KeySet | undefined;
   #reading: Promise<KeySet> | undefined;
-  #askedMs = Number.NEGATIVE_INFINITY;
+  #fetchedMs = Number.NEGATIVE_INFINITY;
 
   constructor(endpoint: HttpsEndpoint, issuer: string, clock: Clock) {
     this.#endpoint = endpoint;
@@ -32,7 +32,7 @@ export class ProviderKeys {
   /** @throws Error if no keys are cached and the fetch fails */
   async current(): Promise<KeySet> {
     if (!this.#known) return this.#read();
-    if (this.#clock.monotonicMs() - this.#askedMs > lifeMs) this.#read().catch(() => undefined);
+    if (this.#clock.monotonicMs() - this.#fetchedMs > maxAgeMs) this.#read().catch(() => undefined);
     return this.#known;
   }
 
@@ -42,14 +42,14 @@ export class ProviderKeys {
    * @throws Error if the provider does not respond
    */
   async newerThan(tried: KeySet): Promise<KeySet | undefined> {
-    if (!this.#reading && this.#clock.monotonicMs() - this.#askedMs <= pauseMs)
+    if (!this.#reading && this.#clock.monotonicMs() - this.#fetchedMs <= pauseMs)
       return this.#known === tried ? undefined : this.#known;
     return this.#read();
   }
 
   #read(): Promise<KeySet> {
     if (!this.#reading) {
-      this.#askedMs = this.#clock.monotonicMs();
+      this.#fetchedMs = this.#clock.monotonicMs();
       this.#reading = this.#fetch().finally(() => {
         this.#reading = undefined;
       });

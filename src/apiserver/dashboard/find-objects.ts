@@ -53,7 +53,7 @@ export async function findObjects(
   for (const definition of searched(api.registry.definitions)) {
     const kind = definition.group === '' ? definition.resource : `${definition.resource}.${definition.group}`;
     let ofKind = 0;
-    for (const namespace of await placesOf(api, context, definition)) {
+    for (const namespace of await listableNamespaces(api, context, definition)) {
       const { key: start, end } = collectionRange(definition, namespace);
       for (let key = start; ; ) {
         if (context.signal?.aborted || read >= maxRead || ofKind >= maxOfKind) {
@@ -93,19 +93,19 @@ function searched(definitions: readonly ResourceDefinition[]): ResourceDefinitio
     const key = `${group}/${resource}`;
     if (verbs.includes('list') && !stored && !left.has(resource) && !byKind.has(key)) byKind.set(key, definition);
   }
-  return [...byKind.values()].sort((a, b) => lateness(a) - lateness(b));
+  return [...byKind.values()].sort((a, b) => kindRank(a) - kindRank(b));
 }
 
 /**
  * Ranks a kind: 0 for objects that users name, 1 for objects generated from those, and 2 for mostly built-in objects.
  */
-function lateness({ group, resource }: ResourceDefinition): number {
+function kindRank({ group, resource }: ResourceDefinition): number {
   if (resource === 'pods' || resource === 'replicasets') return 1;
   return group.endsWith('.k8s.io') && group !== 'networking.k8s.io' ? 2 : 0;
 }
 
 /** Returns the namespaces in which the user may list the kind. `[undefined]` means all namespaces. */
-async function placesOf(
+async function listableNamespaces(
   api: FinderOptions['api'],
   context: RequestContext,
   definition: ResourceDefinition,

@@ -129,7 +129,7 @@ export class Dashboard {
   }
 
   async #giveCode(exchange: Exchange, { user, token, session }: Caller): Promise<void> {
-    mustBeSomebody(user);
+    requireSignedIn(user);
     // Otherwise a session could be extended forever and outlive its token.
     if (session)
       throw new ApiError(
@@ -141,7 +141,7 @@ export class Dashboard {
   }
 
   async #describe(exchange: Exchange, { user, session }: Caller): Promise<void> {
-    mustBeSomebody(user);
+    requireSignedIn(user);
     const { name, groups } = user;
     // For users who may not list namespaces but have roles in some.
     const namespaces = this.#options.api.policy.namespacesOf(user);
@@ -161,20 +161,20 @@ export class Dashboard {
   }
 
   async #find(exchange: Exchange, { user }: Caller): Promise<void> {
-    mustBeSomebody(user);
+    requireSignedIn(user);
     const text = exchange.query.get('name') ?? '';
     await exchange.sendJson(200, await findObjects(this.#options, { user, signal: exchange.signal }, text));
   }
 
   async #glance(exchange: Exchange, { user }: Caller): Promise<void> {
-    mustBeSomebody(user);
+    requireSignedIn(user);
     const { glances } = this.#options;
     const context = { user, signal: exchange.signal };
     await exchange.sendJson(200, (await glances?.read(context, exchange.query.get('namespace') ?? '')) ?? {});
   }
 
   async #explain(exchange: Exchange, { user }: Caller): Promise<void> {
-    mustBeSomebody(user);
+    requireSignedIn(user);
     const { namespace, service, from, port, protocol } = parse(await readBody(exchange.request));
     const { explainReach } = this.#options;
     if (!explainReach || !isText(namespace) || !isText(service))
@@ -247,6 +247,6 @@ function mustBeOwnPage({ request }: Exchange): void {
     );
 }
 
-function mustBeSomebody({ groups }: UserInfo): void {
+function requireSignedIn({ groups }: UserInfo): void {
   if (groups.includes(identities.unauthenticatedGroup)) throw new ApiError('Unauthorized', 'you are not signed in');
 }

@@ -35,7 +35,7 @@ export async function keepCurrent(context: LeaderContext, options: KeepCurrentOp
   const { raw, kinds, ring, clock, logger, mayWrite, onChange } = options;
   const { term: fenceTerm, signal } = context;
   let clean: Clean | undefined;
-  let wroteAnew = false;
+  let hasRewritten = false;
   let changed = new AbortController();
   const look = () => {
     clean = undefined;
@@ -50,7 +50,7 @@ export async function keepCurrent(context: LeaderContext, options: KeepCurrentOp
     const now = { key: ring.record?.active };
     const { written, failures } = await rewriteStale({ ...options, fenceTerm, signal });
     if (written > 0) {
-      wroteAnew = true;
+      hasRewritten = true;
       logger.info({ written, dataKey: ring.record?.active }, 're-encrypted stored objects');
     }
     for (const [key, reason] of failures) logger.warn({ key, reason }, 'could not re-encrypt an object');
@@ -66,10 +66,10 @@ export async function keepCurrent(context: LeaderContext, options: KeepCurrentOp
         clean ??= await pass();
         const others = (ring.record?.keys.length ?? 0) > 1;
         const rules = options.rules();
-        if (clean && (wroteAnew || others || !isNoted(raw, rules))) {
+        if (clean && (hasRewritten || others || !isNoted(raw, rules))) {
           const { key } = clean;
           await forgetOldForms({ raw, kinds, rules, fenceTerm });
-          wroteAnew = false;
+          hasRewritten = false;
           if (others && key !== undefined) {
             await ring.dropOthers(key, fenceTerm);
             logger.info({ dataKey: key }, 'dropped the old data keys, which are no longer needed');

@@ -13,7 +13,7 @@ export class KeyLearner {
   readonly #store: Pick<ObjectStore, 'range' | 'watch' | 'revision'>;
   readonly #kinds: EncryptedKinds;
   readonly #logger: Logger;
-  readonly #asked = new Set<Promise<void>>();
+  readonly #pending = new Set<Promise<void>>();
   #cancel: (() => void) | undefined;
 
   constructor(store: Pick<ObjectStore, 'range' | 'watch' | 'revision'>, kinds: EncryptedKinds, logger: Logger) {
@@ -57,7 +57,7 @@ export class KeyLearner {
 
   /** Returns undefined if no key request is pending. */
   settled(): Promise<void> | undefined {
-    return this.#asked.size === 0 ? undefined : Promise.all(this.#asked).then(() => undefined);
+    return this.#pending.size === 0 ? undefined : Promise.all(this.#pending).then(() => undefined);
   }
 
   #learnOne(item: KeyValue): void {
@@ -66,7 +66,7 @@ export class KeyLearner {
     if (!learning) return;
     const asked: Promise<void> = learning
       .catch((error: Error) => this.#logger.error({ reason: error.message }, 'objects cannot be decrypted'))
-      .finally(() => this.#asked.delete(asked));
-    this.#asked.add(asked);
+      .finally(() => this.#pending.delete(asked));
+    this.#pending.add(asked);
   }
 }

@@ -29,7 +29,7 @@ export async function startKeepingConfig(
       try {
         if (changes !== seen) {
           await ensureDefaultConfig(client);
-          await Promise.all(fairness.schemas().map((one) => tell(client, one, clock.nowMs())));
+          await Promise.all(fairness.schemas().map((one) => writeDangling(client, one, clock.nowMs())));
         }
         seen = changes;
       } catch (error) {
@@ -41,7 +41,7 @@ export async function startKeepingConfig(
   void loop();
 }
 
-async function tell(
+async function writeDangling(
   client: ApiClient,
   { schema, dangling }: { readonly schema: FlowSchema; readonly dangling: boolean },
   nowMs: number,

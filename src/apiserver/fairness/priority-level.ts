@@ -93,7 +93,7 @@ export class PriorityLevel {
       const at = queue.waiting.indexOf(request);
       if (at < 0) continue;
       queue.waiting.splice(at, 1);
-      this.#left(index, queue, request);
+      this.#dequeued(index, queue, request);
       return;
     }
   }
@@ -110,13 +110,13 @@ export class PriorityLevel {
       queue.waiting.shift();
       this.#served = queue.served;
       queue.served += request.width;
-      this.#left(index, queue, request);
+      this.#dequeued(index, queue, request);
       this.inUse += request.width;
       request.start();
     }
   }
 
-  #left(index: number, queue: Queue, { width }: Waiting): void {
+  #dequeued(index: number, queue: Queue, { width }: Waiting): void {
     this.waitingSeats -= width;
     this.waitingRequests--;
     if (queue.waiting.length === 0) this.#queues.delete(index);

@@ -11,8 +11,8 @@ import { toldOf, writeFailure } from './failure.ts';
 import { framesOf, MessageReader, tooLarge } from './frames.ts';
 
 /** The limits on in-flight creates per call. Beyond them, reading from the client pauses. */
-const maxUnderWay = 256;
-const maxUnderWayBytes = 8 * 1024 * 1024;
+const maxInFlight = 256;
+const maxInFlightBytes = 8 * 1024 * 1024;
 
 interface Asked {
   readonly bytes: number;
@@ -23,8 +23,8 @@ export class CreateMany {
   readonly #call: Call;
   readonly #create: (message: Uint8Array) => Promise<Uint8Array>;
   /** The in-flight creates, in arrival order. */
-  readonly #underWay: Asked[] = [];
-  #underWayBytes = 0;
+  readonly #inFlight: Asked[] = [];
+  #inFlightBytes = 0;
   #answersWait = false;
   /** True while the client is not reading responses fast enough. */
   #blocked = false;
@@ -82,11 +82,11 @@ export class CreateMany {
 
   #begin(message: Buffer | undefined): void {
     const asked: Asked = { bytes: message?.length ?? 0, answer: undefined };
-    this.#underWay.push(asked);
-    this.#underWayBytes += asked.bytes;
+    this.#inFlight.push(asked);
+    this.#inFlightBytes += asked.bytes;
     const answer = (bytes: Uint8Array) => {
       asked.answer = bytes;
-      if (this.#underWay[0] === asked) this.#answerSoon();
+      if (this.#inFlight[0] === asked) this.#answerSoon();
     };
     if (message) this.#create(message).then(answer, (error: unknown) => answer(notCreated(toldOf(error))));
     else answer(notCreated(tooLarge()));
@@ -94,7 +94,7 @@ export class CreateMany {
   }
 
   get #isFull(): boolean {
-    return this.#blocked || this.#underWay.length >= maxUnderWay || this.#underWayBytes >= maxUnderWayBytes;
+    return this.#blocked || this.#inFlight.length >= maxInFlight || this.#inFlightBytes >= maxInFlightBytes;
   }
 
   #end(error?: ApiError): void {
@@ -103,7 +103,7 @@ export class CreateMany {
   }
 
   #finish(): void {
-    if (!this.#ended || this.#underWay.length > 0 || this.#blocked) return;
+    if (!this.#ended || this.#inFlight.length > 0 || this.#blocked) return;
     if (this.#ended.error) this.#over.reject(this.#ended.error);
     else this.#over.resolve();
   }
@@ -118,10 +118,10 @@ export class CreateMany {
   #answer(): void {
     this.#answersWait = false;
     const answers: Uint8Array[] = [];
-    for (let first = this.#underWay[0]; first?.answer; first = this.#underWay[0]) {
+    for (let first = this.#inFlight[0]; first?.answer; first = this.#inFlight[0]) {
       answers.push(first.answer);
-      this.#underWayBytes -= first.bytes;
-      this.#underWay.shift();
+      this.#inFlightBytes -= first.bytes;
+      this.#inFlight.shift();
     }
     const taken = answers.length > 0 ? this.#call.writeFrames(framesOf(answers)) : undefined;
     if (taken) {

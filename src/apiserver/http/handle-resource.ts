@@ -393,7 +393,7 @@ async function sendList(api: ResourceApi, exchange: Exchange, listed: ListedObje
   const chunks = encodeList(listed, { ...form, nowMs: api.clock.nowMs() });
   const contentType = contentTypeOf(form.representation);
   if (listed.items.length <= largeListItems) return exchange.send(200, contentType, Buffer.concat([...chunks]));
-  const bytes = madeWhole(listed, form.representation);
+  const bytes = bufferedBytes(listed, form.representation);
   if (bytes === 0) return exchange.stream(contentType, chunks, true);
   const release = await listMemory.take(bytes, exchange.signal);
   try {
@@ -412,7 +412,7 @@ const decodedFactor = 6;
  * Estimates the memory that a list needs before its first byte is sent. JSON needs none, because it is encoded as it is
  * sent.
  */
-function madeWhole({ items }: ListedObjects, { encoding }: Representation): number {
+function bufferedBytes({ items }: ListedObjects, { encoding }: Representation): number {
   if (encoding === 'json') return 0;
   const bytes = items.reduce((sum, { value }) => sum + value.length, 0);
   return encoding === 'yaml' ? decodedFactor * bytes : bytes;

@@ -170,7 +170,7 @@ export class RequestHandler {
       const context: RequestContext = { user, signal, warn, elsewhere, annotate };
       return await this.#router.perform(context, info, () => work(context, audited));
     } catch (error) {
-      const told = this.#told(error, info.path);
+      const told = this.#toApiError(error, info.path);
       code = told.code;
       trail?.responseBody(code, {
         bytes: Buffer.from(JSON.stringify(told.toStatus())),
@@ -315,11 +315,11 @@ export class RequestHandler {
     if (exchange.finished) return;
     // Drains the unread body, so that it does not block the connection.
     (exchange.request as IncomingMessage).resume();
-    return exchange.fail(this.#told(error, exchange.url.pathname));
+    return exchange.fail(this.#toApiError(error, exchange.url.pathname));
   }
 
   /** Converts an error to the ApiError for the client, and logs unexpected ones. */
-  #told(error: unknown, url: string): ApiError {
+  #toApiError(error: unknown, url: string): ApiError {
     const told = fromStoreError(error);
     if (told instanceof ApiError) return told;
     this.#options.logger.error({ err: error, url }, 'internal error');

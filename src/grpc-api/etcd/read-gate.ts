@@ -10,7 +10,7 @@ export class ReadGate {
   readonly #store: Pick<Store, 'linearizable'>;
   #waiting: Waiting[] = [];
   /** The number of pending confirmations. */
-  #asked = 0;
+  #pending = 0;
 
   constructor(store: Pick<Store, 'linearizable'>) {
     this.#store = store;
@@ -23,21 +23,21 @@ export class ReadGate {
   enter(then: Waiting): void {
     if (this.#waiting.push(then) > 1) return;
     // Reads that arrive before the confirmation is requested share it.
-    if (this.#asked === 0) queueMicrotask(this.#ask);
-    else setImmediate(this.#ask);
+    if (this.#pending === 0) queueMicrotask(this.#confirm);
+    else setImmediate(this.#confirm);
   }
 
-  readonly #ask = (): void => {
+  readonly #confirm = (): void => {
     const asked = this.#waiting;
     this.#waiting = [];
-    this.#asked++;
+    this.#pending++;
     this.#store.linearizable().then(
       () => {
-        this.#asked--;
+        this.#pending--;
         for (const one of asked) one(undefined);
       },
       (error: unknown) => {
-        this.#asked--;
+        this.#pending--;
         for (const one of asked) one(error);
       },
     );

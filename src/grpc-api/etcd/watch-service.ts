@@ -144,7 +144,7 @@ class WatchStream {
 
   #requestProgress(): void {
     this.#progress = { missing: new Set(this.#watches.keys()), revision: this.#store.revision };
-    if (this.#watches.size === 0) this.#tellProgress();
+    if (this.#watches.size === 0) this.#sendProgress();
     else for (const { watch } of [...this.#watches.values()]) watch?.requestProgress();
   }
 
@@ -152,11 +152,11 @@ class WatchStream {
     const progress = this.#progress;
     if (progress?.missing.delete(id)) {
       progress.revision = Math.min(Math.max(progress.revision, revision), revision);
-      if (progress.missing.size === 0) this.#tellProgress();
+      if (progress.missing.size === 0) this.#sendProgress();
     } else if (request.progressNotify) this.#control({ watchId: id, revision });
   }
 
-  #tellProgress(): void {
+  #sendProgress(): void {
     const revision = this.#progress!.revision;
     this.#progress = undefined;
     this.#control({ watchId: noWatchId, revision });
@@ -202,7 +202,7 @@ class WatchStream {
 
   #forget({ id }: OpenWatch): void {
     if (this.#watches.delete(id)) this.#perUser.release(this.#call.peer.commonName);
-    if (this.#progress?.missing.delete(id) && this.#progress.missing.size === 0) this.#tellProgress();
+    if (this.#progress?.missing.delete(id) && this.#progress.missing.size === 0) this.#sendProgress();
   }
 
   #control(message: {

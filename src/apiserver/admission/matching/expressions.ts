@@ -22,7 +22,7 @@ export interface ExpressionInput {
 }
 
 /** Thrown when an authorizer responds asynchronously. The evaluation is repeated once the decision is available. */
-class Unanswered extends Error {
+class PendingAuthorization extends Error {
   readonly answer: Promise<void>;
 
   constructor(answer: Promise<void>) {
@@ -32,7 +32,7 @@ class Unanswered extends Error {
 }
 
 /** The maximum number of asynchronous authorization checks in one evaluation. */
-const maxQuestions = 100;
+const maxAuthorizationChecks = 100;
 
 /** Runs `evaluate` with the variables, and reruns it after each asynchronous authorization check. */
 export function withVariables<T>(
@@ -44,13 +44,13 @@ export function withVariables<T>(
   try {
     return evaluate(variables);
   } catch (error) {
-    if (!(error instanceof Unanswered)) throw error;
+    if (!(error instanceof PendingAuthorization)) throw error;
     return again(error, variables, evaluate);
   }
 }
 
 async function again<T>(
-  first: Unanswered,
+  first: PendingAuthorization,
   variables: Readonly<Record<string, unknown>>,
   evaluate: (variables: Readonly<Record<string, unknown>>) => T,
 ): Promise<T> {
@@ -60,7 +60,7 @@ async function again<T>(
     try {
       return evaluate(variables);
     } catch (error) {
-      if (!(error instanceof Unanswered) || count === maxQuestions) throw error;
+      if (!(error instanceof PendingAuthorization) || count === maxAuthorizationChecks) throw error;
       unanswered = error;
     }
   }
@@ -71,7 +71,7 @@ async function again<T>(
  * expression.
  */
 export function isUnanswered(error: unknown): boolean {
-  return error instanceof Unanswered;
+  return error instanceof PendingAuthorization;
 }
 
 function variablesOf(input: ExpressionInput, answers: Map<string, AuthorizerAnswer>): Record<string, unknown> {
@@ -135,7 +135,7 @@ function answerTo(
   const noted = decision.then(note, (error: unknown) => {
     answers.set(key, { allowed: false, reason: '', error: String((error as Error).message) });
   });
-  throw new Unanswered(noted.then(() => undefined));
+  throw new PendingAuthorization(noted.then(() => undefined));
 }
 
 function attributesOf(request: AdmissionRequest, question: AuthorizerQuestion): Attributes {

@@ -43,7 +43,7 @@ export class KmsCipher implements Cipher {
   readonly #clock: Clock;
   /** Decrypted seeds and keys, keyed by their ciphertext and key ID. */
   readonly #sources = new Map<string, Uint8Array>();
-  readonly #asking = new Map<string, Promise<void>>();
+  readonly #decrypting = new Map<string, Promise<void>>();
   #current: Current | undefined;
   #refreshing: Promise<void> | undefined;
 
@@ -109,8 +109,8 @@ export class KmsCipher implements Cipher {
     const object = fromBinary(EncryptedObjectSchema, value);
     const name = nameOf(object);
     if (this.#sources.has(name)) return undefined;
-    const asking = this.#asking.get(name) ?? this.#open(name, object).finally(() => this.#asking.delete(name));
-    this.#asking.set(name, asking);
+    const asking = this.#decrypting.get(name) ?? this.#open(name, object).finally(() => this.#decrypting.delete(name));
+    this.#decrypting.set(name, asking);
     return asking;
   }
 
@@ -120,7 +120,7 @@ export class KmsCipher implements Cipher {
 
   async #decrypt({ encryptedDekSource: ciphertext, keyId, annotations }: Sealed): Promise<Uint8Array> {
     const request = { ciphertext, keyId, annotations, uid: randomUUID() };
-    const { plaintext } = await this.#ask(
+    const { plaintext } = await this.#call(
       this.#client.unary(KeyManagementService.method.decrypt, request, this.#options()),
     );
     // An empty result would be cached, and no later response could correct it.
@@ -130,7 +130,7 @@ export class KmsCipher implements Cipher {
 
   async #refresh(): Promise<void> {
     const confirmedAtMs = this.#clock.monotonicMs();
-    const status = await this.#ask(this.#client.unary(KeyManagementService.method.status, {}, this.#options()));
+    const status = await this.#call(this.#client.unary(KeyManagementService.method.status, {}, this.#options()));
     const unhealthy = statusProblem(status);
     if (unhealthy !== undefined) throw this.#failure(unhealthy);
     if (this.#current?.sealed.keyId === status.keyId) {
@@ -139,7 +139,7 @@ export class KmsCipher implements Cipher {
     }
     const seed = randomBytes(seedBytes);
     const request = { plaintext: seed, uid: randomUUID() };
-    const answer = await this.#ask(this.#client.unary(KeyManagementService.method.encrypt, request, this.#options()));
+    const answer = await this.#call(this.#client.unary(KeyManagementService.method.encrypt, request, this.#options()));
     const problem = encryptProblem(answer, status.keyId);
     if (problem !== undefined) throw this.#failure(problem);
     const sealed = {
@@ -154,7 +154,7 @@ export class KmsCipher implements Cipher {
     this.#current = { seed, sealed, confirmedAtMs };
   }
 
-  async #ask<T>(call: Promise<T>): Promise<T> {
+  async #call<T>(call: Promise<T>): Promise<T> {
     try {
       return await call;
     } catch (error) {
