@@ -217,5 +217,5 @@ test('an authorization webhook can allow, deny or have no opinion', async () => 
 });
 
 test('rejects a webhook URL that is not https', () => {
-  expect(() => webhookTokens({ url: 'http://x' }, [], systemClock)).toThrow('"http://x" is no https URL');
+  expect(() => webhookTokens({ url: 'http://x' }, [], systemClock)).toThrow('"http://x" is not an https URL');
 });

@@ -54,7 +54,7 @@ export function wrappingKeysOf(text: string, name: string): WrappingKey[] {
   if (lines.length === 0 || short >= 0) {
     const what = lines.length === 0 ? 'it is empty' : `line ${short + 1} has ${lines[short]!.length}`;
     throw new Error(
-      `"${name}" is no key for encryption: a private key (PEM) or lines of at least ${minSecretLength} characters are expected, but ${what}. ` +
+      `"${name}" is not a valid key file: a private key (PEM) or lines of at least ${minSecretLength} characters are expected, but ${what}. ` +
         'Make one with "openssl rand -base64 32"',
     );
   }

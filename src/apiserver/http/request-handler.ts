@@ -70,7 +70,7 @@ export class RequestHandler {
         if (info && !(info instanceof ApiError)) this.#audit(exchange, info, nobody, nobody);
         throw error;
       });
-      if (!info) throw new ApiError('BadRequest', 'the request path is no valid URL');
+      if (!info) throw new ApiError('BadRequest', 'the request path is not a valid URL');
       if (info instanceof ApiError) throw info;
       const user = await impersonate(request.rawHeaders, caller, this.#options.api.authorizer, info).catch(
         (error: unknown) => {
@@ -197,7 +197,7 @@ export class RequestHandler {
     let isAdmitted = false;
     try {
       caller = await this.#authenticate(request);
-      if (!url || !info) throw new ApiError('BadRequest', 'the request path is no valid URL');
+      if (!url || !info) throw new ApiError('BadRequest', 'the request path is not a valid URL');
       if (info instanceof ApiError) throw info;
       const user = await impersonate(request.rawHeaders, caller, this.#options.api.authorizer, info);
       isAdmitted = true;

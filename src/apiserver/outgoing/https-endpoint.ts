@@ -45,7 +45,7 @@ export class HttpsEndpoint {
   constructor({ url, caFile, certFile, keyFile, tokenFile }: EndpointConfig) {
     this.#url = new URL(url);
     if (this.#url.protocol !== 'https:')
-      throw new EndpointError(`"${url}" is no https URL: nothing is sent in plain text`);
+      throw new EndpointError(`"${url}" is not an https URL: nothing is sent in plain text`);
     this.#tokenFile = tokenFile;
     this.#client = new OutgoingClient({
       ...(caFile && { ca: readFileSync(caFile) }),
