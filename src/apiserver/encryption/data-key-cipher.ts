@@ -1,8 +1,8 @@
 /**
  * The default cipher for Secrets: AES-256-GCM with the cluster's own data keys.
  *
- *   value = "k8s:enc:trimast:v1:" | id of the data key | ":" | salt (16 bytes) | nonce (12 bytes) | ciphertext | tag
- *   (16 bytes)
+ *   value = "k8s:enc:trimast:v1:" | id of the data key | ":" | salt (16 bytes)
+ *           | nonce (12 bytes) | ciphertext | tag (16 bytes)
  *
  * A value's encryption key is HMAC-SHA-256(data key, salt). A writer changes its salt long before random nonces could
  * repeat, so a data key has no write limit. The value's store key is the additional authenticated data.

@@ -1,8 +1,8 @@
 /**
  * The data keys record in the replicated state (JSON):
  *
- *   { "format": 1, "active": "ID", "keys": [{ "id": "ID", "madeAt": "TIME", "sealed": { "WRAPPING KEY'S ID": "BASE64" }
- *   }],
+ *   { "format": 1, "active": "ID",
+ *     "keys": [{ "id": "ID", "madeAt": "TIME", "sealed": { "WRAPPING KEY'S ID": "BASE64" } }],
  *     "files": { "WRAPPING KEY'S ID": "PATH" }, "firstUsedAt": { "WRAPPING KEY'S ID": "TIME" },
  *     "retired": ["WRAPPING KEY'S ID"], "tracksExports": true }
  *
