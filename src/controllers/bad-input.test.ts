@@ -1,4 +1,4 @@
-/** What the API takes although little can come of it: loops say so where Kubernetes does, and rest. */
+/** Tests objects that are valid but extreme or useless: controllers report them as Kubernetes does, then go idle. */
 import { afterEach, expect, it } from 'vitest';
 import type { ReplicaSet } from '../api/generated/types/apps-v1.ts';
 import type { CronJob, Job } from '../api/generated/types/batch-v1.ts';
@@ -27,7 +27,7 @@ function run(controller: (context: ControllerContext) => Runnable) {
   void controller(context).run();
   return {
     client,
-    /** Requests of the next hour: none from a loop that rests. */
+    /** Returns the requests made during the next hour. An idle controller makes none. */
     async restingCalls() {
       await client.idle(50);
       client.calls.splice(0);

@@ -1,4 +1,4 @@
-/** All controllers together on the real API server and store. Only the kubelet is played. */
+/** Runs all controllers together on the real API server and store. Only the kubelet is simulated. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { Deployment, ReplicaSet } from '../api/generated/types/apps-v1.ts';
 import type { CronJob, Job } from '../api/generated/types/batch-v1.ts';
@@ -16,9 +16,9 @@ import { timestamp } from './shared/time.ts';
 let client: ApiClient;
 let stop: AbortController;
 let watched: InformerSet;
-/** `CONTROLLER creates RESOURCE`. */
+/** The observed creations, as `CONTROLLER creates RESOURCE`. */
 let writers: Set<string>;
-/** `CONTROLLER cannot VERB resource …` */
+/** The denied requests, as `CONTROLLER cannot VERB resource …`. */
 let refused: Set<string>;
 const silent = new Set<string>();
 const web = { namespace: 'default', name: 'web' };
@@ -28,7 +28,7 @@ const accountOf = (name: string) => ({
   groups: ['system:serviceaccounts', 'system:serviceaccounts:kube-system', 'system:authenticated'],
 });
 
-/** Resolves as soon as `check` holds for what the cluster shows. */
+/** Resolves as soon as `check` holds for the cached state. */
 async function until(resource: GroupVersionResource, check: () => boolean): Promise<void> {
   const informer = watched.of(resource);
   await informer.synced;
@@ -41,7 +41,7 @@ async function until(resource: GroupVersionResource, check: () => boolean): Prom
 const cached = <T extends TypedObject>(resource: GroupVersionResource, key: ObjectKey) =>
   watched.of<T>(resource).get(key.namespace ? `${key.namespace}/${key.name}` : key.name);
 
-/** Runs every pod at once on one of two nodes, and stops those that are deleted, unless its node is cut off. */
+/** Simulates two nodes that start pods immediately and stop deleted pods, unless the node is partitioned. */
 function playNodes(): void {
   let next = 0;
   const work = async (pod: Pod) => {
@@ -79,7 +79,7 @@ beforeEach(async () => {
   writers = new Set();
   refused = new Set();
   const manager = testApi.clientFor({ name: 'system:kube-controller-manager', groups: ['system:authenticated'] });
-  // With the rights that its service account has in a stock cluster, and no others.
+  // Returns a client with only the permissions that the controller's service account has in a stock cluster.
   const clientOf = (name: string): ApiClient =>
     new Proxy(name === 'tokens-controller' ? manager : testApi.clientFor(accountOf(name)), {
       get:
@@ -127,7 +127,7 @@ const deployment = (replicas: number, image: string): Deployment => ({
     template: { metadata: { labels: { app: 'web' } }, spec: { containers: [{ name: 'main', image }] } },
   },
 });
-/** With a change of ours in it, whose resourceVersion is `since`: the cache may be behind. */
+/** `since` is the resourceVersion of the test's last change, which a stale cache may not show yet. */
 const isRolledOut =
   (replicas: number, since = '0') =>
   () => {
@@ -316,7 +316,7 @@ it('runs DaemonSets, StatefulSets, Jobs and CronJobs to what the API takes for d
   });
   const cronJobs = { group: 'batch', version: 'v1', resource: 'cronjobs' };
   await until(cronJobs, () => (cached(cronJobs, web) as CronJob | undefined)?.status?.lastSuccessfulTime !== undefined);
-  // A Job that is forgotten takes its pods with it.
+  // Deleting the CronJob also deletes the pods of its Jobs.
   await client.delete(cronJobs, web);
   const ofJobs = ({ metadata }: Pod) => metadata?.labels?.['job-name']?.startsWith('web-');
   await until(resources.pods, () => !watched.of<Pod>(resources.pods).list().some(ofJobs));

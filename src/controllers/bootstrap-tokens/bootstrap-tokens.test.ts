@@ -28,7 +28,7 @@ const names = () => h.client.all(resources.secrets).map(({ metadata }) => metada
 const signed = () => Object.keys(h.client.find<ConfigMap>(resources.configMaps, info)?.data ?? {}).sort();
 
 test('a signature is to the byte what kubeadm makes of the same', () => {
-  // Made with k8s.io/cluster-bootstrap/token/jws 0.35.4.
+  // Generated with k8s.io/cluster-bootstrap/token/jws 0.35.4.
   expect(detachedSignature('apiVersion: v1\n', 'abcdef', '0123456789abcdef')).toBe(
     'eyJhbGciOiJIUzI1NiIsImtpZCI6ImFiY2RlZiJ9..K1chermAQEq0rdqy-ehj0VDfmA_ytv8Wzh9g26FldrE',
   );

@@ -1,4 +1,4 @@
-/** Deletes bootstrap tokens when their time is over. */
+/** Deletes expired bootstrap tokens. */
 import type { Secret } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
 import type { ControllerContext } from '../runtime/context.ts';
@@ -18,7 +18,7 @@ export function tokenCleanerController(context: ControllerContext): Runnable {
       const leftMs = endMs(token) - loop.nowMs;
       if (leftMs > 0) return leftMs === Number.POSITIVE_INFINITY ? undefined : { requeueAfterMs: leftMs };
       const { namespace, name = '', uid, resourceVersion } = token.metadata!;
-      // Somebody may have given it more time.
+      // The preconditions protect a token whose expiration was just extended.
       const preconditions = { uid, resourceVersion };
       await gone(context.client.delete(resources.secrets, { namespace, name }, { preconditions }));
       return undefined;

@@ -1,6 +1,6 @@
 /**
- * Bootstrap tokens: when they are over, and what they sign. The ConfigMap `cluster-info` tells new machines which cluster they join.
- * Everybody may read it, and who has a token can check by its signature that it is not forged. Pure.
+ * Computes the expiry and the signatures of bootstrap tokens. The public ConfigMap `cluster-info` describes the cluster
+ * to joining hosts, which verify it with their token's signature. Pure.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { ConfigMap, Secret } from '../../api/generated/types/core-v1.ts';
@@ -22,7 +22,7 @@ export function isBootstrapToken(secret: Secret): boolean {
   return secret.type === tokenType && isTokenName(secret);
 }
 
-/** Infinity: never. A time that cannot be read is over. */
+/** Returns the expiry time, or Infinity if the token has none. An unparsable time counts as expired. */
 export function endMs(token: Secret): number {
   const text = field(token, 'expiration');
   return text === '' ? Number.POSITIVE_INFINITY : Date.parse(text) || 0;

@@ -1,4 +1,6 @@
-/** A JSON Web Signature without its payload (RFC 7515, appendix F), as `kubeadm join` checks it: to the byte. */
+/**
+ * Returns a JSON Web Signature with detached payload (RFC 7515, appendix F). `kubeadm join` compares it byte for byte.
+ */
 import { createHmac } from 'node:crypto';
 
 export function detachedSignature(text: string, id: string, secret: string): string {

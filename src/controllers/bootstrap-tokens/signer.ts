@@ -1,4 +1,4 @@
-/** Keeps the signatures in `cluster-info` right, so that `kubeadm join` believes what it says. */
+/** Keeps the signatures in `cluster-info` up to date, so that `kubeadm join` can verify it. */
 import type { ConfigMap, Secret } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
 import { keyOf } from '../../client/object-cache.ts';

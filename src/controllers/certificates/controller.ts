@@ -1,4 +1,4 @@
-/** Approves what nodes ask for themselves, signs what is approved, and forgets requests that are over. */
+/** Approves the client certificate requests of nodes, signs approved requests, and deletes expired requests. */
 import { X509Certificate } from 'node:crypto';
 import type { CertificateSigningRequest } from '../../api/generated/types/certificates-v1.ts';
 import type { ControllerContext } from '../runtime/context.ts';
@@ -13,7 +13,7 @@ const sweepMs = 60_000;
 const requests = { group: 'certificates.k8s.io', version: 'v1', resource: 'certificatesigningrequests' } as const;
 
 export interface CertificateSigner {
-  /** @throws Error for what is no PKCS #10 request */
+  /** @throws Error if `pem` is not a PKCS #10 request */
   parse(pem: string): Promise<RequestedCertificate>;
   /** The certificate as PEM. */
   sign(pem: string, options: { usages: readonly string[]; durationMs: number; nowMs: number }): Promise<string>;
@@ -21,7 +21,7 @@ export interface CertificateSigner {
   mayRequest(request: CertificateSigningRequest['spec'], subresource: string): Promise<boolean>;
 }
 
-/** Without a signer, requests are only forgotten. */
+/** Without a signer, the controller only deletes expired requests. */
 export function certificatesController(context: ControllerContext, signer: CertificateSigner | undefined): Runnable {
   const { client } = context;
   const kind = { resource: requests, kind: 'CertificateSigningRequest' };
@@ -35,7 +35,7 @@ export function certificatesController(context: ControllerContext, signer: Certi
       return undefined;
     }
     if (signer && !request.status?.certificate) await answer(signer, request, nowMs);
-    // Whether it is over is a matter of time.
+    // Expiry causes no watch event, so check again later.
     return { requeueAfterMs: sweepMs };
   });
 

@@ -1,17 +1,17 @@
-/** What is to be done about a certificate request: approved, signed, refused, forgotten. Pure. */
+/** Decides whether to approve, sign, fail or delete a certificate signing request. Pure. */
 import type { CertificateSigningRequest } from '../../api/generated/types/certificates-v1.ts';
 import type { RequestedCertificate } from './signers.ts';
 import { isNodeClient, signers } from './signers.ts';
 
 const hourMs = 3_600_000;
-/** As upstream: what was decided is kept for an hour, what nobody decided for a day. */
+/** Like Kubernetes, keeps decided requests for an hour and pending ones for a day. */
 const keepMs = { decided: hourMs, pending: 24 * hourMs } as const;
 /** Upstream's `--cluster-signing-duration`. */
 export const defaultDurationMs = 365 * 24 * hourMs;
 
 export type Step =
   | { readonly kind: 'none' }
-  /** If the requestor may do `certificatesigningrequests/SUBRESOURCE` create. */
+  /** Approve if the requestor may create `certificatesigningrequests/SUBRESOURCE`. */
   | { readonly kind: 'approve-if-allowed'; readonly subresource: 'nodeclient' | 'selfnodeclient' }
   | { readonly kind: 'fail'; readonly message: string }
   | { readonly kind: 'sign'; readonly usages: readonly string[]; readonly durationMs: number };
@@ -20,7 +20,7 @@ export function has(request: CertificateSigningRequest, type: string): boolean {
   return request.status?.conditions?.some((one) => one.type === type) ?? false;
 }
 
-/** `certificate`: what the request's PKCS #10 asks for. */
+/** `certificate` is the parsed PKCS #10 request. */
 export function planRequest(request: CertificateSigningRequest, certificate: RequestedCertificate): Step {
   const { signerName, usages = [], username, expirationSeconds } = request.spec;
   if (request.status?.certificate || has(request, 'Denied') || has(request, 'Failed')) return { kind: 'none' };
@@ -37,7 +37,7 @@ export function planRequest(request: CertificateSigningRequest, certificate: Req
   return { kind: 'sign', usages, durationMs };
 }
 
-/** `expiresMs`: of the certificate that was issued. */
+/** Whether the request can be deleted. `expiresMs` is the expiry of the issued certificate, if any. */
 export function isOver(request: CertificateSigningRequest, expiresMs: number | undefined, nowMs: number): boolean {
   if (expiresMs !== undefined && expiresMs < nowMs) return true;
   const createdMs = Date.parse(request.metadata?.creationTimestamp ?? '');

@@ -1,4 +1,4 @@
-/** What each of Kubernetes' own signers signs (Kubernetes, "Certificates and Certificate Signing Requests"). Pure. */
+/** The rules of the built-in signers (Kubernetes, "Certificates and Certificate Signing Requests"). Pure. */
 
 export interface RequestedCertificate {
   readonly commonName: string;
@@ -19,7 +19,7 @@ export const signerNames = {
   legacyUnknown: 'kubernetes.io/legacy-unknown',
 } as const;
 
-/** Why the signer refuses the request; undefined: it signs. */
+/** Returns the reason for refusing the request, or undefined if it may be signed. */
 type Rule = (certificate: RequestedCertificate, usages: readonly string[]) => string | undefined;
 
 export const signers: Readonly<Record<string, Rule>> = {
@@ -58,7 +58,7 @@ function within(usages: readonly string[], allowed: readonly string[], ...needed
   return fits ? undefined : `usages did not match ${JSON.stringify(allowed)}`;
 }
 
-/** Whether a node asks for a certificate of its own, in the form that may be approved by itself. */
+/** Whether this is a well-formed request for a node's client certificate, which qualifies for automatic approval. */
 export function isNodeClient(
   signerName: string,
   certificate: RequestedCertificate,

@@ -1,4 +1,7 @@
-/** Keeps the rules of aggregated ClusterRoles (`admin`, `edit`, `view` and those of users) equal to those of the roles that they gather. */
+/**
+ * Keeps the rules of aggregated ClusterRoles (such as `admin`, `edit` and `view`) equal to the rules of the roles that
+ * they select.
+ */
 import type { ClusterRole } from '../../api/generated/types/rbac-v1.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
@@ -11,7 +14,7 @@ const workers = 2;
 export function clusterRoleAggregationController(context: ControllerContext): Runnable {
   const loop = new ControlLoop<ClusterRole>(context, { resource: clusterRoles, kind: 'ClusterRole' });
   const isAggregated = ({ aggregationRule }: ClusterRole) => aggregationRule !== undefined;
-  // Any role may be gathered by any aggregated one; those are few.
+  // Any role change may affect any aggregated role. There are few of those, so requeue them all.
   loop.watches<ClusterRole>(clusterRoles, () => loop.objects.list().filter(isAggregated));
 
   return loop.runs(

@@ -2,7 +2,7 @@
 import type { ClusterRole, PolicyRule } from '../../api/generated/types/rbac-v1.ts';
 import { selectorMatches } from '../../api/meta/label-selector.ts';
 
-/** Undefined: the role is not aggregated, or has these rules already. */
+/** Returns undefined if the role is not aggregated or already has these rules. */
 export function planAggregation(role: ClusterRole, roles: readonly ClusterRole[]): PolicyRule[] | undefined {
   const selectors = role.aggregationRule?.clusterRoleSelectors;
   if (!selectors || role.metadata?.deletionTimestamp) return undefined;

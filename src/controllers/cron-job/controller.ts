@@ -1,4 +1,4 @@
-/** Makes Jobs when their CronJob's schedule says so. */
+/** Creates Jobs according to the schedule of their CronJob. */
 import type { CronJob, Job } from '../../api/generated/types/batch-v1.ts';
 import { isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
@@ -42,7 +42,7 @@ export function cronJobController(context: ControllerContext): Runnable {
     loop.recorder.record(cronJob, 'Normal', 'SuccessfulDelete', `Deleted job ${job.metadata?.name}`);
   }
 
-  /** Undefined: there is none to follow. */
+  /** Creates the Job. Returns undefined if the namespace is terminating. */
   async function start(cronJob: CronJob, startMs: number): Promise<Job | undefined> {
     const wanted = jobFor(cronJob, startMs);
     const { namespace, name = '' } = wanted.metadata!;
@@ -53,7 +53,7 @@ export function cronJobController(context: ControllerContext): Runnable {
       return job;
     } catch (error) {
       if (isNamespaceTerminating(error)) return undefined;
-      // Ours of an earlier pass, whose status was not written.
+      // An earlier reconcile may have created the Job without writing the status.
       const present =
         isReason(error, 'AlreadyExists') && (await gone(context.client.get<Job>(resources.jobs, { namespace, name })));
       if (present && controllerOf(present)?.uid === cronJob.metadata?.uid) return present;

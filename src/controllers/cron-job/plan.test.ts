@@ -1,4 +1,4 @@
-/** What starts and what goes; and one Job for each start, however often the leader changes. */
+/** Tests which Jobs are created and deleted, and that each start creates one Job despite leader changes. */
 
 import { describe, expect, it } from 'vitest';
 import type { CronJob, CronJobSpec, CronJobStatus, Job } from '../../api/generated/types/batch-v1.ts';

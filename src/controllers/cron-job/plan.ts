@@ -1,4 +1,4 @@
-/** From a CronJob and its Jobs to what starts, what is taken away, and the status. Pure. */
+/** Computes the Job to start, the Jobs to delete and the status of a CronJob. Pure. */
 import type { CronJob, CronJobStatus, Job } from '../../api/generated/types/batch-v1.ts';
 import type { ObjectReference } from '../../api/generated/types/core-v1.ts';
 import { readSchedule } from '../../api/kinds/cron-job/schedule.ts';
@@ -7,26 +7,26 @@ import { isDeleting } from '../shared/owners.ts';
 import { timestamp } from '../shared/time.ts';
 import { dueStart, isKnownZone } from './starts.ts';
 
-/** On each Job that a schedule has made: for when. Jobs made by hand (`kubectl create job --from`) have none. */
+/** Holds the scheduled time of a Job. Manually created Jobs (`kubectl create job --from`) lack it. */
 export const scheduledAnnotation = 'batch.kubernetes.io/cronjob-scheduled-timestamp';
 const tooMany = 100;
 
 export type CronJobEvent = readonly [type: 'Normal' | 'Warning', reason: string, message: string];
 
 export interface CronJobPlan {
-  /** Jobs that a new one replaces; they go first. */
+  /** The Jobs that the new Job replaces. They are deleted first. */
   readonly replace: readonly Job[];
-  /** When the Job to be made was due, milliseconds since 1970. */
+  /** The scheduled time of the Job to create, in milliseconds since 1970. */
   readonly startMs: number | undefined;
-  /** As it is before a Job is made. */
+  /** The status, not yet including the new Job. */
   readonly status: CronJobStatus;
-  /** Finished ones beyond the limits of the history. */
+  /** Finished Jobs beyond the history limits. */
   readonly expire: readonly Job[];
   readonly events: readonly CronJobEvent[];
   readonly requeueAfterMs: number | undefined;
 }
 
-/** `jobs`: those that it owns. */
+/** `jobs` are the Jobs that the CronJob owns. */
 export function planCronJob(cronJob: CronJob, jobs: readonly Job[], nowMs: number): CronJobPlan {
   const active = jobs.filter((job) => !isEnded(job) && !isDeleting(job) && isScheduled(job));
   const lastMs = lastStartMs(cronJob, jobs);
@@ -47,7 +47,10 @@ function isScheduled({ metadata }: Job): boolean {
   return metadata?.annotations?.[scheduledAnnotation] !== undefined;
 }
 
-/** Jobs count as well as the status: a leader that dies between the two must not let its successor start, or replace, the same one again. */
+/**
+ * Considers the Jobs as well as the status. If a leader dies between creating a Job and writing the status, its
+ * successor must not start or replace that Job again.
+ */
 function lastStartMs({ status }: CronJob, jobs: readonly Job[]): number | undefined {
   const starts = [status?.lastScheduleTime, ...jobs.map((job) => job.metadata?.annotations?.[scheduledAnnotation])];
   const known = starts.map((time) => Date.parse(time ?? '')).filter((ms) => !Number.isNaN(ms));
@@ -60,7 +63,7 @@ interface Start {
   readonly events: readonly CronJobEvent[];
 }
 
-/** Only the latest start that was missed is made up for. */
+/** Of several missed starts, only the latest is run. */
 function nextStartOf(
   { spec, metadata }: CronJob,
   active: readonly Job[],
@@ -87,7 +90,7 @@ function nextStartOf(
   return { startMs: lastMs, nextMs, events };
 }
 
-/** As on February 30. */
+/** The event for a schedule that is never due, such as February 30. */
 function never(schedule: string): CronJobEvent {
   return ['Warning', 'InvalidSchedule', `invalid schedule: ${schedule} : it names a date that no year has`];
 }
@@ -116,7 +119,7 @@ function statusOf(
   };
 }
 
-/** What became of the Jobs that were active. */
+/** Returns events for active Jobs that have finished or disappeared. */
 function endings({ status }: CronJob, jobs: readonly Job[]): CronJobEvent[] {
   return (status?.active ?? []).flatMap(({ uid, name }): CronJobEvent[] => {
     const job = jobs.find(({ metadata }) => metadata?.uid === uid);
@@ -140,7 +143,7 @@ function expired({ spec }: CronJob, jobs: readonly Job[]): Job[] {
   ];
 }
 
-/** One name for each minute that was due: a start that is tried again after a crash meets its own Job. */
+/** The name derives from the scheduled minute, so a start that is retried after a crash finds the existing Job. */
 export function jobFor({ metadata, spec }: CronJob, startMs: number): Job {
   const template = spec!.jobTemplate;
   const { annotations, labels } = template.metadata ?? {};

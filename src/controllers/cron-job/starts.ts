@@ -1,4 +1,7 @@
-/** When a schedule is due, in a time zone. Local times that a clock change leaves out are left out; those that it repeats come twice. Pure. */
+/**
+ * Computes when a schedule is due in a time zone. Local times skipped by a daylight saving change are skipped, and
+ * repeated ones are due twice. Pure.
+ */
 import type { CronField, Schedule } from '../../api/kinds/cron-job/schedule.ts';
 
 const minuteMs = 60_000;
@@ -10,7 +13,7 @@ const maxZones = 500;
 
 const formats = new Map<string, Intl.DateTimeFormat>();
 
-/** What has to be added to UTC to get the time on the wall. */
+/** Returns the zone's offset from UTC at the given time. */
 function offsetMs(zone: string, atMs: number): number {
   if (zone === 'UTC') return 0;
   let format = formats.get(zone);
@@ -34,7 +37,7 @@ export function isKnownZone(zone: string): boolean {
   }
 }
 
-/** The first start after `afterMs`, milliseconds since 1970. Undefined: there is none, as on February 30. */
+/** Returns the first start after `afterMs`, in milliseconds since 1970, or undefined if there is none (February 30). */
 export function nextStart(schedule: Schedule, zone: string, afterMs: number): number | undefined {
   if ('everyMs' in schedule) return Math.floor(afterMs / 1_000) * 1_000 + schedule.everyMs;
   const [minutes, hours, monthDays, months, weekDays] = schedule.fields as [
@@ -56,7 +59,7 @@ export function nextStart(schedule: Schedule, zone: string, afterMs: number): nu
     const local = new Date(localMs);
     const restOfHour = hourMs - (localMs % hourMs);
     if (!isDay(local)) {
-      // Clocks may change on the way: the last hours of a day go one by one.
+      // The UTC offset may change during the day, so advance through its last hours one at a time.
       const restOfDay = dayMs - (localMs % dayMs);
       atMs += restOfDay > 4 * hourMs ? restOfDay - 3 * hourMs : restOfHour;
     } else if (!hours.values.has(local.getUTCHours())) atMs += restOfHour;
@@ -67,9 +70,9 @@ export function nextStart(schedule: Schedule, zone: string, afterMs: number): nu
 }
 
 export interface DueStart {
-  /** The latest start that has come; undefined: none since then. */
+  /** The latest due start, or undefined if none has been due since `sinceMs`. */
   readonly lastMs: number | undefined;
-  /** Starts before it that nobody made, counted up to a hundred and one. */
+  /** The number of missed starts before `lastMs`, capped at 101. */
   readonly missed: number;
   readonly nextMs: number | undefined;
 }
@@ -82,7 +85,7 @@ export function dueStart(schedule: Schedule, zone: string, sinceMs: number, nowM
   let count = 0;
   while (nextMs !== undefined && nextMs <= nowMs) {
     lastMs = nextMs;
-    // A cluster that was off for a year must not go through all of its minutes: near the end is enough.
+    // After a long downtime, skip ahead instead of visiting every missed start.
     if (++count > manyMissed) {
       const nearMs = latestBefore(schedule, zone, nextMs, nowMs);
       if (nearMs > nextMs) lastMs = nearMs;
@@ -93,7 +96,7 @@ export function dueStart(schedule: Schedule, zone: string, sinceMs: number, nowM
   return { lastMs, missed: Math.max(0, count - 1), nextMs };
 }
 
-/** The last start up to now, searched backwards in steps that grow. */
+/** Returns the last start up to now, searching backwards in growing steps. */
 function latestBefore(schedule: Schedule, zone: string, knownMs: number, nowMs: number): number {
   if ('everyMs' in schedule) return knownMs + Math.floor((nowMs - knownMs) / schedule.everyMs) * schedule.everyMs;
   for (let backMs = minuteMs; ; backMs *= 4) {

@@ -1,6 +1,6 @@
 /**
- * Gives CustomResourceDefinitions their names, first come first served within a group, and has them served; empties those that are being
- * deleted before they go.
+ * Accepts the names of CustomResourceDefinitions (first come, first served within a group) and establishes them.
+ * Deletes the objects of a terminating definition before removing its finalizer.
  */
 
 import { isEstablished } from '../../api/custom-resources/define.ts';
@@ -17,11 +17,11 @@ import type { DeletableResource } from '../shared/deletable-resource.ts';
 import { isDeleting } from '../shared/owners.ts';
 import { cleanupFinalizer, planNames, withCondition } from './plan.ts';
 
-/** One: names are given out in order. */
+/** A single worker, so that names are assigned in order. */
 const workers = 1;
-/** Objects with finalizers of their own go when they go. */
+/** The polling interval while objects wait for their own finalizers. */
 const retryMs = 1_000;
-/** Objects per page when namespaces are looked for. */
+/** The page size when listing objects to find their namespaces. */
 const pageSize = 500;
 
 type Definition = CustomResourceDefinition & TypedObject;
@@ -31,7 +31,8 @@ export function customResourceDefinitionController(context: ControllerContext): 
   const kind = { resource: customResourceDefinitions, kind: 'CustomResourceDefinition' };
   const loop = new ControlLoop<Definition>(context, kind);
   const inGroup = (group: string) => loop.objects.list().filter(({ spec }) => spec.group === group);
-  // Names that one has got, or let go, concern all others of its group; and so do our own writes, which the cache has to show first.
+  // An accepted or released name affects all definitions of the group. Reconciles also wait until the cache shows this
+  // controller's own writes.
   loop.watches<Definition>(customResourceDefinitions, ({ object }) => inGroup(object.spec.group));
   const writes = new PendingWrites(loop.objects);
   loop.awaits({ isVisible: () => writes.isVisible(''), forget: () => undefined });
@@ -57,7 +58,8 @@ export function customResourceDefinitionController(context: ControllerContext): 
     // Its finalizer may have been removed by hand, and a new definition may serve the same resource.
     if (!(await confirm(client, customResourceDefinitions, definition, isDeleting))) return undefined;
     const resource = resourceOfDefinition(definition);
-    // Its objects are still there, though nobody sees them: a later definition of the same name would show them again.
+    // No version is served, but the objects are still stored and would reappear under a later definition of the same
+    // name. Serve the storage version so that they can be deleted.
     if (!resource && isEstablished(definition)) {
       await write(withStorageVersionServed(definition));
       return undefined;
@@ -72,7 +74,7 @@ export function customResourceDefinitionController(context: ControllerContext): 
     return undefined;
   }
 
-  /** How many are left: with finalizers of their own, or created in between. */
+  /** Returns the number of remaining objects, which have finalizers or were created meanwhile. */
   async function deleteAll(resource: DeletableResource): Promise<number> {
     const namespaces = new Set<string | undefined>();
     let next: string | undefined;

@@ -1,3 +1,6 @@
-/** Which names a CustomResourceDefinition gets: the rules are the kind's own, and those who make definitions at the first start need them, too. */
+/**
+ * Re-exports the naming rules of CustomResourceDefinitions. They are defined with the kind, because the code that
+ * creates definitions at first start also needs them.
+ */
 export { planNames, withCondition } from '../../api/kinds/custom-resource-definition/plan-names.ts';
 export { cleanupFinalizer } from '../../api/kinds/custom-resource-definition/strategy.ts';

@@ -1,4 +1,4 @@
-/** The controller on the fake API: histories and rollbacks, and the same end after any storm. */
+/** Tests the controller on the fake API: revision history, rollbacks, and convergence under random faults. */
 import { expect, it } from 'vitest';
 import type { ControllerRevision, DaemonSet } from '../../api/generated/types/apps-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
@@ -50,7 +50,7 @@ it.each([1, 2, 3, 4, 5, 6, 7, 8])('has one pod of the last template on each node
   expect(pods.map(({ spec }) => `${spec?.nodeName} ${spec?.containers[0]?.image}`).sort()).toEqual(
     ['n0', 'n1', 'n2', 'n3'].map((node) => `${node} v2`),
   );
-  // Going back moved the revision of v2 to the front.
+  // The rollback made the revision of v2 the newest.
   const [newest] = client
     .all<ControllerRevision>(resources.controllerRevisions)
     .sort((a, b) => b.revision - a.revision);

@@ -1,4 +1,4 @@
-/** Keeps one pod of each DaemonSet on every node that it is for. */
+/** Keeps one pod of each DaemonSet on every eligible node. */
 
 import { isDeepStrictEqual } from 'node:util';
 import type { DaemonSet } from '../../api/generated/types/apps-v1.ts';
@@ -69,7 +69,7 @@ export function daemonSetController(context: ControllerContext): Runnable {
   }
 }
 
-/** A heartbeat moves no pod. */
+/** Whether a node change can affect pod placement. A heartbeat cannot. */
 function mayMatter({ object, old, isGone }: Change<Node>): boolean {
   if (isGone || !old) return true;
   return (

@@ -1,4 +1,4 @@
-/** On which nodes a DaemonSet wants a pod, and what that pod looks like. Pure. */
+/** Decides which nodes should run a DaemonSet's pod, and builds that pod. Pure. */
 import type { DaemonSet } from '../../api/generated/types/apps-v1.ts';
 import type { Node, Pod, Taint, Toleration } from '../../api/generated/types/core-v1.ts';
 import { matchesAnyTerm } from '../../api/meta/node-selector.ts';
@@ -15,7 +15,7 @@ const always = (name: string, effect: string): Toleration => ({
   operator: 'Exists',
   effect,
 });
-/** A node's troubles are no reason to take its own pods away. */
+/** Tolerations added to every daemon pod, so that it stays on an unhealthy or cordoned node. */
 const added: readonly Toleration[] = [
   always('not-ready', 'NoExecute'),
   always('unreachable', 'NoExecute'),
@@ -27,13 +27,13 @@ const added: readonly Toleration[] = [
 const addedOnHostNetwork = always('network-unavailable', 'NoSchedule');
 
 export interface Placement {
-  /** A pod is to be made if there is none. */
+  /** Whether to create a pod if the node has none. */
   readonly wanted: boolean;
-  /** A pod that is there may stay. */
+  /** Whether an existing pod may stay. */
   readonly mayStay: boolean;
 }
 
-/** For all nodes of one DaemonSet. */
+/** Returns a function that computes the DaemonSet's placement on a node. */
 export function placementOf({ spec }: DaemonSet): (node: Node) => Placement {
   const pod = spec!.template.spec;
   const tolerations = tolerationsOf(spec!.template.spec);
@@ -68,7 +68,7 @@ function tolerationsOf(spec: Pod['spec']): Toleration[] {
   return [...own, ...all.filter((one) => !isGiven(one))];
 }
 
-/** The scheduler binds it, to this node and no other. */
+/** Builds a pod whose node affinity lets the scheduler bind it only to `node`. */
 export function podForNode(daemonSet: DaemonSet, node: string, hash: string): Pod {
   const pod = podOfTemplate(daemonSet, daemonSet.spec?.template);
   const { metadata, spec } = pod;
@@ -91,7 +91,7 @@ export function podForNode(daemonSet: DaemonSet, node: string, hash: string): Po
   };
 }
 
-/** Where a pod is, or is to be. */
+/** Returns the node that the pod is bound to or that its affinity targets. */
 export function nodeOf({ spec }: Pod): string | undefined {
   if (spec?.nodeName) return spec.nodeName;
   const terms = spec?.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms;
@@ -99,7 +99,10 @@ export function nodeOf({ spec }: Pod): string | undefined {
   return field?.values?.[0];
 }
 
-/** Of the present template. The generation counts, too: revisions may be deleted by hand, and their hashes with them. */
+/**
+ * Whether the pod has the current template. A matching generation also counts, because users may delete revisions and
+ * so lose their hashes.
+ */
 export function isUpToDate(daemonSet: DaemonSet, { metadata }: Pod, hash: string): boolean {
   const generation = daemonSet.metadata?.annotations?.[generationAnnotation];
   const labels = metadata?.labels ?? {};

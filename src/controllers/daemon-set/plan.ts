@@ -1,4 +1,6 @@
-/** From a DaemonSet, the nodes and its pods to the next step and the status. Pure; a rollout is many such steps. */
+/**
+ * Computes the next step and the status of a DaemonSet from the nodes and its pods. A rollout takes many steps. Pure.
+ */
 
 import type { DaemonSet, DaemonSetStatus } from '../../api/generated/types/apps-v1.ts';
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
@@ -13,12 +15,12 @@ import { planRollingUpdate } from './rolling.ts';
 export interface DaemonSetObservation {
   readonly daemonSet: DaemonSet;
   readonly nodes: readonly Node[];
-  /** Those that it owns. */
+  /** The pods that the DaemonSet owns. */
   readonly pods: readonly Pod[];
-  /** Of the revision that is asked for. */
+  /** The hash of the desired revision. */
   readonly hash: string;
   readonly nowMs: number;
-  /** Milliseconds until a failed pod of that node may be replaced. Absent: at once. */
+  /** Returns the milliseconds until a failed pod on the node may be replaced. Defaults to 0. */
   readonly retryInMs?: ((node: string) => number) | undefined;
 }
 
@@ -30,10 +32,10 @@ export interface DaemonSetPlan {
   readonly requeueAfterMs: number | undefined;
 }
 
-/** One node, as the steps of a plan see it. */
+/** A node's placement and pods. */
 export interface NodeState extends Placement {
   readonly name: string;
-  /** Those that are ending included; oldest first. */
+  /** Includes terminating pods. Oldest first. */
   readonly pods: readonly Pod[];
 }
 
@@ -80,7 +82,7 @@ function statesOf({ daemonSet, nodes, pods }: DaemonSetObservation): NodeState[]
   });
 }
 
-/** Assigned ones before all others. */
+/** Sorts bound pods before unbound ones, then by age. */
 function oldestFirst(pods: readonly Pod[]): readonly Pod[] {
   if (pods.length < 2) return pods;
   const rank = ({ spec, metadata }: Pod) =>
@@ -88,7 +90,7 @@ function oldestFirst(pods: readonly Pod[]): readonly Pod[] {
   return [...pods].sort((a, b) => (rank(a) < rank(b) ? -1 : 1));
 }
 
-/** One pod on each node that should have one; while it surges, an old and a new one. */
+/** Plans one pod on each eligible node, or an old and a new one during a surge. */
 function keepOnePodEach(
   daemonSet: DaemonSet,
   nodes: readonly NodeState[],
@@ -112,7 +114,7 @@ function keepOnePodEach(
       ),
     ];
   });
-  // The node went before the scheduler had bound them. Others are for the collector of pods.
+  // Unbound pods whose node was deleted. The pod garbage collector handles bound ones.
   const lost = pods.filter((pod) => !pod.spec?.nodeName && !isDeleting(pod) && !known.has(nodeOf(pod) ?? ''));
   return {
     create: nodes.filter(({ wanted, pods: { length } }) => wanted && length === 0).map(({ name }) => name),
@@ -120,7 +122,10 @@ function keepOnePodEach(
   };
 }
 
-/** `running`: oldest first. Two may be there for a while: the old one until the new one is available, or until it serves no more. */
+/**
+ * Returns the pods to delete from `running`, which is sorted oldest first. An old and a new pod may coexist until the
+ * new one is available or the old one is not ready.
+ */
 function surplusOf(running: readonly Pod[], { isUpToDate: isNew, isAvailable }: PodView): Pod[] {
   if (running.length < 2) return [];
   const current = running.find(isNew);

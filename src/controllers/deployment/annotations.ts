@@ -1,4 +1,4 @@
-/** What a Deployment notes on its ReplicaSets. Pure. */
+/** The annotations that a Deployment sets on its ReplicaSets. Pure. */
 import type { Deployment, ReplicaSet } from '../../api/generated/types/apps-v1.ts';
 import { boundsOf, replicasOf, sizeOf } from './size.ts';
 
@@ -9,7 +9,7 @@ export const maxAnnotation = 'deployment.kubernetes.io/max-replicas';
 /** Earlier revisions kept in the history annotation. */
 const maxHistory = 200;
 
-/** Not handed down from a Deployment to its ReplicaSets. */
+/** Annotations that are not copied from a Deployment to its ReplicaSets. */
 const own = new Set([
   'kubectl.kubernetes.io/last-applied-configuration',
   'deprecated.deployment.rollback.to',
@@ -21,7 +21,7 @@ const own = new Set([
 
 type Annotations = Record<string, string>;
 
-/** A bigint, since users may start anywhere within 64 bits. What is no number counts as none: 0. */
+/** Returns a bigint, because users may set any 64-bit value. A missing or invalid annotation counts as 0. */
 export function revisionOf(set: ReplicaSet): bigint {
   const text = set.metadata?.annotations?.[revisionAnnotation] ?? '';
   return /^\d{1,19}$/.test(text) ? BigInt(text) : 0n;
@@ -34,7 +34,7 @@ export function nextRevision(oldSets: readonly ReplicaSet[]): bigint {
   return newest + 1n;
 }
 
-/** Those of the ReplicaSet of the current template. */
+/** Returns the annotations for the ReplicaSet of the current template. */
 export function newSetAnnotations(deployment: Deployment, set: ReplicaSet | undefined, revision: bigint): Annotations {
   const result: Annotations = { ...set?.metadata?.annotations };
   for (const [key, value] of Object.entries(deployment.metadata?.annotations ?? {}))
@@ -49,7 +49,7 @@ export function newSetAnnotations(deployment: Deployment, set: ReplicaSet | unde
   return result;
 }
 
-/** How large the whole Deployment was meant to be when the ReplicaSet was last scaled: the base of proportional scaling. */
+/** Records the Deployment's desired size when a ReplicaSet is scaled. Proportional scaling starts from it. */
 export function sizeAnnotations(deployment: Deployment): Annotations {
   const replicas = replicasOf(deployment);
   return { [desiredAnnotation]: String(replicas), [maxAnnotation]: String(replicas + boundsOf(deployment).surge) };
@@ -60,7 +60,7 @@ export function annotatedSize(set: ReplicaSet, annotation: string): number | und
   return Number.isNaN(value) ? undefined : value;
 }
 
-/** The Deployment was scaled since its ReplicaSets were: they are brought to the new size before anything is rolled. */
+/** Whether the Deployment was scaled after its ReplicaSets. If so, they are resized before the rollout continues. */
 export function isScalingEvent(deployment: Deployment, sets: readonly ReplicaSet[]): boolean {
   return sets.some((set) => {
     const desired = annotatedSize(set, desiredAnnotation);

@@ -11,20 +11,20 @@ import { boundsOf, replicasOf } from './size.ts';
 type Conditions = readonly DeploymentCondition[];
 type ConditionChange = Pick<DeploymentCondition, 'type' | 'status' | 'reason' | 'message'>;
 
-/** "No deadline" as clients write it. */
+/** The value that clients use for "no deadline". */
 const noDeadlineSeconds = 2 ** 31 - 1;
 
 export function findCondition(conditions: Conditions, type: string): DeploymentCondition | undefined {
   return conditions.find((condition) => condition.type === type);
 }
 
-/** Undefined: never times out and has no Progressing condition. */
+/** Returns undefined if the Deployment has no deadline, and therefore no Progressing condition. */
 export function progressDeadlineMs(deployment: Deployment): number | undefined {
   const seconds = deployment.spec?.progressDeadlineSeconds;
   return seconds === undefined || seconds === noDeadlineSeconds ? undefined : seconds * 1000;
 }
 
-/** Nothing changes while status and reason are the same, unless `renew` says that time starts anew. */
+/** Keeps a condition whose status and reason are unchanged, unless `renew` forces a new update time. */
 export function setCondition(
   conditions: Conditions,
   change: ConditionChange,
@@ -68,7 +68,7 @@ export function setAvailable(
   return setCondition(conditions, change, nowMs);
 }
 
-/** Pausing stops the clock of the deadline, resuming starts it anew. */
+/** Pausing suspends the progress deadline, and resuming restarts it. */
 export function setPaused(deployment: Deployment, conditions: Conditions, nowMs: number): Conditions {
   if (progressDeadlineMs(deployment) === undefined) return conditions;
   const reason = findCondition(conditions, 'Progressing')?.reason;
@@ -122,7 +122,7 @@ export function setProgressing(
   return conditions;
 }
 
-/** Milliseconds until the deadline must be looked at again; undefined when nothing can time out. */
+/** Returns the milliseconds until the deadline must be checked again, or undefined if nothing can time out. */
 export function deadlineInMs(deployment: Deployment, conditions: Conditions, nowMs: number): number | undefined {
   const deadlineMs = progressDeadlineMs(deployment);
   const present = findCondition(conditions, 'Progressing');
@@ -131,7 +131,7 @@ export function deadlineInMs(deployment: Deployment, conditions: Conditions, now
   return Math.max(0, Date.parse(present.lastUpdateTime ?? '') + deadlineMs - nowMs) + 1_000;
 }
 
-/** What keeps the ReplicaSets from making pods is told by the Deployment, too. */
+/** Copies a ReplicaSet's ReplicaFailure condition to the Deployment. */
 export function setReplicaFailure(conditions: Conditions, sets: readonly ReplicaSet[], nowMs: number): Conditions {
   const failure = sets.flatMap((set) => set.status?.conditions ?? []).find(({ type }) => type === 'ReplicaFailure');
   if (!failure) return withoutCondition(conditions, 'ReplicaFailure');

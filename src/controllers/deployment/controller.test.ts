@@ -32,7 +32,7 @@ const isRolledOut = (value: string, replicas: number) => () => {
   );
 };
 
-/** Every pod becomes ready as soon as it is there. */
+/** Marks every pod ready as soon as it is created. */
 function playKubelet(): void {
   const informer = h.context.informers.of<Pod>(resources.pods);
   informer.addHandler({

@@ -1,4 +1,4 @@
-/** Turns changes of a Deployment's pod template into ReplicaSets that grow and shrink. */
+/** Rolls out a Deployment's pod template by creating and scaling ReplicaSets. */
 import type { Deployment, ReplicaSet } from '../../api/generated/types/apps-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
@@ -40,7 +40,7 @@ export function deploymentController(context: ControllerContext): Runnable {
   return loop.runs(workers, async (deployment) => {
     const claimed = claim(deployment, sets.candidates(deployment), (set) => isSelected(deployment, set));
     await sets.changeHands(deployment, claimed);
-    // Those that were adopted come back through the cache, which wakes the Deployment again.
+    // The watch event for an adopted ReplicaSet requeues the Deployment.
     if (claimed.adopt.length > 0) return undefined;
     const livePodsOf = (set: ReplicaSet) => pods.byIndex('controller', set.metadata!.uid!).filter(isLive).length;
     const plan = planDeployment({ deployment, replicaSets: claimed.owned, livePodsOf, nowMs: loop.nowMs });
@@ -49,14 +49,14 @@ export function deploymentController(context: ControllerContext): Runnable {
       const collisionCount = (deployment.status?.collisionCount ?? 0) + 1;
       await loop.writeStatus(deployment, { ...plan.status, collisionCount });
     } else {
-      // The revision goes with the status: written with the spec it would be a change of what is wanted.
+      // Write the revision annotation through the status subresource, so that it does not count as a spec change.
       const { revision } = plan;
       await loop.writeStatus(deployment, plan.status, revision ? { [revisionAnnotation]: revision } : undefined);
     }
     return plan;
   });
 
-  /** True when the name of a new ReplicaSet is taken by one with another template. */
+  /** Returns true on a name collision: a different ReplicaSet has the new ReplicaSet's name. */
   async function act(deployment: Deployment, action: DeploymentAction): Promise<boolean> {
     const { namespace, name, uid, resourceVersion } = action.replicaSet.metadata!;
     switch (action.type) {
@@ -89,7 +89,7 @@ export function deploymentController(context: ControllerContext): Runnable {
       }
       const present = await client.get<ReplicaSet>(resources.replicaSets, { namespace, name: name! });
       const isOurs = controllerOf(present)?.uid === deployment.metadata?.uid;
-      // Ours of an earlier pass, which the cache does not show yet.
+      // An earlier reconcile may have created this ReplicaSet, and the cache does not show it yet.
       return !(isOurs && isSameTemplate(present.spec?.template, set.spec?.template));
     }
   }

@@ -7,7 +7,7 @@ import { type DeploymentPlan, planDeployment } from './plan.ts';
 
 const revision = 'deployment.kubernetes.io/revision';
 
-/** A Deployment with the rest of the world played by hand: ReplicaSets keep up, pods become available, when told to. */
+/** Simulates the cluster around a Deployment. ReplicaSets sync and pods become available only when the test says so. */
 class World {
   deployment: Deployment;
   sets: ReplicaSet[] = [];
@@ -68,7 +68,7 @@ class World {
     return plan;
   }
 
-  /** The ReplicaSet controller creates and deletes pods; those that are not available go first. */
+  /** Simulates the ReplicaSet controller, which creates pods and deletes unavailable pods first. */
   sync(set: ReplicaSet): void {
     const pods = this.pods.get(set.metadata!.name!)!;
     const surplus = pods.available + pods.waiting - set.spec!.replicas!;
@@ -96,7 +96,7 @@ class World {
     this.sets = this.sets.map((other) => (other.metadata?.name === set.metadata?.name ? { ...other, status } : other));
   }
 
-  /** Everything catches up, `readyCount` pods of each ReplicaSet become available, and the Deployment is planned once. */
+  /** Syncs all ReplicaSets, makes `readyCount` pods of each available, and plans the Deployment once. */
   turn(readyCount = 1000): string {
     for (const set of [...this.sets]) {
       this.sync(set);

@@ -1,4 +1,4 @@
-/** From a Deployment and its ReplicaSets to the next step and the status. Pure; a rollout is many such steps. */
+/** Computes the next step and the status of a Deployment from its ReplicaSets. A rollout takes many steps. Pure. */
 import type { Deployment, DeploymentStatus, ReplicaSet } from '../../api/generated/types/apps-v1.ts';
 import { withoutZeros } from '../shared/counts.ts';
 import { controllerReference, isDeleting } from '../shared/owners.ts';
@@ -29,9 +29,9 @@ import { findNewSet } from './template.ts';
 
 export interface DeploymentObservation {
   readonly deployment: Deployment;
-  /** Those that it owns. */
+  /** The ReplicaSets that the Deployment owns. */
   readonly replicaSets: readonly ReplicaSet[];
-  /** Pods of a ReplicaSet that have not finished, terminating ones included. Asked for only where all must be gone first. */
+  /** Counts a ReplicaSet's unfinished pods, including terminating ones. Only the Recreate strategy calls it. */
   readonly livePodsOf: (set: ReplicaSet) => number;
   readonly nowMs: number;
 }
@@ -44,7 +44,7 @@ export type DeploymentAction =
 
 export interface DeploymentPlan {
   readonly actions: readonly DeploymentAction[];
-  /** To be noted on the Deployment itself; undefined: as it is. */
+  /** The new value of the Deployment's revision annotation, or undefined if it is unchanged. */
   readonly revision: string | undefined;
   readonly status: DeploymentStatus;
   readonly requeueAfterMs: number | undefined;
@@ -151,7 +151,9 @@ function sameEntries(a: Record<string, string>, b: Record<string, string>): bool
   return Object.keys(a).length === Object.keys(b).length && Object.entries(a).every(([key, value]) => b[key] === value);
 }
 
-/** Old ReplicaSets beyond revisionHistoryLimit, oldest revision first; only such as have no pods, nor are about to. */
+/**
+ * Deletes old ReplicaSets beyond revisionHistoryLimit, oldest revision first, unless they have or may still get pods.
+ */
 function expired(deployment: Deployment, oldSets: readonly ReplicaSet[]): DeploymentAction[] {
   const alive = oldSets.filter((set) => !isDeleting(set));
   const surplus = alive.length - (deployment.spec?.revisionHistoryLimit ?? 10);

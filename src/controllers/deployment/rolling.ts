@@ -1,17 +1,18 @@
 /**
- * One step of a rolling update. Pure.
+ * Computes one step of a rolling update. Pure.
  *
- * Invariant: after any step, the pods that are asked for minus those of the new ReplicaSet that are not available yet are at least
- * `replicas - maxUnavailable`; so with maxUnavailable 0 no available pod is taken away before its successor is available.
+ * Invariant: after any step, the desired pods of all ReplicaSets, minus the unavailable pods of the new one, number at
+ * least `replicas - maxUnavailable`. With maxUnavailable 0, no available pod is deleted before its replacement is
+ * available.
  */
 import type { Deployment, ReplicaSet } from '../../api/generated/types/apps-v1.ts';
 import { availableOf, boundsOf, isRolling, replicasOf, sizeOf, sum } from './size.ts';
 import { byAge } from './template.ts';
 
-/** New sizes by uid, of those ReplicaSets that change. */
+/** The new size of each ReplicaSet that changes, by UID. */
 export type Sizes = Map<string, number>;
 
-/** How large the new ReplicaSet may be now. */
+/** Returns the largest size that the new ReplicaSet may have in this step. */
 export function newSetSize(deployment: Deployment, newSize: number, allSets: readonly ReplicaSet[]): number {
   const replicas = replicasOf(deployment);
   if (newSize >= replicas || !isRolling(deployment)) return replicas;
@@ -19,7 +20,7 @@ export function newSetSize(deployment: Deployment, newSize: number, allSets: rea
   return room <= 0 ? newSize : newSize + Math.min(room, replicas - newSize);
 }
 
-/** Takes away old pods: first those that are not available anyway, then as many as the new ones have replaced. */
+/** Scales down old ReplicaSets: first by their unavailable pods, then as far as the minimum availability allows. */
 export function shrinkOldSets(deployment: Deployment, newSet: ReplicaSet, oldSets: readonly ReplicaSet[]): Sizes {
   const minAvailable = replicasOf(deployment) - boundsOf(deployment).unavailable;
   const newUnavailable = sizeOf(newSet) - availableOf(newSet);

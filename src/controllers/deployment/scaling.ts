@@ -20,7 +20,7 @@ export function scaleSets(
   if (newSet && isSaturated(deployment, newSet))
     return new Map(oldSets.filter((set) => sizeOf(set) > 0).map((set) => [set.metadata!.uid!, 0]));
   if (isRolling(deployment)) return proportional(deployment, active);
-  // Recreate takes the old ones to zero by itself: only the size they were made for is noted anew.
+  // The Recreate rollout scales the old ReplicaSets to zero later. Only their size annotations are updated here.
   return new Map(active.map((set) => [set.metadata!.uid!, sizeOf(set)]));
 }
 
@@ -33,7 +33,7 @@ function isSaturated(deployment: Deployment, set: ReplicaSet): boolean {
   );
 }
 
-/** Every ReplicaSet gets its share of what is added or taken, so that a rollout in progress goes on where it was. */
+/** Distributes the change over the ReplicaSets in proportion to their size, which preserves a rollout's progress. */
 function proportional(deployment: Deployment, active: readonly ReplicaSet[]): Sizes {
   const replicas = replicasOf(deployment);
   const allowed = replicas > 0 ? replicas + boundsOf(deployment).surge : 0;

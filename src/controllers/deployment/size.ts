@@ -1,4 +1,4 @@
-/** Sizes: what is asked for and what is there. Pure. */
+/** Helpers for the desired and actual sizes of Deployments and ReplicaSets. Pure. */
 import type { Deployment, ReplicaSet } from '../../api/generated/types/apps-v1.ts';
 import { rollingUpdateBounds } from '../../api/meta/int-or-string.ts';
 
@@ -10,7 +10,7 @@ export function sizeOf(set: ReplicaSet): number {
   return set.spec?.replicas ?? 1;
 }
 
-/** Never more than asked for: a status may still count pods that are about to be deleted. */
+/** Capped at the desired size, because the status may still count pods that are about to be deleted. */
 export function availableOf(set: ReplicaSet): number {
   return Math.min(set.status?.availableReplicas ?? 0, sizeOf(set));
 }
@@ -23,7 +23,7 @@ export function isRolling(deployment: Deployment): boolean {
   return deployment.spec?.strategy?.type !== 'Recreate';
 }
 
-/** Pods above and below `replicas` that a rolling update may cause; zero both for Recreate. */
+/** Returns how far a rolling update may go above and below `replicas`. Both are zero for Recreate. */
 export function boundsOf(deployment: Deployment): { readonly surge: number; readonly unavailable: number } {
   if (!isRolling(deployment)) return { surge: 0, unavailable: 0 };
   const { maxSurge = '25%', maxUnavailable = '25%' } = deployment.spec?.strategy?.rollingUpdate ?? {};

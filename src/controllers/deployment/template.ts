@@ -1,4 +1,4 @@
-/** Which ReplicaSet belongs to which pod template. Pure. */
+/** Matches ReplicaSets to pod templates. Pure. */
 import type { ReplicaSet } from '../../api/generated/types/apps-v1.ts';
 import type { PodTemplateSpec } from '../../api/generated/types/core-v1.ts';
 import { isSameTemplate } from '../workloads/template-hash.ts';

@@ -1,7 +1,8 @@
 /**
- * Deletes pods whose devices have a `NoExecute` taint that their claim does not tolerate, or no longer does, and keeps
- * the `EvictionInProgress` condition of DeviceTaintRules. Tolerations count only time in which eviction was possible,
- * which is saved on the claim for the next leader. Eviction works from claims, so a pod without one costs a single check.
+ * Deletes pods whose devices have a `NoExecute` taint that their claim does not tolerate, or no longer tolerates, and
+ * maintains the `EvictionInProgress` condition of DeviceTaintRules. Tolerations count only the time in which eviction
+ * was possible. That time is saved on the claim for the next leader. The controller reconciles claims, so a pod without
+ * a claim costs a single check.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Node, Pod, Taint } from '../../api/generated/types/core-v1.ts';
@@ -30,9 +31,9 @@ import { conditionType, currentSlices, evictionTimeMs, isEvictable, progressOf, 
 
 const claimWorkers = 8;
 const ruleWorkers = 2;
-/** Changes of pods, claims and slices reach a rule's condition this late, so that a burst costs one write. */
+/** The delay before changes to pods, claims and slices update a rule's condition, so that a burst costs one write. */
 const reportDelayMs = 1_000;
-/** The timers of a claim advance this often while its pods have time left. */
+/** The interval at which a claim's timers advance while its tolerations have time left. */
 const stepMs = 1_000;
 const component = 'device-taint-eviction-controller';
 const disruption = {
@@ -61,15 +62,15 @@ class DeviceTaintEviction implements Runnable {
   readonly #pods: Informer<Pod>;
   readonly #slices: Informer<ResourceSlice>;
   readonly #nodes: Informer<Node>;
-  /** By the claim's key. */
+  /** The timers of each claim, by claim key. */
   readonly #timers = new Map<string, { readonly uid: string | undefined; readonly timers: TaintTimers }>();
-  /** Kubernetes' own role for this controller may not patch claims. */
+  /** The stock Kubernetes role for this controller does not allow patching claims. */
   #isSavingForbidden = false;
-  /** Undefined: a rule has changed. */
+  /** Reset to undefined when a rule changes, and rebuilt on demand. */
   #index: TaintRules | undefined;
-  /** Uids of pods that are being evicted, or were and are still cached. Several claims may name one pod. */
+  /** UIDs of pods that are being evicted, or were evicted and are still cached. Several claims may name one pod. */
   readonly #evicting = new Set<string>();
-  /** By the rule's uid. */
+  /** The number of evicted pods, by rule UID. */
   readonly #evictedPods = new Map<string, number>();
 
   constructor(context: ControllerContext) {
@@ -204,7 +205,7 @@ class DeviceTaintEviction implements Runnable {
     const observedGeneration = rule.metadata?.generation;
     if (known && known.observedGeneration === observedGeneration) {
       if (known.reason === reason && (known.message ?? '') === message) return;
-      // A new leader has evicted nothing itself.
+      // Keep Completed: a new leader computes NotStarted only because its eviction count starts at zero.
       if (known.reason === 'Completed' && reason === 'NotStarted') return;
     }
     const lastTransitionTime = known?.status === status ? known.lastTransitionTime : timestamp(this.#rules.nowMs);

@@ -1,4 +1,6 @@
-/** When the pods of a claim must leave because a device has a `NoExecute` taint, and what a rule reports of it. Pure. */
+/**
+ * Computes when a `NoExecute` device taint evicts the pods of a claim, and the condition of a DeviceTaintRule. Pure.
+ */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import type { Condition } from '../../api/generated/types/meta-v1.ts';
 import type {
@@ -20,7 +22,7 @@ export function isEvictable(pod: Pod): boolean {
   return Boolean(pod.spec?.nodeName) && !isDeleting(pod) && !isFinished(pod);
 }
 
-/** Wall clock milliseconds from which the claim's pods are evicted. Infinite: never. */
+/** Returns the wall-clock time in milliseconds at which the claim's pods are evicted, or Infinity for never. */
 export function evictionTimeMs(claim: ResourceClaim, taintsOf: (device: DeviceName) => readonly DeviceTaint[]): number {
   const times = allocatedDevices(claim).flatMap((device) =>
     taintsOf(device)
@@ -46,7 +48,7 @@ function tolerationsOf({ spec }: ResourceClaim, { request, tolerations }: Device
   return alternatives.find(([name]) => name === request)?.[1].tolerations ?? [];
 }
 
-/** Of the slices of one pool, those of its newest generation. */
+/** Returns the slices of the pool's newest generation. All `slices` must belong to one pool. */
 export function currentSlices(slices: readonly ResourceSlice[]): ResourceSlice[] {
   const newest = slices.reduce((most, { spec }) => Math.max(most, spec.pool.generation ?? 0), 0);
   return slices.filter(({ spec }) => (spec.pool.generation ?? 0) === newest);
@@ -57,7 +59,7 @@ export interface RuleEffects {
   readonly allocatedDevices: number;
   /** The pods that the rule is to evict, or would evict with `NoExecute`. */
   readonly pods: readonly Pod[];
-  /** By this leader. */
+  /** The number of pods that the current leader has evicted. */
   readonly evictedPods: number;
 }
 

@@ -1,4 +1,7 @@
-/** Works out how many pods each PodDisruptionBudget can spare; evictions take from that (src/apiserver/subresources). */
+/**
+ * Computes how many disruptions each PodDisruptionBudget allows. The eviction subresource (src/apiserver/subresources)
+ * decrements that number.
+ */
 import type { Deployment, ReplicaSet, StatefulSet } from '../../api/generated/types/apps-v1.ts';
 import type { Pod, ReplicationController } from '../../api/generated/types/core-v1.ts';
 import type { PodDisruptionBudget } from '../../api/generated/types/policy-v1.ts';
@@ -17,7 +20,7 @@ import { readOwners } from './read-owners.ts';
 import { staleTargetsController } from './stale-targets.ts';
 
 const workers = 4;
-/** How often a budget is recomputed whose pods have a controller that is not watched or could not be read. */
+/** The recompute interval of a budget whose pods have a controller that is not watched or could not be read. */
 const rereadMs = 30_000;
 const unmanagedPods =
   'Some selected pods have no controller, so maxUnavailable and percentages cannot count them. Use a number as minAvailable.';
@@ -35,7 +38,7 @@ export function disruptionController(context: ControllerContext, custom?: Custom
       .filter((budget) => isSelected(budget, object) || (old !== undefined && isSelected(budget, old))),
   );
   const candidatesOf = indexByLabels(pods);
-  // A new size does not always change a pod: a quota may refuse the new ones.
+  // Scaling does not always cause a pod event, because a quota may reject the new pods.
   const watchSize = <T extends Owner>(resource: GroupVersionResource) =>
     loop.watches<T>(resource, ({ object, old }) =>
       old && old.spec?.replicas !== object.spec?.replicas
@@ -76,7 +79,7 @@ export function disruptionController(context: ControllerContext, custom?: Custom
       const pod = selected.find(({ metadata }) => metadata?.name === name)!;
       loop.recorder.record(pod, 'Warning', 'NotDeleted', "Pod was expected by PDB to be deleted but it wasn't");
     }
-    // With the version that was judged: an eviction that took from it meanwhile must not be forgotten.
+    // The write is conditional on the resourceVersion that was read, so it cannot overwrite a concurrent eviction.
     await loop.writeStatus(budget, plan.status);
     return { requeueAfterMs: shortest([plan.recheckAfterMs, rereadAfterMs].filter((ms) => ms !== undefined)) };
   };

@@ -33,7 +33,7 @@ describe('planBudget', () => {
     [{ minAvailable: 1 }, 0, { desiredHealthy: 1, disruptionsAllowed: 1 }],
     [{ minAvailable: 2 }, 0, { desiredHealthy: 2, disruptionsAllowed: 0 }],
     [{ minAvailable: 5 }, 0, { desiredHealthy: 5, disruptionsAllowed: 0 }],
-    // Shares are of what the controllers want, and rounded up.
+    // Percentages refer to the controllers' desired replicas and are rounded up.
     [{ minAvailable: '50%' }, 3, { desiredHealthy: 2, disruptionsAllowed: 0 }],
     [{ minAvailable: '34%' }, 3, { desiredHealthy: 2, disruptionsAllowed: 0 }],
     [{ minAvailable: '33%' }, 3, { desiredHealthy: 1, disruptionsAllowed: 1 }],
@@ -77,7 +77,7 @@ describe('planBudget', () => {
     const { status } = planBudget({ budget: budgetOf({ maxUnavailable: 1 }), pods, expected, nowMs });
     expect(status.disruptionsAllowed).toBe(0);
     expect(status.conditions).toMatchObject([{ status: 'False', reason: 'SyncFailed', message: expected.problem }]);
-    // A plain number needs nobody's scale.
+    // An integer minAvailable does not depend on any controller's scale.
     const number = planBudget({ budget: budgetOf({ minAvailable: 0 }), pods, expected, nowMs });
     expect(number.status.disruptionsAllowed).toBe(1);
   });

@@ -1,23 +1,26 @@
-/** How many pods those that control these pods want: what a budget in per cent, or of the unavailable, is measured by. */
+/**
+ * Computes the desired replicas of the pods' controllers. Percentages and maxUnavailable in a budget refer to this
+ * number.
+ */
 import type { Deployment, ReplicaSet, StatefulSet } from '../../api/generated/types/apps-v1.ts';
 import type { Pod, ReplicationController } from '../../api/generated/types/core-v1.ts';
 import type { OwnerReference } from '../../api/generated/types/meta-v1.ts';
 import type { TypedObject } from '../../api/types.ts';
 import { controllerOf } from '../shared/owners.ts';
 
-/** As the caches have them, by `NAMESPACE/NAME`. */
+/** Looks up cached controllers by `NAMESPACE/NAME`. */
 export interface Scalable {
   readonly replicaSets: (key: string) => ReplicaSet | undefined;
   readonly deployments: (key: string) => Deployment | undefined;
   readonly statefulSets: (key: string) => StatefulSet | undefined;
   readonly replicationControllers: (key: string) => ReplicationController | undefined;
-  /** A controller of another kind, as its `/scale` showed it. Absent: no other kind has a scale. */
+  /** Looks up the `/scale` of a controller of another kind. If absent, other kinds have no scale. */
   readonly others?: ((reference: OwnerReference) => Owner | undefined | 'unknown kind') | undefined;
 }
 
 export type Expected = { readonly replicas: number } | { readonly problem: string };
 
-/** Pods that nobody controls, or whose controller is going, count for nothing. */
+/** Ignores pods that have no controller or whose controller no longer exists. */
 export function expectedReplicas(pods: readonly Pod[], scalable: Scalable): Expected {
   const replicas = new Map<string, number>();
   for (const pod of pods) {
@@ -53,7 +56,7 @@ function find(reference: OwnerReference, key: string, scalable: Scalable): Owner
   }
 }
 
-/** In a roll-out no ReplicaSet has the size that is wanted; its Deployment has, for all of its sets. */
+/** During a rollout, only the Deployment has the desired size; its ReplicaSets each have a part. */
 function deploymentOf(owner: Owner, scalable: Scalable): Owner | undefined {
   const reference = controllerOf(owner);
   if (reference?.kind !== 'Deployment') return undefined;

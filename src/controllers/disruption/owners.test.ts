@@ -36,7 +36,7 @@ async function setUp() {
       const thing = { apiVersion: 'example.com/v1', kind: 'Thing', metadata: key, spec: { replicas: 3 } };
       return client.create<KubernetesObject>(things, thing);
     },
-    /** Three ready pods, and a budget that can spare one. */
+    /** Creates three ready pods and a budget that allows one disruption. */
     async protect(owner: KubernetesObject | undefined): Promise<void> {
       const ownerReferences = owner ? [controllerReference(owner, owner.apiVersion!, owner.kind!)] : [];
       for (const name of ['a', 'b', 'c']) {

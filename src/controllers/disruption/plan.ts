@@ -1,4 +1,4 @@
-/** What a PodDisruptionBudget's status should say. Pure. */
+/** Computes the status of a PodDisruptionBudget. Pure. */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import type { Condition } from '../../api/generated/types/meta-v1.ts';
 import type { PodDisruptionBudget, PodDisruptionBudgetStatus } from '../../api/generated/types/policy-v1.ts';
@@ -7,23 +7,23 @@ import { isDeleting } from '../shared/owners.ts';
 import { isReady } from '../shared/pods.ts';
 import { timestamp } from '../shared/time.ts';
 
-/** How long an eviction that was let through counts, although its pod is still there. */
+/** How long an admitted eviction counts against the budget while its pod still exists. */
 export const deletionTimeoutMs = 120_000;
 
 export interface BudgetView {
   readonly budget: PodDisruptionBudget;
-  /** Those that it selects. */
+  /** The pods that the budget selects. */
   readonly pods: readonly Pod[];
-  /** How many pods the controllers of these pods want, all together; or why that cannot be said. */
+  /** The total desired replicas of these pods' controllers, or the reason why it is unknown. */
   readonly expected: { readonly replicas: number } | { readonly problem: string };
   readonly nowMs: number;
 }
 
 export interface BudgetPlan {
   readonly status: PodDisruptionBudgetStatus;
-  /** When an eviction that was let through stops counting. */
+  /** The time until the next admitted eviction stops counting. */
   readonly recheckAfterMs: number | undefined;
-  /** Pods that were to be evicted, and are still there. */
+  /** Pods whose eviction was admitted but that were not deleted in time. */
   readonly notDeleted: readonly string[];
 }
 
@@ -74,7 +74,7 @@ interface Wanted {
   readonly desiredHealthy: number;
 }
 
-/** Nobody may be evicted while it is not known how many there should be. */
+/** Allows no disruptions while the expected number of pods is unknown. */
 function failSafe({ budget, nowMs }: BudgetView, problem: string): { readonly status: PodDisruptionBudgetStatus } {
   const { currentHealthy = 0, desiredHealthy = 0, expectedPods = 0, disruptedPods } = budget.status ?? {};
   return {

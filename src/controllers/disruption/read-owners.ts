@@ -1,4 +1,7 @@
-/** Reads the controllers of a budget's pods that no cache has: custom resources, and built-in ones that are too new. */
+/**
+ * Reads the uncached controllers of a budget's pods: custom resources, and built-in objects that are too new for the
+ * cache.
+ */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import type { OwnerReference } from '../../api/generated/types/meta-v1.ts';
 import { ApiError } from '../../api/status.ts';
@@ -20,7 +23,7 @@ const builtIn: Readonly<Record<string, BuiltIn>> = {
 
 export interface Owners {
   readonly scalable: Scalable;
-  /** Some are custom resources, whose changes wake no budget. */
+  /** Whether any controller is of an unwatched kind, whose changes do not requeue the budget. */
   readonly hasUnwatched: boolean;
 }
 

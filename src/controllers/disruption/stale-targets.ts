@@ -36,7 +36,7 @@ export function staleTargetsController(context: ControllerContext): Runnable {
   );
 }
 
-/** A node stops its pods without deleting them, and may take any time for that. */
+/** Ignores terminations by the kubelet, which stops pods without deleting them and may take arbitrarily long. */
 function pendingTarget(pod: Pod): PodCondition | undefined {
   const target = podCondition(pod, 'DisruptionTarget');
   return target?.status === 'True' && target.reason !== 'TerminationByKubelet' && isActive(pod) ? target : undefined;

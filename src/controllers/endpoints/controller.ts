@@ -1,4 +1,4 @@
-/** Keeps Endpoints and EndpointSlices of every Service with a selector equal to the pods behind it. */
+/** Keeps the Endpoints and EndpointSlices of every Service with a selector in sync with its pods. */
 
 import { canonicalJson } from '../../api/canonical-json.ts';
 import type { Endpoints, Node, Pod, Service } from '../../api/generated/types/core-v1.ts';
@@ -50,7 +50,7 @@ export function endpointsController(context: ControllerContext): Runnable {
   function nodeChanged({ object: node, old }: Change<Node>): Woken {
     const moved = old && zoneOf(node) !== zoneOf(old);
     const onNode = moved ? pods.list().filter(({ spec }) => spec?.nodeName === node.metadata?.name) : [];
-    // With another capacity, zones' shares of the processors are others, too.
+    // A capacity change alters the zones' CPU shares, and with them the zone hints.
     const isSame = old && canonicalJson(capacityOf(node) ?? null) === canonicalJson(capacityOf(old) ?? null);
     return [...onNode.flatMap(servicesOf), ...(isSame ? [] : loop.objects.list().filter(wantsZoneHints))];
   }
@@ -93,7 +93,9 @@ export function endpointsController(context: ControllerContext): Runnable {
     });
   }
 
-  /** Endpoints have no owner reference: they go with their Service by name, if they are ours. */
+  /**
+   * Endpoints have no owner reference, so this controller deletes the ones it manages when their Service is deleted.
+   */
   async function deleteEndpoints(key: string): Promise<void> {
     const present = endpoints.get(key);
     if (present?.metadata?.labels?.['endpoints.kubernetes.io/managed-by'] !== 'endpoint-controller') return;

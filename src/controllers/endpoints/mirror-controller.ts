@@ -22,7 +22,7 @@ export function endpointSliceMirroringController(context: ControllerContext): Ru
   loop.awaits(writer);
 
   return loop.runs(workers, async (endpoints) => {
-    // Their slices go with them: they are owned.
+    // The garbage collector deletes the slices, which the Endpoints own.
     if (isDeleting(endpoints)) return undefined;
     const key = keyOf(endpoints);
     const present = slices.of(endpoints).filter(({ metadata }) => metadata?.labels?.[managedByLabel] === mirrorManager);

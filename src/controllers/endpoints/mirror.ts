@@ -1,4 +1,4 @@
-/** Endpoints that somebody writes for a Service without a selector, as EndpointSlices. Pure. */
+/** Converts the manually managed Endpoints of a Service without a selector to EndpointSlices. Pure. */
 import { isIPv6 } from 'node:net';
 import type { EndpointAddress, Endpoints, Service } from '../../api/generated/types/core-v1.ts';
 import type { Endpoint } from '../../api/generated/types/discovery-v1.ts';
@@ -16,7 +16,10 @@ const notMirrored = new Set([
   'endpoints.kubernetes.io/last-change-trigger-time',
 ]);
 
-/** Whether these Endpoints are somebody's own words about a Service that nobody else speaks for. */
+/**
+ * Whether these Endpoints are mirrored: their Service has no selector, and they neither opt out nor are a leader
+ * election lock.
+ */
 export function isMirrored(endpoints: Endpoints, service: Service | undefined): boolean {
   const { labels = {}, annotations = {} } = endpoints.metadata ?? {};
   if (labels[skipMirrorLabel] === 'true' || annotations[leaderAnnotation] !== undefined) return false;
