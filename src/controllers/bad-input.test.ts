@@ -40,7 +40,7 @@ function run(controller: (context: ControllerContext) => Runnable) {
   };
 }
 
-it('a CronJob on February 30 is told to be invalid, once', async () => {
+it('reports a CronJob scheduled for February 30 as invalid, once', async () => {
   const { client, restingCalls } = run(cronJobController);
   await client.create<CronJob>(resources.cronJobs, {
     apiVersion: 'batch/v1',
@@ -56,7 +56,7 @@ it('a CronJob on February 30 is told to be invalid, once', async () => {
   expect(client.all(resources.jobs)).toEqual([]);
 });
 
-it('a Job of 100,000 indexes has as many pods at a time as it may, from where it stands', async () => {
+it('resumes a Job with 100,000 indexes from its status, within its parallelism', async () => {
   const { client, restingCalls } = run(jobController);
   const name = 'wide';
   client.seed<Job>(resources.jobs, {
@@ -81,7 +81,7 @@ it('a Job of 100,000 indexes has as many pods at a time as it may, from where it
   expect(await restingCalls()).toEqual([]);
 });
 
-it('two ReplicaSets that select the same pods keep to their own', async () => {
+it('two ReplicaSets with the same selector each manage only their own pods', async () => {
   const { client, restingCalls } = run((context) => replicaSetController(context, replicaSetKind));
   await client.create(resources.replicaSets, replicaSetOf('a', 3));
   await client.create(resources.replicaSets, replicaSetOf('b', 2));

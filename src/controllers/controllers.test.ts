@@ -141,7 +141,7 @@ const isRolledOut =
     );
   };
 
-it('gives nodes their ranges and namespaces their defaults', async () => {
+it('assigns pod CIDRs to nodes and creates the default objects of namespaces', async () => {
   await client.create<Namespace>(resources.namespaces, {
     apiVersion: 'v1',
     kind: 'Namespace',
@@ -211,7 +211,7 @@ it('rolls out, updates, undoes, scales, survives a dead worker, and cleans up be
   expect((await client.list(resources.replicaSets)).items).toEqual([]);
 });
 
-it('takes away what has lost its owner, also of a kind that is off by default', async () => {
+it('deletes an object whose owner is gone, even of a kind that is disabled by default', async () => {
   const group = 'admissionregistration.k8s.io';
   const bindings = { group, version: 'v1beta1', resource: 'mutatingadmissionpolicybindings' };
   const ownerReferences = [{ apiVersion: 'v1', kind: 'Node', name: 'gone', uid: 'u' }];
@@ -224,7 +224,7 @@ it('takes away what has lost its owner, also of a kind that is off by default', 
   await until(bindings, () => cached(bindings, { name: 'b' }) === undefined);
 });
 
-it('what a namespace owns beyond itself goes with it', async () => {
+it('deletes cluster-scoped objects owned by a deleted namespace', async () => {
   const roles = { group: 'rbac.authorization.k8s.io', version: 'v1', resource: 'clusterroles' };
   const tenant = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'tenant' } };
   const { metadata } = await client.create<Namespace>(resources.namespaces, tenant);
@@ -235,7 +235,7 @@ it('what a namespace owns beyond itself goes with it', async () => {
   await until(roles, () => cached(roles, { name: 'tenant' }) === undefined);
 });
 
-it('writes nothing more once everything is as asked', async () => {
+it('stops writing once the desired state is reached', async () => {
   const spec = { selector: { app: 'web' }, ports: [{ port: 80 }] };
   await client.create<Service>(resources.services, { apiVersion: 'v1', kind: 'Service', metadata: { ...web }, spec });
   await client.create(resources.deployments, deployment(3, 'v1'));
@@ -250,7 +250,7 @@ it('writes nothing more once everything is as asked', async () => {
   } while ((await revision()) !== before);
 });
 
-it('numbers the revision of a Deployment once, and keeps it and what others annotate', async () => {
+it("keeps a Deployment's revision annotation once it is set", async () => {
   const seen: string[] = [];
   watched.of<Deployment>(resources.deployments).addHandler({
     update: ({ metadata }) => seen.push(Object.keys(metadata?.annotations ?? {}).join()),
@@ -273,7 +273,7 @@ it('empties and removes a terminating namespace', async () => {
   expect((await client.list(resources.pods)).items).toEqual([]);
 });
 
-it('runs DaemonSets, StatefulSets, Jobs and CronJobs to what the API takes for done', async () => {
+it('runs DaemonSets, StatefulSets, Jobs and CronJobs until their status reports completion', async () => {
   const app = { app: 'x' };
   const template = (restartPolicy?: string) => ({
     metadata: { labels: app },
@@ -322,7 +322,7 @@ it('runs DaemonSets, StatefulSets, Jobs and CronJobs to what the API takes for d
   await until(resources.pods, () => !watched.of<Pod>(resources.pods).list().some(ofJobs));
 });
 
-it('lets a namespace go with Jobs that are at work', async () => {
+it('deletes a namespace that has running Jobs', async () => {
   const namespace = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'team' } };
   await client.create<Namespace>(resources.namespaces, namespace);
   const template = { spec: { restartPolicy: 'OnFailure', containers: [{ name: 'main', image: 'v1' }] } };

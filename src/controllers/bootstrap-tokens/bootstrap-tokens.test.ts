@@ -27,14 +27,14 @@ const inMs = (ms: number) => ({ expiration: new Date(clock.nowMs() + ms).toISOSt
 const names = () => h.client.all(resources.secrets).map(({ metadata }) => metadata?.name);
 const signed = () => Object.keys(h.client.find<ConfigMap>(resources.configMaps, info)?.data ?? {}).sort();
 
-test('a signature is to the byte what kubeadm makes of the same', () => {
+test("a signature matches kubeadm's byte for byte", () => {
   // Generated with k8s.io/cluster-bootstrap/token/jws 0.35.4.
   expect(detachedSignature('apiVersion: v1\n', 'abcdef', '0123456789abcdef')).toBe(
     'eyJhbGciOiJIUzI1NiIsImtpZCI6ImFiY2RlZiJ9..K1chermAQEq0rdqy-ehj0VDfmA_ytv8Wzh9g26FldrE',
   );
 });
 
-test('every token that may sign has its signature in cluster-info, as long as it is good', async () => {
+test('cluster-info has a signature for each signing token until the token expires', async () => {
   const data = { kubeconfig: 'apiVersion: v1\n', 'jws-kubeconfig-gone00': 'old' };
   h.client.seed(resources.configMaps, { apiVersion: 'v1', kind: 'ConfigMap', metadata: info, data } as ConfigMap);
   h.client.seed(resources.secrets, token('aaaaaa'));
@@ -54,7 +54,7 @@ test('every token that may sign has its signature in cluster-info, as long as it
   await h.client.until(() => signed().join() === 'kubeconfig');
 });
 
-test('a token goes when its time is over, and no other Secret does', async () => {
+test('deletes expired bootstrap tokens and no other Secrets', async () => {
   h.client.seed(resources.secrets, token('aaaaaa', inMs(hourMs)));
   h.client.seed(resources.secrets, token('bbbbbb'));
   h.client.seed(resources.secrets, token('cccccc', { expiration: 'tomorrow' }));

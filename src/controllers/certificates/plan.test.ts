@@ -27,7 +27,7 @@ function request(
 }
 
 describe('planRequest', () => {
-  test('a node may renew its own certificate, and ask for its first one', () => {
+  test('allows a node to request its first certificate and to renew it', () => {
     expect(planRequest(request({ username: 'system:node:n1' }), node)).toEqual({
       kind: 'approve-if-allowed',
       subresource: 'selfnodeclient',
@@ -38,7 +38,7 @@ describe('planRequest', () => {
     expect(planRequest(request({}), { ...node, dnsNames: ['x'] })).toEqual({ kind: 'none' });
   });
 
-  test('what is approved is signed for as long as asked, at most a year', () => {
+  test('signs an approved request for the requested duration, at most a year', () => {
     expect(planRequest(request({}, 'Approved'), node)).toMatchObject({
       kind: 'sign',
       durationMs: 365 * 24 * 3_600_000,
@@ -77,7 +77,7 @@ describe('planRequest', () => {
   });
 });
 
-test('isOver forgets what is decided after an hour, the undecided after a day, and certificates that expired', () => {
+test('isOver is true an hour after a decision, after a day without one, or when the certificate has expired', () => {
   const at = (hours: number) => Date.parse('2026-01-01T00:00:00Z') + hours * 3_600_000;
   expect(isOver(request({}, 'Approved'), undefined, at(0.9))).toBe(false);
   expect(isOver(request({}, 'Approved'), undefined, at(1.1))).toBe(true);

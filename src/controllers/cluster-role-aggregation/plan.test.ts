@@ -12,7 +12,7 @@ const whole: ClusterRole = {
   aggregationRule: { clusterRoleSelectors: [{ matchLabels: { to: 'view' } }, { matchLabels: { to: 'all' } }] },
 };
 
-test('rules of all matching roles, in order of name, each once, and not its own', () => {
+test('collects the rules of the other matching roles in name order, without duplicates', () => {
   const roles = [
     part('b', { to: 'view' }, 'pods', 'nodes'),
     part('a', { to: 'all' }, 'pods'),
@@ -22,7 +22,7 @@ test('rules of all matching roles, in order of name, each once, and not its own'
   expect(planAggregation(whole, roles)).toEqual([rule('pods'), rule('nodes')]);
 });
 
-test('nothing to do for a plain role, and when all is as it should be', () => {
+test('plans nothing for a role that is not aggregated or is up to date', () => {
   const roles = [part('a', { to: 'all' }, 'pods')];
   expect(planAggregation(part('x', {}, 'pods'), roles)).toBeUndefined();
   expect(planAggregation({ ...whole, rules: [rule('pods')] }, roles)).toBeUndefined();

@@ -30,14 +30,14 @@ const reasons = (cronJob: CronJob, ...children: Job[]) =>
   planCronJob(cronJob, children, nowMs).events.map(([, reason]) => reason);
 
 describe('planCronJob', () => {
-  it('starts what is due, once, and comes back for the next', () => {
+  it('starts a due Job once and requeues for the next start', () => {
     expect(planCronJob(cronJobOf(), [], nowMs)).toMatchObject({ startMs: Date.parse(due), requeueAfterMs: 30_000 });
     expect(planCronJob(cronJobOf({}, { lastScheduleTime: due }), [], nowMs).startMs).toBeUndefined();
     expect(planCronJob(cronJobOf({ suspend: true }), [], nowMs).startMs).toBeUndefined();
     expect(planCronJob(cronJobOf({ startingDeadlineSeconds: 10 }), [], nowMs).startMs).toBeUndefined();
   });
 
-  it('heeds the concurrency policy; Jobs that were made by hand do not matter', () => {
+  it('applies the concurrency policy and ignores manually created Jobs', () => {
     const plan = (concurrencyPolicy: string, child = job('1')) =>
       planCronJob(cronJobOf({ concurrencyPolicy }), [child], nowMs);
     expect(plan('Allow')).toMatchObject({ startMs: Date.parse(due), replace: [], status: { active: [{ name: '1' }] } });
@@ -47,7 +47,7 @@ describe('planCronJob', () => {
     expect(names(plan('Replace').replace)).toEqual(['1']);
   });
 
-  it('counts a Job that was started by hand as a success', () => {
+  it('counts a completed manual Job as a success', () => {
     const byHand: Job = {
       metadata: { name: 'by-hand' },
       status: { ...job('1', 'Complete').status, completionTime: due },
@@ -55,7 +55,7 @@ describe('planCronJob', () => {
     expect(planCronJob(cronJobOf(), [byHand], nowMs).status.lastSuccessfulTime).toBe(due);
   });
 
-  it('does not start again what has its Job, although the leader that made it died before it wrote the status', () => {
+  it('does not repeat a start whose Job exists but is missing from the status', () => {
     const made = job('1', undefined, { [scheduledAnnotation]: due });
     for (const concurrencyPolicy of ['Allow', 'Forbid', 'Replace']) {
       const plan = planCronJob(cronJobOf({ concurrencyPolicy }, { lastScheduleTime: earlier }), [made], nowMs);
@@ -63,13 +63,13 @@ describe('planCronJob', () => {
     }
   });
 
-  it('makes up for the latest of many missed starts, and says how many there were', () => {
+  it('starts only the latest of many missed starts, and warns', () => {
     const cronJob = cronJobOf({}, { lastScheduleTime: '2026-01-01T00:00:00Z' });
     expect(planCronJob(cronJob, [], nowMs).startMs).toBe(Date.parse(due));
     expect(reasons(cronJob)).toEqual(['TooManyMissedTimes']);
   });
 
-  it('keeps a history, and tells what became of active Jobs', () => {
+  it('applies the history limits and reports finished or missing active Jobs', () => {
     const ended = [job('1', 'Complete'), job('2', 'Complete'), job('3', 'Failed'), job('4', 'Failed')];
     const spec = { successfulJobsHistoryLimit: 1, failedJobsHistoryLimit: 0 };
     expect(names(planCronJob(cronJobOf(spec), ended, nowMs).expire)).toEqual(['1', '3', '4']);
@@ -78,7 +78,7 @@ describe('planCronJob', () => {
   });
 });
 
-it.each([1, 2, 3, 4, 5, 6])('makes one Job for one start in storm %i', async (seed) => {
+it.each([1, 2, 3, 4, 5, 6])('creates one Job per start under random faults (seed %i)', async (seed) => {
   const year = new Date().getUTCFullYear();
   const creationTimestamp = `${year - 2}-06-01T00:00:00Z`;
   const key = { namespace: 'default', name: 'report' };

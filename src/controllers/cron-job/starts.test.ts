@@ -26,7 +26,7 @@ describe('nextStart', () => {
     expect(starts(text, zone, after, expected.length)).toEqual(expected);
   });
 
-  it('leaves out what a clock change leaves out, and repeats what it repeats', () => {
+  it('skips times that a daylight saving change skips, and repeats those it repeats', () => {
     expect(starts('30 2 * * *', 'Europe/Berlin', '2026-03-28T12:00:00Z')).toEqual(['2026-03-30T00:30']);
     expect(starts('30 2 * * *', 'Europe/Berlin', '2026-10-24T12:00:00Z', 2)).toEqual([
       '2026-10-25T00:30',
@@ -34,12 +34,12 @@ describe('nextStart', () => {
     ]);
   });
 
-  it('knows that some days never come', () => {
+  it('finds no start for a date that does not exist', () => {
     expect(starts('0 0 30 2 *', 'UTC', '2026-01-01T00:00:00Z')).toEqual([]);
   });
 });
 
-it('finds the latest start after any time off, without going through all', () => {
+it('finds the latest start after a long downtime without visiting every start', () => {
   const schedule = readSchedule('*/5 * * * *') as Schedule;
   const nowMs = Date.parse('2026-06-01T10:07:00Z');
   const expected = { lastMs: Date.parse('2026-06-01T10:05:00Z'), nextMs: Date.parse('2026-06-01T10:10:00Z') };

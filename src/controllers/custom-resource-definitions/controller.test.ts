@@ -13,7 +13,7 @@ import { customResourceDefinitionController } from './controller.ts';
 const things = { group: 'example.com', version: 'v1', resource: 'things' };
 const key = { name: 'things.example.com' };
 
-it('objects go with their definition, also when it serves no version any more', async () => {
+it('deletes custom resources with their definition, even if it serves no version', async () => {
   const { client } = await createTestApi();
   const stop = new AbortController();
   const informers = new InformerSet({ client, signal: stop.signal, logger: silentLogger });

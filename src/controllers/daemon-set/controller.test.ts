@@ -38,21 +38,24 @@ const isRolledOut = (client: FakeApiClient) => {
   );
 };
 
-it.each([1, 2, 3, 4, 5, 6, 7, 8])('has one pod of the last template on each node after storm %i', async (seed) => {
-  const rollingUpdate = seed % 2 === 0 ? { maxUnavailable: 0, maxSurge: 1 } : { maxUnavailable: 2, maxSurge: 0 };
-  const client = await storm({
-    seed,
-    controller: daemonSetController,
-    acts: [create(rollingUpdate), image('v2'), image('v3'), image('v2')],
-    isSettled: isRolledOut,
-  });
-  const pods = client.all<Pod>(resources.pods);
-  expect(pods.map(({ spec }) => `${spec?.nodeName} ${spec?.containers[0]?.image}`).sort()).toEqual(
-    ['n0', 'n1', 'n2', 'n3'].map((node) => `${node} v2`),
-  );
-  // The rollback made the revision of v2 the newest.
-  const [newest] = client
-    .all<ControllerRevision>(resources.controllerRevisions)
-    .sort((a, b) => b.revision - a.revision);
-  expect(JSON.stringify(newest?.data)).toContain('"v2"');
-});
+it.each([1, 2, 3, 4, 5, 6, 7, 8])(
+  'ends with one pod of the latest template per node under random faults (seed %i)',
+  async (seed) => {
+    const rollingUpdate = seed % 2 === 0 ? { maxUnavailable: 0, maxSurge: 1 } : { maxUnavailable: 2, maxSurge: 0 };
+    const client = await storm({
+      seed,
+      controller: daemonSetController,
+      acts: [create(rollingUpdate), image('v2'), image('v3'), image('v2')],
+      isSettled: isRolledOut,
+    });
+    const pods = client.all<Pod>(resources.pods);
+    expect(pods.map(({ spec }) => `${spec?.nodeName} ${spec?.containers[0]?.image}`).sort()).toEqual(
+      ['n0', 'n1', 'n2', 'n3'].map((node) => `${node} v2`),
+    );
+    // The rollback made the revision of v2 the newest.
+    const [newest] = client
+      .all<ControllerRevision>(resources.controllerRevisions)
+      .sort((a, b) => b.revision - a.revision);
+    expect(JSON.stringify(newest?.data)).toContain('"v2"');
+  },
+);

@@ -35,14 +35,14 @@ const plan = (pods: Pod[], daemonSet = setOf(), on = nodes) =>
 const where = (pods: readonly Pod[]) => pods.map(({ spec }) => spec?.nodeName);
 
 describe('planDaemonSet', () => {
-  it('wants one pod on each node, and none before the last one of that node is gone', () => {
+  it('creates one pod per node, but not while the node has a terminating pod', () => {
     const result = plan([podOn('a'), podOn('b', { deleting: true })]);
     expect(result.create).toEqual(['c']);
     expect(result.delete).toEqual([]);
     expect(result.status).toMatchObject({ desiredNumberScheduled: 3, currentNumberScheduled: 2, numberUnavailable: 1 });
   });
 
-  it('heeds selector and taints: NoSchedule keeps what is there, NoExecute does not', () => {
+  it('respects selectors and taints: NoSchedule keeps existing pods, NoExecute deletes them', () => {
     const taint = (effect: string) => ({ taints: [{ key: 'k', effect }] });
     const on = [
       node('a', taint('NoSchedule')),
@@ -57,7 +57,7 @@ describe('planDaemonSet', () => {
     expect(plan([], picky, on).create).toEqual(['c']);
   });
 
-  it('runs on a node in trouble', () => {
+  it('creates a pod on an unhealthy or cordoned node', () => {
     const troubles = [
       'not-ready:NoExecute',
       'unreachable:NoExecute',
@@ -78,7 +78,7 @@ describe('planDaemonSet', () => {
     expect(waiting).toMatchObject({ delete: [], requeueAfterMs: 500 });
   });
 
-  it('rolls within maxUnavailable, broken pods first and for free', () => {
+  it('updates within maxUnavailable, replacing unavailable pods first', () => {
     const old = { hash: 'old' };
     expect(where(plan([podOn('a', old), podOn('b', old), podOn('c')]).delete)).toEqual(['a']);
     expect(plan([podOn('a', old), podOn('b', { deleting: true }), podOn('c')]).delete).toEqual([]);
@@ -98,7 +98,7 @@ describe('planDaemonSet', () => {
     ).toEqual([]);
   });
 
-  it('surges: the old pod goes when the new one is available', () => {
+  it('with maxSurge, deletes the old pod when the new one is available', () => {
     const updateStrategy = { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: 0, maxSurge: 1 } };
     const set = setOf({ updateStrategy });
     const old = ['a', 'b', 'c'].map((name) => podOn(name, { hash: 'old' }));
@@ -107,7 +107,7 @@ describe('planDaemonSet', () => {
     expect(plan([...old, podOn('a')], set).delete).toEqual([old[0]]);
   });
 
-  it('counts as available only after minReadySeconds, and asks to be called then', () => {
+  it('counts a pod as available only after minReadySeconds, and requeues for that time', () => {
     const result = plan([podOn('a')], setOf({ minReadySeconds: 10 }), [node('a')]);
     expect(result).toMatchObject({ status: { numberReady: 1, numberUnavailable: 1 }, requeueAfterMs: 10_000 });
   });

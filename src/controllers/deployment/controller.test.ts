@@ -55,7 +55,7 @@ beforeEach(() => {
 afterEach(() => h.stop());
 
 describe('deploymentController with replicaSetController', () => {
-  it('rolls out, updates, undoes and scales, never with fewer ready pods than asked', async () => {
+  it('rolls out, updates, rolls back and scales without dropping below the desired ready pods', async () => {
     playKubelet();
     const strategy = { type: 'RollingUpdate', rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } };
     await h.client.create(resources.deployments, deploymentOf('web', 5, { strategy }));
@@ -83,7 +83,7 @@ describe('deploymentController with replicaSetController', () => {
     expect(messages).toContainEqual(expect.stringMatching(/^Scaled up replica set web-\w+ from 5 to 20$/));
   });
 
-  it('keeps to the surge when templates change faster than its cache follows', async () => {
+  it('respects maxSurge when the template changes while the cache is stale', async () => {
     playKubelet();
     const strategy = { type: 'RollingUpdate', rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } };
     await h.client.create(resources.deployments, deploymentOf('web', 3, { strategy }));
@@ -98,7 +98,7 @@ describe('deploymentController with replicaSetController', () => {
     await h.client.until(isRolledOut('v3', 3));
   });
 
-  it('is quiet once it has rolled out', async () => {
+  it('makes no requests after the rollout', async () => {
     playKubelet();
     await h.client.create(resources.deployments, deploymentOf('web', 2));
     await h.client.until(isRolledOut('v1', 2));
@@ -108,7 +108,7 @@ describe('deploymentController with replicaSetController', () => {
     expect(h.client.calls.slice(before)).toEqual([]);
   });
 
-  it('uses another name when a stranger has the name of its ReplicaSet', async () => {
+  it('picks another name when an unrelated ReplicaSet has the intended name', async () => {
     const wanted = deploymentOf('web', 1);
     const name = `web-${templateHash(wanted.spec!.template, 0)}`;
     h.client.seed(
@@ -136,7 +136,7 @@ describe('deploymentController with replicaSetController', () => {
   });
 });
 
-it.each([1, 2, 3, 4, 5, 6])('has rolled out the last template after storm %i', async (seed) => {
+it.each([1, 2, 3, 4, 5, 6])('rolls out the latest template under random faults (seed %i)', async (seed) => {
   const change = (spec: object) => (client: Harness['client']) =>
     client.patch(resources.deployments, key, 'merge', { spec });
   const to = (value: string) => change({ template: { spec: { containers: [{ name: 'c', image: value }] } } });

@@ -168,7 +168,7 @@ describe('planDeployment', () => {
     expect(world.condition('Available')).toBe('False MinimumReplicasUnavailable');
   });
 
-  it('tells progress and completion as kubectl rollout status reads them', () => {
+  it('reports progress and completion in the form that kubectl rollout status reads', () => {
     const world = new World(2);
     const seen = new Set<string>();
     for (let i = 0; i < 6; i++) {
@@ -218,7 +218,7 @@ describe('planDeployment', () => {
     expect(world.condition('Progressing')).toBe('True NewReplicaSetAvailable');
   });
 
-  it('takes old pods that are not available first, so that a broken version is replaced at once', () => {
+  it('deletes unavailable old pods first, so that a broken version can be replaced', () => {
     const world = new World(4, { strategy: strategy(1, 0) });
     for (let i = 0; i < 3; i++) world.turn(0);
     world.image('v2');
@@ -234,7 +234,7 @@ describe('planDeployment', () => {
     expect(world.settle()).toBe('v1:0 v2:4');
   });
 
-  it('keeps an old pod that is not available while its successor is not either: it may yet recover', () => {
+  it('keeps an unavailable old pod while its replacement is also unavailable', () => {
     const world = rolled(3, { strategy: strategy(1, 0) });
     const old = world.pods.get(world.sets[0]!.metadata!.name!)!;
     world.image('v2');
@@ -261,7 +261,7 @@ describe('planDeployment', () => {
     });
   });
 
-  it('makes no new ReplicaSet while paused, yet scales, and goes on when resumed', () => {
+  it('scales but creates no ReplicaSet while paused, and continues when resumed', () => {
     const world = rolled(2);
     world.edit({ paused: true });
     world.image('v2');
@@ -274,7 +274,7 @@ describe('planDeployment', () => {
     expect(world.condition('Progressing')).toBe('True NewReplicaSetAvailable');
   });
 
-  it('spreads scaling in the middle of a rollout over old and new in proportion', () => {
+  it('scales old and new ReplicaSets proportionally during a rollout', () => {
     const world = rolled(10, { strategy: strategy(3, 2) });
     world.image('v2');
     for (let i = 0; i < 3; i++) world.turn(0);
@@ -314,7 +314,7 @@ describe('planDeployment', () => {
     expect(world.last?.revision).toBe('3546343826724305833');
   });
 
-  it('keeps revisionHistoryLimit old ReplicaSets, the newest', () => {
+  it('keeps the newest old ReplicaSets up to revisionHistoryLimit', () => {
     const world = rolled(1, { revisionHistoryLimit: 2 });
     for (const image of ['v2', 'v3', 'v4', 'v5']) {
       world.image(image);
@@ -323,7 +323,7 @@ describe('planDeployment', () => {
     expect(world.sizes()).toBe('v3:0 v4:0 v5:1');
   });
 
-  it('has other names for other templates and for collisions, the same for any order of keys', () => {
+  it('hashes differently for another template or collision count, but ignores key order', () => {
     const { template } = deploymentOf('web', 1).spec!;
     const reordered = { spec: template.spec, metadata: { labels: { 'pod-template-hash': 'x', app: 'web' } } };
     expect(templateHash(reordered, 0)).toBe(templateHash(template, 0));
@@ -331,7 +331,7 @@ describe('planDeployment', () => {
     expect(templateHash({ ...template, metadata: {} }, 0)).not.toBe(templateHash(template, 0));
   });
 
-  it('with maxUnavailable 0 never has fewer available pods than asked, however late anyone is', () => {
+  it('with maxUnavailable 0 never drops below the desired available pods, in any order of events', () => {
     const event = fc.oneof(
       { weight: 4, arbitrary: fc.constant({ type: 'plan' as const }) },
       {

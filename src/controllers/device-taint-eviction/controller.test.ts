@@ -67,7 +67,7 @@ const isEvicted = () => h.client.all(resources.pods)[0]?.metadata?.deletionTimes
 it.each([
   ['rule', seedRule],
   ['slice', () => seedSlice(taint)],
-])('evicts at once for the taint of a %s that is not tolerated', async (_, seed) => {
+])('evicts immediately for an untolerated taint from a %s', async (_, seed) => {
   seedClaim(0);
   seed();
   start();
@@ -75,7 +75,7 @@ it.each([
   expect(isEvicted()).toBe(true);
 });
 
-it('counts a toleration across leaders, but not while there is none', async () => {
+it('carries toleration time across leaders, excluding time without a leader', async () => {
   seedClaim(60);
   seedRule();
   for (const expected of [false, false, true]) {
@@ -85,7 +85,7 @@ it('counts a toleration across leaders, but not while there is none', async () =
   }
 });
 
-it('does not count a toleration while every node is lost', async () => {
+it('pauses toleration time while every node is unreachable', async () => {
   seedClaim(10);
   seedRule();
   h.client.seed(resources.nodes, nodeOf('a', 'Unknown'));
@@ -98,7 +98,7 @@ it('does not count a toleration while every node is lost', async () => {
   expect(isEvicted()).toBe(true);
 });
 
-it('removes the saved time with the taint', async () => {
+it('removes the saved timer when the taint is removed', async () => {
   seedClaim(60);
   seedRule();
   start();
@@ -112,7 +112,7 @@ it.each([
   ['the rule was deleted', seedRule, deviceTaintRules, () => h.client.remove(deviceTaintRules, { name: 'rule' })],
   ['the driver withdrew the taint', () => seedSlice(taint), slices, () => seedSlice()],
   ['the claim got another device', seedRule, claims, () => seedClaim(0, 'y')],
-])('spares a pod if %s, although the cache is late', async (_, seed, resource, change) => {
+])('does not evict if %s, even with a stale cache', async (_, seed, resource, change) => {
   seedClaim(0);
   seed();
   await freezeCache(h, resource);

@@ -42,7 +42,7 @@ describe('planBudget', () => {
     [{ maxUnavailable: '50%' }, 3, { desiredHealthy: 1, disruptionsAllowed: 1 }],
     [{ maxUnavailable: 10 }, 3, { desiredHealthy: 0, disruptionsAllowed: 2 }],
   ];
-  it.each(cases)('%j of %i', (spec, replicas, expected) => {
+  it.each(cases)('%j with %i desired replicas', (spec, replicas, expected) => {
     const { status } = planBudget({ budget: budgetOf(spec), pods: three, expected: { replicas }, nowMs });
     expect(status).toMatchObject({ ...expected, currentHealthy: 2, expectedPods: 3, observedGeneration: 3 });
     const [condition] = status.conditions!;
@@ -53,12 +53,12 @@ describe('planBudget', () => {
     );
   });
 
-  it('allows nothing where there is nothing to disturb', () => {
+  it('allows no disruptions when there are no pods', () => {
     const view = { budget: budgetOf({ maxUnavailable: 1 }), pods: [], expected: { replicas: 0 }, nowMs };
     expect(planBudget(view).status).toMatchObject({ disruptionsAllowed: 0, expectedPods: 0 });
   });
 
-  it('counts an evicted pod as gone for two minutes, unless it goes before', () => {
+  it('counts an evicted pod as disrupted for two minutes or until it is deleted', () => {
     const since = timestamp(nowMs - 30_000);
     const late = timestamp(nowMs - deletionTimeoutMs);
     const disruptedPods = { a: since, b: late, gone: since, c: since };
@@ -71,7 +71,7 @@ describe('planBudget', () => {
     expect(plan).toMatchObject({ notDeleted: ['b'], recheckAfterMs: deletionTimeoutMs - 30_000 });
   });
 
-  it('allows nothing while it is unknown how many there should be, and says why', () => {
+  it('allows no disruptions while the expected count is unknown, and reports why', () => {
     const pods = [ready('a')];
     const expected = { problem: 'Job "x" has no scale' };
     const { status } = planBudget({ budget: budgetOf({ maxUnavailable: 1 }), pods, expected, nowMs });
@@ -110,14 +110,14 @@ describe('expectedReplicas', () => {
     replicationControllers: () => undefined,
   };
 
-  it('is that of the Deployment in a roll-out, of the ReplicaSet without one, and nothing for pods of nobody', () => {
+  it("uses the Deployment's replicas, else the ReplicaSet's, and ignores pods without a controller", () => {
     const pods = [podOf({ owner: sets[0]! }), podOf({ owner: sets[1]! }), podOf({ owner: sets[1]! }), podOf()];
     expect(expectedReplicas(pods, scalable)).toEqual({ replicas: 4 });
     expect(expectedReplicas([...pods, podOf({ owner: sets[2]! })], scalable)).toEqual({ replicas: 11 });
     expect(expectedReplicas([podOf({ owner: replicaSetOf('gone', 2) })], scalable)).toEqual({ replicas: 0 });
   });
 
-  it('says who has no scale', () => {
+  it('names the controller that has no scale', () => {
     const pod = podOf({ name: 'p' });
     pod.metadata!.ownerReferences = [{ apiVersion: 'batch/v1', kind: 'Job', name: 'x', uid: 'u', controller: true }];
     const { problem } = expectedReplicas([pod], scalable) as { problem: string };
@@ -166,7 +166,7 @@ describe('disruptionController', () => {
     expect(await statesAfter(21_000)).toEqual(['False', 'True', 'True', 'True']);
   });
 
-  it('follows pods and budgets, and says when an evicted pod stays', async () => {
+  it('tracks pods and budgets, and warns when an evicted pod is not deleted', async () => {
     await h.client.create(budgets, budgetOf({ minAvailable: 1 }));
     await h.client.until(() => budget()?.status?.observedGeneration !== undefined);
     expect(budget()?.status).toMatchObject({ disruptionsAllowed: 0, currentHealthy: 0 });

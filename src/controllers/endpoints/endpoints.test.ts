@@ -39,7 +39,7 @@ describe('planEndpoints', () => {
       owner,
     ).create;
 
-  it('lists ready and not ready pods apart, and leaves out those without address, finished or (in Endpoints) terminating', () => {
+  it('separates ready from unready pods, and omits pods that have no IP, are finished or (in Endpoints) are terminating', () => {
     const pods = [
       backend('a', '10.0.0.1', ready),
       backend('b', '10.0.0.2'),
@@ -68,7 +68,7 @@ describe('planEndpoints', () => {
     ]);
   });
 
-  it('makes a slice for each number that a named port has, and for each hundred pods', () => {
+  it('creates a slice per number of a named port and per 100 pods', () => {
     const many = Array.from({ length: 101 }, (_, i) => backend(`p${String(i).padStart(3, '0')}`, `10.0.1.${i}`, ready));
     const slices = slicesOf([...many, backend('other', '10.0.2.1', ready, 9090)]);
     expect(slices.map((slice) => [slice.ports?.[0]?.port, slice.endpoints.length])).toEqual([
@@ -78,7 +78,7 @@ describe('planEndpoints', () => {
     ]);
   });
 
-  it('has slices of each family that the Service has', () => {
+  it('creates slices for each IP family of the Service', () => {
     const pod = backend('a', '10.0.0.1', ready);
     const both = { ...pod, status: { ...pod.status, podIPs: [{ ip: '10.0.0.1' }, { ip: 'fd00::1' }] } };
     const spec = { ...service.spec!, ipFamilies: ['IPv6', 'IPv4'] };
@@ -88,7 +88,7 @@ describe('planEndpoints', () => {
     ]);
   });
 
-  it('says zones, hints and the host names of a headless Service', () => {
+  it('sets zones, hints and the host names of a headless Service', () => {
     const pod = backend('a', '10.0.0.1', ready);
     const named = { ...pod, spec: { ...pod.spec!, hostname: 'db-0', subdomain: 'web' } };
     const [slice] = slicesOf([named], { ...service.spec!, trafficDistribution: 'PreferSameNode' });
@@ -104,7 +104,7 @@ describe('planEndpoints', () => {
     ]);
   });
 
-  it('truncates Endpoints at their limit and says so', () => {
+  it('truncates Endpoints at the limit and annotates them as truncated', () => {
     const many = Array.from({ length: 1_001 }, (_, i) => backend(`p${i}`, `10.0.${i >> 8}.${i & 255}`, ready));
     const { endpoints } = planEndpoints(service, many);
     expect(endpoints.subsets![0]!.addresses).toHaveLength(1_000);
@@ -141,7 +141,7 @@ describe('planSlices', () => {
     expect(grown.update.map(({ endpoints }) => endpoints.length)).toEqual([50]);
   });
 
-  it('deletes what has become empty, but leaves the last one to say so', () => {
+  it('deletes empty slices, but keeps one placeholder for a Service without endpoints', () => {
     const present = stored(planSlices([], groupsOf('p1'), owner).create);
     const { create, delete: gone } = planSlices(present, groupsOf(), owner);
     expect([create.map(({ endpoints }) => endpoints), gone.length]).toEqual([[[]], 1]);
@@ -213,7 +213,7 @@ describe('EndpointsController', () => {
   });
   afterEach(() => h.stop());
 
-  it('follows pods as they become ready, lose their label and go, and removes Endpoints with the Service', async () => {
+  it('tracks pods that become ready, lose their label or are deleted, and deletes Endpoints with the Service', async () => {
     h.client.seed(resources.services, service);
     h.client.seed(resources.pods, backend('a', '10.0.0.1', ready));
     await h.client.until(shows('10.0.0.1'));
@@ -231,7 +231,7 @@ describe('EndpointsController', () => {
     await h.client.until(() => h.client.all(resource).length === 0);
   });
 
-  it('leaves a Service without selector to its owner', async () => {
+  it('ignores a Service without a selector', async () => {
     h.client.seed(resources.services, { ...service, spec: { ports: [{ port: 443 }] } });
     h.client.seed(resources.pods, backend('a', '10.0.0.1', ready));
     await h.client.idle();
