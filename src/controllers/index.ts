@@ -1,4 +1,4 @@
-/** The controllers of a leading master. */
+/** Starts the controllers that run on the leader. */
 import { createKindRegistry, type OptionalKinds } from '../api/registry.ts';
 import type { GroupVersionResource } from '../api/types.ts';
 import { snapshotResources } from '../api/volume-snapshots/types.ts';
@@ -71,30 +71,39 @@ export type { CallDriver, DeletableResource, MetricsApi, NodeIpamOptions, NodeLi
 
 export interface ControllerOptions {
   readonly nodeLifecycle: NodeLifecycleOptions;
-  /** Where pods' addresses come from. */
+  /** The address ranges from which nodes get their pod CIDRs. */
   readonly network: NodeIpamOptions;
-  /** Authorities that clients of the API trust, PEM; goes into every namespace. Read again and again: it may change. */
+  /**
+   * The PEM CA bundle that API clients trust, published in every namespace. It may change, so it is re-read on each
+   * use.
+   */
   readonly caPem: string;
-  /** Absent: nobody signs CertificateSigningRequests. */
+  /** If absent, CertificateSigningRequests are not signed. */
   readonly certificateSigner?: CertificateSigner | undefined;
   /** Absent: Secrets of type `kubernetes.io/service-account-token` stay empty. */
   readonly issueSecretToken?: IssueSecretToken | undefined;
-  /** What autoscalers go by. Absent: they say that they cannot read it. */
+  /** The metrics source for autoscalers. If absent, they report that metrics are unavailable. */
   readonly metrics?: MetricsApi | undefined;
-  /** Shared with other loops of the same leadership. Absent: its own. */
+  /** Informers shared with other loops of the same leader term. If absent, a new set is created. */
   readonly informers?: InformerSet | undefined;
-  /** Of the built-in kinds, those that are switched on. */
+  /** The optional built-in kinds that are enabled. */
   readonly optionalKinds?: OptionalKinds | undefined;
-  /** Every resource with list, watch and delete, namespaced or not: what garbage and namespaces are made of. Default: the built-in kinds. */
+  /**
+   * All resources that support list, watch and delete, for garbage collection and namespace deletion. Defaults to the
+   * built-in kinds.
+   */
   readonly deletableResources?: readonly DeletableResource[] | undefined;
   readonly clock?: Clock | undefined;
-  /** Asks CSI drivers. Absent: what they need has to be done by their sidecars. */
+  /** Calls CSI drivers. If absent, the drivers' sidecars must make those calls. */
   readonly callDriver?: CallDriver | undefined;
-  /** Names of those that do not run because somebody else does their work; `controllers` means all that Kubernetes has in its controller manager. */
+  /**
+   * Names of controllers to skip because another component does their work. `controllers` stands for all that
+   * kube-controller-manager includes.
+   */
   readonly disabled?: readonly string[] | undefined;
 }
 
-/** Owned by nobody, many, and gone within the hour: not worth a cache. */
+/** Events are numerous, have no owners and expire within an hour, so they are not cached. */
 const unwatched = new Set(['events']);
 
 const isNamespaced = ({ namespaced }: DeletableResource) => namespaced;
@@ -106,16 +115,19 @@ const noMetrics: MetricsApi = {
 
 interface Environment {
   readonly options: ControllerOptions;
-  /** All that the API server serves, except custom resources. */
+  /** All resources that the API server serves, except custom resources. */
   readonly served: readonly DeletableResource[];
-  /** What namespaces hold. */
+  /** The namespaced resources. */
   readonly contents: readonly DeletableResource[];
-  /** What is worth a cache. */
+  /** The resources that are cached. */
   readonly watched: readonly DeletableResource[];
   readonly custom: CustomResources;
 }
 
-/** Names that they write under, where these are not `NAME-controller`: those of their service accounts in a stock cluster. */
+/**
+ * Each controller's service account in a stock cluster, where it differs from `NAME-controller`. The controller writes
+ * under this name.
+ */
 const accounts: Readonly<Record<string, string>> = {
   'node-ipam': 'node-controller',
   'node-lifecycle': 'node-controller',
@@ -235,7 +247,7 @@ function withDrivers({ callDriver }: ControllerOptions, create: (call: CallDrive
 
 export const controllerNames: readonly string[] = Object.keys(controllers);
 
-/** What stock clusters have in their API server or beside their drivers, and not in their controller manager. */
+/** Controllers whose work a stock cluster does in the API server or in CSI sidecars, not in kube-controller-manager. */
 const ofOthers = new Set([
   'event-ttl',
   'custom-resource-definitions',
@@ -248,7 +260,7 @@ const ofOthers = new Set([
   'volume-capacity',
 ]);
 
-/** Starts them all, with room for others between them; they run until `context.signal` aborts. */
+/** Starts all controllers, yielding to the event loop in between. They run until `context.signal` aborts. */
 export async function startControllers(
   context: LeaderContext,
   options: ControllerOptions,

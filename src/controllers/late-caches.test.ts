@@ -1,4 +1,4 @@
-/** The rule for destruction when the API server has moved on from what a controller's cache shows. */
+/** Tests that controllers destroy nothing on the basis of a stale cache. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { definitionOf, specOf } from '../api/custom-resources/testing.ts';
 import type { DaemonSet } from '../api/generated/types/apps-v1.ts';

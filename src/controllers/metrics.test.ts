@@ -1,4 +1,4 @@
-/** What controllers of workloads count, under the names of kube-controller-manager. */
+/** Tests the metrics of the workload controllers, which use the names of kube-controller-manager. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { Job } from '../api/generated/types/batch-v1.ts';
 import type { Pod } from '../api/generated/types/core-v1.ts';

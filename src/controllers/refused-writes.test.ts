@@ -1,6 +1,7 @@
 /**
- * Every controller backs off when its writes are refused. Each refusal has a new text, as real ones do that name a
- * generated pod: a controller that copies the text into a status that it watches would wake itself forever.
+ * Tests that every controller backs off when its writes are rejected. Each rejection has a different message, like real
+ * ones that name a generated pod. A controller that copies the message into a status that it watches would requeue
+ * itself forever.
  */
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
@@ -20,7 +21,7 @@ import { FakeStorage, seedNodes } from './volumes/testing/fake-storage.ts';
 const writeVerbs = ['create', 'createCopies', 'update', 'patch', 'delete', 'deleteCollection', 'evict'];
 /** A controller that writes this often while the clock stands still is spinning. */
 const maxWritesAtOnce = 100;
-/** Of one controller, for all of its objects, once its backoff has grown. */
+/** The limit per controller, across all its objects, once its backoff has grown. */
 const maxWritesPerMinute = 12;
 
 const snapshotKinds = [

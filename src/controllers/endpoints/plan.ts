@@ -1,4 +1,4 @@
-/** From a Service and its pods to where it is reached: one list, from which Endpoints and EndpointSlices are made. Pure. */
+/** Computes a Service's Endpoints and the contents of its EndpointSlices from its pods. Pure. */
 import { isIPv6 } from 'node:net';
 import { canonicalJson } from '../../api/canonical-json.ts';
 import type { EndpointSubset, Endpoints, Pod, Service, ServicePort } from '../../api/generated/types/core-v1.ts';
@@ -8,13 +8,13 @@ import { isFinished, isReady } from '../shared/pods.ts';
 import type { AddressType, Port, SliceGroup } from './slices.ts';
 import { wantsZoneHints, withZoneHints } from './zone-hints.ts';
 
-/** Upstream's limit: addresses of one Endpoints object. */
+/** The Kubernetes limit on addresses in one Endpoints object. */
 export const maxEndpointsAddresses = 1_000;
 const overCapacity = 'endpoints.kubernetes.io/over-capacity';
-/** By which programs that route measure how long a change took to reach them. */
+/** Proxies use this annotation to measure how long a change took to reach them. */
 export const triggerTimeAnnotation = 'endpoints.kubernetes.io/last-change-trigger-time';
 
-/** Pods that resolve the ports alike: a named target port may be another number on each. */
+/** Pods with the same resolved ports. A named target port may resolve to a different number on each pod. */
 interface Group {
   readonly ports: readonly Port[];
   readonly pods: Pod[];
@@ -23,11 +23,13 @@ interface Group {
 export interface EndpointsPlan {
   readonly endpoints: Endpoints;
   readonly groups: readonly SliceGroup[];
-  /** When the Service was made or the last of its pods became ready or unready, whichever is later; RFC 3339. */
+  /** The Service's creation time or the latest readiness change of its pods, whichever is later (RFC 3339). */
   readonly triggerTime: string | undefined;
 }
 
-/** `zoneOf`: the zone of a node, if it has one. `zoneShares`: of the nodes' processors, for a Service that wants hints by them. */
+/**
+ * `zoneOf` returns a node's zone, if any. `zoneShares` holds each zone's CPU share, for Services that use zone hints.
+ */
 export function planEndpoints(
   service: Service,
   pods: readonly Pod[],
@@ -56,7 +58,7 @@ function lastChange({ metadata }: Service, pods: readonly Pod[]): string | undef
   const times = pods.map(
     ({ status }) => status?.conditions?.find(({ type }) => type === 'Ready')?.lastTransitionTime ?? '',
   );
-  // All of one form, so that the text sorts as the time does.
+  // The timestamps share one format, so they sort chronologically as strings.
   return [metadata?.creationTimestamp ?? '', ...times].sort().at(-1) || undefined;
 }
 
@@ -102,7 +104,7 @@ function targetOf(pod: Pod) {
   return { kind: 'Pod', namespace: pod.metadata?.namespace, name: pod.metadata?.name, uid: pod.metadata?.uid };
 }
 
-/** The name under which the pod is found below a headless Service. */
+/** Returns the pod's DNS host name under a headless Service. */
 function hostnameOf(service: Service, pod: Pod): string | undefined {
   const { hostname, subdomain } = pod.spec ?? {};
   const { name, namespace } = service.metadata ?? {};

@@ -1,4 +1,4 @@
-/** Writes changes of slices, and knows when the cache shows them. */
+/** Writes EndpointSlice changes and tracks when the cache shows them. */
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
 import { isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
@@ -17,7 +17,7 @@ export class SliceWriter {
     this.#pending = new PendingWrites(slices);
   }
 
-  /** Before that, a plan would be made on old slices. */
+  /** Whether the cache shows all writes for this key. Until then, a plan would use stale slices. */
   isVisible(key: string): boolean {
     return this.#pending.isVisible(key);
   }
@@ -26,7 +26,11 @@ export class SliceWriter {
     this.#pending.forget(key);
   }
 
-  /** All of them are tried. @throws ApiError the first failure */
+  /**
+   * Attempts every change, even if some fail.
+   *
+   * @throws ApiError the first failure
+   */
   async write(key: string, changes: SliceChanges): Promise<void> {
     const results = await Promise.allSettled([
       ...changes.create.map(async (slice) =>

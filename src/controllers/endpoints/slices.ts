@@ -1,13 +1,13 @@
 /**
- * EndpointSlices: what is wanted is laid out over those present with as few writes as can be. An endpoint stays in the slice in which it is,
- * new ones go first into slices that change anyway, then into one that has room for all of them. Pure.
+ * Distributes the desired endpoints over existing EndpointSlices with few writes. An endpoint stays in its slice. New
+ * endpoints first fill slices that change anyway, then a slice with capacity for all that remain. Pure.
  */
 import { canonicalJson } from '../../api/canonical-json.ts';
 import type { Endpoint, EndpointPort, EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
 import type { OwnerReference } from '../../api/generated/types/meta-v1.ts';
 import { isDeleting } from '../shared/owners.ts';
 
-/** Upstream's limit of endpoints in one slice. */
+/** The Kubernetes limit on endpoints in one slice. */
 export const maxEndpointsPerSlice = 100;
 export const serviceLabel = 'kubernetes.io/service-name';
 export const managedByLabel = 'endpointslice.kubernetes.io/managed-by';
@@ -30,12 +30,15 @@ export interface SliceGroup {
 
 export interface SliceOwner {
   readonly namespace: string;
-  /** Of the Service. */
+  /** The name of the Service. */
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly annotations?: Readonly<Record<string, string>>;
   readonly reference: OwnerReference;
-  /** A family for the empty slice that says that somebody has looked and found nobody. Absent: nothing is said. */
+  /**
+   * The address family of the empty placeholder slice for a Service without endpoints. If absent, there is no
+   * placeholder.
+   */
   readonly emptyFamily?: AddressType | undefined;
 }
 
@@ -45,7 +48,7 @@ export interface SliceChanges {
   readonly delete: readonly EndpointSlice[];
 }
 
-/** `present`: all slices of this owner. */
+/** `present` must hold all slices of this owner. */
 export function planSlices(
   present: readonly EndpointSlice[],
   groups: readonly SliceGroup[],
@@ -73,7 +76,7 @@ export function planSlices(
 }
 
 interface Layout {
-  /** Undefined: one to be made. */
+  /** Undefined for a slice that must be created. */
   readonly slice: EndpointSlice | undefined;
   readonly endpoints: Endpoint[];
 }
@@ -105,7 +108,7 @@ function layOut(slices: readonly EndpointSlice[], wanted: readonly Endpoint[]): 
   return all;
 }
 
-/** An address that another pod has got is another endpoint. */
+/** Includes the pod's UID, so an address reused by another pod is a different endpoint. */
 function identity({ addresses, targetRef }: Endpoint): string {
   return `${addresses?.[0]} ${targetRef?.uid ?? ''}`;
 }
@@ -114,7 +117,7 @@ function belongs(slice: EndpointSlice, group: SliceGroup): boolean {
   return slice.addressType === group.addressType && portsId(slice.ports ?? []) === portsId(group.ports);
 }
 
-/** As the API stores them: a port without a name has the empty one. */
+/** Applies the API defaults first: an empty name and TCP. */
 function portsId(ports: readonly EndpointPort[]): string {
   return canonicalJson(ports.map(({ name = '', protocol = 'TCP', ...port }) => ({ ...port, name, protocol })));
 }

@@ -1,6 +1,7 @@
 /**
- * Which zone each endpoint of a Service with `service.kubernetes.io/topology-mode: Auto` is for: zones get endpoints by their share of the nodes'
- * processors, their own first (KEP-2433). Where that cannot be fair there are no hints, and traffic goes to all. Pure.
+ * Assigns a zone to each endpoint of a Service with `service.kubernetes.io/topology-mode: Auto` (KEP-2433). Zones get
+ * endpoints in proportion to their CPUs, local endpoints first. If no balanced assignment exists, there are no hints
+ * and traffic goes to all endpoints. Pure.
  */
 import type { Node, Service } from '../../api/generated/types/core-v1.ts';
 import type { Endpoint } from '../../api/generated/types/discovery-v1.ts';
@@ -9,7 +10,7 @@ import { milliValue, parseQuantity } from '../../api/meta/quantity.ts';
 const zoneLabel = 'topology.kubernetes.io/zone';
 const modeAnnotations = ['service.kubernetes.io/topology-mode', 'service.kubernetes.io/topology-aware-hints'];
 const controlPlaneLabels = ['node-role.kubernetes.io/control-plane', 'node-role.kubernetes.io/master'];
-/** So much more traffic than the average an endpoint may get. */
+/** The fraction by which an endpoint's traffic may exceed the average. */
 const maxOverload = 0.2;
 
 export function wantsZoneHints({ metadata }: Service): boolean {
@@ -20,7 +21,7 @@ export function zoneOf(node: Node | undefined): string | undefined {
   return node?.metadata?.labels?.[zoneLabel];
 }
 
-/** What of a node matters here; undefined: it takes no part. */
+/** Returns the node's zone and CPUs, or undefined for an unready or control plane node. */
 export function capacityOf(node: Node): { readonly zone: string | undefined; readonly cpus: number } | undefined {
   const { labels = {} } = node.metadata ?? {};
   const isReady = node.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True');
@@ -28,7 +29,7 @@ export function capacityOf(node: Node): { readonly zone: string | undefined; rea
   return { zone: zoneOf(node), cpus: milliValue(parseQuantity(String(node.status?.allocatable?.cpu ?? '0'))) };
 }
 
-/** Each zone's share of the processors. Undefined: one node does not say, or there is only one zone. */
+/** Returns each zone's CPU share, or undefined if a node lacks a zone or CPUs, or there is only one zone. */
 export function zoneShares(nodes: Iterable<Node>): ReadonlyMap<string, number> | undefined {
   const cpus = new Map<string, number>();
   let total = 0;
@@ -43,7 +44,7 @@ export function zoneShares(nodes: Iterable<Node>): ReadonlyMap<string, number> |
   return new Map([...cpus].sort(([a], [b]) => (a < b ? -1 : 1)).map(([zone, own]) => [zone, own / total]));
 }
 
-/** The same endpoints, the ready ones with the zone that each is for. */
+/** Returns the endpoints with a zone hint on each ready one. */
 export function withZoneHints(
   endpoints: readonly Endpoint[],
   shares: ReadonlyMap<string, number> | undefined,
@@ -76,7 +77,7 @@ function allot(ready: readonly Endpoint[], shares: ReadonlyMap<string, number>):
       allotted.set(endpoint, zone);
     }
   }
-  // Zones that have too few take first what others have beyond what they may keep, which is never more than that, then what they do not need.
+  // A zone below its minimum first takes the surplus endpoints, then endpoints of zones above their minimum.
   for (const [zone, needed] of least)
     while ((counts.get(zone) ?? 0) < needed) {
       const given = surplus.pop() ?? spareOf(allotted, counts, least);
@@ -87,7 +88,7 @@ function allot(ready: readonly Endpoint[], shares: ReadonlyMap<string, number>):
   return allotted;
 }
 
-/** Takes an endpoint from the zone that has most beyond what it needs. */
+/** Takes an endpoint from the zone that is furthest above its minimum. */
 function spareOf(
   allotted: Map<Endpoint, string>,
   counts: Map<string, number>,

@@ -1,6 +1,7 @@
 /**
- * Deletes Events an hour after they last happened, and sooner where there are too many. Events are many and worth
- * little, so this sweeps instead of watching. It reads each version once, and keeps only its name and time.
+ * Deletes Events an hour after their last occurrence, or sooner if there are too many. Events are numerous and of low
+ * value, so the controller sweeps periodically instead of watching. It reads each version once and keeps only its name
+ * and time.
  */
 import type { Event } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
@@ -13,13 +14,13 @@ import { cutoffMs, digestOf, expiredEvents } from './plan.ts';
 
 const ttlMs = 60 * 60 * 1000;
 const sweepIntervalMs = 60_000;
-/** Pods that come and go have half a dozen each; a master takes half a KiB of memory for one. */
+/** A short-lived pod produces about six Events, and each takes about 0.5 KiB of a master's memory. */
 const maxEvents = 50_000;
-/** Events read, and at most deleted, at a time. */
+/** The maximum number of Events read or deleted in one batch. */
 const batchSize = 500;
 
 export function eventTtlController({ client, clock, logger, signal }: ControllerContext, most = maxEvents): Runnable {
-  /** By revision, from the last sweep. */
+  /** The digests from the last sweep, by revision. */
   let digests = new Map<number, Event>();
   return { run };
 
@@ -68,7 +69,7 @@ export function eventTtlController({ client, clock, logger, signal }: Controller
     try {
       await client.delete(resources.events, { namespace, name }, { preconditions: { resourceVersion } });
     } catch (error) {
-      // Gone already, or it happened again meanwhile.
+      // The Event was deleted or has recurred meanwhile.
       if (!isReason(error, 'NotFound') && !isReason(error, 'Conflict')) throw error;
     }
   }

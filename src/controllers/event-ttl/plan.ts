@@ -1,8 +1,8 @@
-/** Which events are over. Pure. */
+/** Decides which Events have expired. Pure. */
 import type { Event } from '../../api/generated/types/core-v1.ts';
 import type { TypedObject } from '../../api/types.ts';
 
-/** @deprecated A released export. */
+/** @deprecated Kept only because it is a released export. */
 export function createdMs({ metadata }: TypedObject): number {
   return Date.parse(metadata?.creationTimestamp ?? '') || 0;
 }
@@ -17,14 +17,14 @@ function lastHappenedMs(event: Event): number {
   return times.reduce((latestMs, time) => Math.max(latestMs, (time && Date.parse(time)) || 0), 0);
 }
 
-/** All that its expiry needs. */
+/** Reduces an Event to the fields that expiry needs. */
 export function digestOf(event: Event): Event {
   const { namespace, name, resourceVersion } = event.metadata ?? {};
   const lastTimestamp = new Date(lastHappenedMs(event)).toISOString();
   return { metadata: { namespace, name, resourceVersion }, lastTimestamp } as Event;
 }
 
-/** What last happened before this time goes: `expiryMs`, or later if more than `most` would stay. */
+/** Returns the time before which Events are deleted: `expiryMs`, or later if more than `most` Events would remain. */
 export function cutoffMs(events: readonly Event[], expiryMs: number, most: number): number {
   if (events.length <= most) return expiryMs;
   return Math.max(expiryMs, Float64Array.from(events, lastHappenedMs).sort()[events.length - most]!);

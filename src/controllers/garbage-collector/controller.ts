@@ -1,9 +1,9 @@
 /**
- * Deletes what has lost its owners, and carries out foreground and orphaning deletion.
+ * Deletes objects whose owners are gone, and carries out foreground and orphaning deletion.
  *
- * Both follow `runtime/evidence.ts`. An owner is absent only when the API server says so for its full identity, and a
- * finalizer is removed only when every resource was searched for dependents as of the deletion. Every write is guarded
- * by uid and resourceVersion.
+ * Both follow `runtime/evidence.ts`. An owner is absent only when the API server confirms it for the owner's full
+ * identity. A finalizer is removed only after every resource was searched for dependents as of the deletion. Every
+ * write is conditional on UID and resourceVersion.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -26,23 +26,29 @@ import { type GraphNode, ObjectGraph } from './object-graph.ts';
 import { type GarbageAction, hasCollectorFinalizer, isWaiting, type OwnerState, planGarbage } from './plan.ts';
 
 const workers = 32;
-/** Owners known to be absent, by full identity: such an object never comes back. The oldest is forgotten first. */
+/**
+ * The size of the cache of absent owners, keyed by full identity, which is never reused. The oldest entry is evicted
+ * first.
+ */
 const maxAbsentOwners = 5_000;
-/** How often an object is checked whose owner or dependents are not in a cache. */
+/** The recheck interval for an object whose owner or dependents are not cached. */
 const uncachedRetryMs = 5_000;
-/** How often a dependent is checked whose owner is missing from a broken cache. */
+/** The recheck interval for a dependent whose owner is missing from a failing cache. */
 const brokenCacheRetryMs = 60_000;
 
 export class GarbageCollector {
   readonly #context: ControllerContext;
   readonly #graph: ObjectGraph;
-  /** Of uids. */
+  /** UIDs of objects to check. */
   readonly #queue: WorkQueue;
-  /** Uids of owners with one of our finalizers. They may wait for a cache, which must not hold up other collection. */
+  /**
+   * UIDs of owners with a collector finalizer. They have a separate queue, because waiting for a cache must not block
+   * other collection.
+   */
   readonly #finalizing: WorkQueue;
   readonly #guards = new WeakMap<DeletableResource, LoopGuard>();
   readonly #absent = new Set<string>();
-  /** Uids of objects with an owner of a kind that is not served. A new definition may bring that kind. */
+  /** UIDs of objects with an owner of a kind that is not served. A new CustomResourceDefinition may add that kind. */
   readonly #ofUnknownKinds = new Set<string>();
   readonly #recorder: EventRecorder;
   readonly #custom: CustomResources | undefined;
@@ -69,7 +75,7 @@ export class GarbageCollector {
         this.#ofUnknownKinds.clear();
       },
       remove: (resource, deleted) => {
-        // A definition goes after its objects: nobody can be asked for them any more.
+        // A definition is deleted only after its objects, which can no longer be queried, so record them as absent.
         const known = this.#graph.remove(resource);
         if (!deleted) return;
         for (const object of known) this.#noteAbsent(resource, object.metadata as Identity);
@@ -79,7 +85,7 @@ export class GarbageCollector {
     const finalize = (uid: string) => this.#guarded(uid, (node) => this.#finalize(node));
     await Promise.all([
       runWorkers(this.#finalizing, workers, finalize, signal, logger),
-      // Last, so that the depth metric of this controller is that of this queue.
+      // Started last, so that the controller's queue depth metric reports this queue.
       runWorkers(this.#queue, workers, (uid) => this.reconcile(uid), signal, logger),
     ]);
   }
@@ -88,7 +94,7 @@ export class GarbageCollector {
     void informer.attach({
       add: (object) => this.#changed(object),
       update: (object, old) => {
-        // Most changes are of a status, and of no concern here.
+        // Most updates change only the status and are irrelevant to the collector.
         if (isSameToCollector(object, old)) return;
         this.#visitOwners(old);
         this.#changed(object);
@@ -102,7 +108,7 @@ export class GarbageCollector {
 
   #changed(object: TypedObject): void {
     const { uid, namespace, ownerReferences = [] } = object.metadata!;
-    // Most have owners that are well. When one of those goes, or begins to, its dependents are looked at.
+    // Skip objects whose owners are all live. They are queued when the deletion of an owner starts or completes.
     const isInDoubt = (reference: OwnerReference) => {
       const owner = this.#graph.owner(reference, namespace);
       return !owner || isDeleting(owner);
@@ -118,7 +124,7 @@ export class GarbageCollector {
     this.#visitOwners(object);
   }
 
-  /** An owner in foreground or orphaning deletion may have waited for this one to go or to let go. */
+  /** Requeues terminating owners, which may be waiting for this object to be deleted or to drop its reference. */
   #visitOwners(object: TypedObject): void {
     for (const reference of object.metadata?.ownerReferences ?? []) {
       const owner = this.#graph.owner(reference, object.metadata?.namespace);
@@ -167,7 +173,8 @@ export class GarbageCollector {
     const { client, informers } = this.#context;
     const { object } = node;
     if (!hasCollectorFinalizer(object)) return undefined;
-    // The graph has a cache for a custom resource as soon as its definition is in this one.
+    // Wait for the definitions' cache: the graph adds an informer for a custom resource once its definition appears
+    // there.
     if (this.#custom)
       await awaitCaches([informers.of(customResourceDefinitions)], object).catch((error: Error) =>
         this.#refuse(object, [error.message]),
@@ -179,7 +186,7 @@ export class GarbageCollector {
     return hasUncached ? { requeueAfterMs: uncachedRetryMs } : undefined;
   }
 
-  /** Throws, so that the queue tries again with its backoff. */
+  /** Records a warning and throws, so that the queue retries with backoff. */
   #refuse(owner: TypedObject, unreadable: readonly string[]): never {
     const message =
       'The deletion waits, because dependents may exist among resources that cannot be read. ' +
@@ -212,7 +219,10 @@ export class GarbageCollector {
     return isWaiting(owner) ? 'waiting' : 'solid';
   }
 
-  /** A cache that lists after the owner's deletion never reports it, so the dependent would stay for good. */
+  /**
+   * Rechecks the dependent later if its owner is still not cached. A cache that lists after the owner's deletion never
+   * reports that deletion, so the dependent would remain forever.
+   */
   async #revisitOnceCached(
     resource: DeletableResource,
     owner: TypedObject,
@@ -231,7 +241,8 @@ export class GarbageCollector {
     apiVersion: string,
     identity: Identity,
   ): Promise<TypedObject | 'absent' | 'unknown'> {
-    // In the version that the reference names: one that is not served proves nothing, and keeps the dependent.
+    // Read the owner in the version that the reference names. An unserved version proves nothing, so the dependent is
+    // kept.
     const version = apiVersion.slice(apiVersion.indexOf('/') + 1);
     if (!/^[a-z0-9-]+$/.test(version)) return 'unknown';
     try {
@@ -321,7 +332,7 @@ function groupOf(apiVersion: string): string {
   return apiVersion.slice(0, Math.max(0, apiVersion.indexOf('/')));
 }
 
-/** Whether both belong to the same owners, and go as far. */
+/** Whether both versions have the same owners, finalizers and deletion timestamp. */
 function isSameToCollector({ metadata: a }: TypedObject, { metadata: b }: TypedObject): boolean {
   return (
     a?.deletionTimestamp === b?.deletionTimestamp &&

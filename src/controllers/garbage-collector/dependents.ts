@@ -1,4 +1,4 @@
-/** Finds all dependents of an owner that is being deleted, including those that a late or broken cache lacks. */
+/** Finds all dependents of a terminating owner, including those missing from a stale or failing cache. */
 import { qualifiedResource } from '../../api/status.ts';
 import type { TypedObject } from '../../api/types.ts';
 import type { ApiClient } from '../../client/types.ts';
@@ -11,7 +11,7 @@ const pageSize = 1_000;
 
 export interface Dependents {
   readonly found: readonly GraphNode[];
-  /** Some were listed from the API server, so no cache may announce their next change. */
+  /** Whether some dependents were listed from the API server, in which case no cache may report their next change. */
   readonly hasUncached: boolean;
   /** Resources that may hold further dependents but cannot be read, each with its error. */
   readonly unreadable: readonly string[];

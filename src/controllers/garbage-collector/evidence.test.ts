@@ -1,4 +1,4 @@
-/** The collector with caches that are late or broken, and references that mislead. */
+/** Tests the collector with stale or failing caches and with misleading owner references. */
 import { describe, expect, it } from 'vitest';
 import { ApiError } from '../../api/status.ts';
 import { type KubernetesObject, resources } from '../../api/types.ts';

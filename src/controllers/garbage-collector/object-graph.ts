@@ -1,4 +1,4 @@
-/** All watched objects by uid, and who depends on whom: informers of every resource, indexed. */
+/** Indexes the informers of all resources by UID and by owner, to find objects and their dependents. */
 import type { OwnerReference } from '../../api/generated/types/meta-v1.ts';
 import type { TypedObject } from '../../api/types.ts';
 import type { Informer } from '../../client/informer.ts';
@@ -19,7 +19,7 @@ const indexers = {
 export class ObjectGraph {
   readonly #context: ControllerContext;
   readonly #informers = new Map<DeletableResource, Informer<TypedObject>>();
-  /** Those that have ever had an object with an owner: few of them. */
+  /** The informers of the few resources that have ever had an object with an owner. */
   readonly #ofDependents = new Map<DeletableResource, Informer<TypedObject>>();
   readonly #byKind = new Map<string, DeletableResource>();
 
@@ -28,7 +28,7 @@ export class ObjectGraph {
     for (const resource of resources) this.add(resource);
   }
 
-  /** Other loops share the informers of built-in kinds. Of custom resources, only the metadata is kept. */
+  /** Informers of built-in kinds are shared with other controllers. For custom resources, only metadata is cached. */
   add(resource: DeletableResource, isCustom = false): Informer<TypedObject> {
     const { informers } = this.#context;
     const informer = isCustom
@@ -46,7 +46,7 @@ export class ObjectGraph {
     return informer;
   }
 
-  /** Its resource is no longer served. What was still known of it. */
+  /** Stops watching a resource that is no longer served, and returns its last cached objects. */
   remove(resource: DeletableResource): TypedObject[] {
     const known = this.#informers.get(resource)?.list() ?? [];
     this.#informers.delete(resource);
@@ -69,7 +69,7 @@ export class ObjectGraph {
     await Promise.all([...this.#informers.values()].map((informer) => informer.reach(0)));
   }
 
-  /** What a reference means by its group and kind, in the version that is watched; undefined for kinds that are not watched. */
+  /** Returns the watched resource for a reference's group and kind, or undefined if the kind is not watched. */
   resourceOf(reference: OwnerReference): DeletableResource | undefined {
     const group = reference.apiVersion.slice(0, Math.max(0, reference.apiVersion.indexOf('/')));
     return this.#byKind.get(kindKey({ group, kind: reference.kind }));
@@ -83,7 +83,7 @@ export class ObjectGraph {
     return undefined;
   }
 
-  /** By the name that a reference of an object in `namespace` gives. */
+  /** Returns the cached owner with the reference's name and UID. `namespace` is the dependent's namespace. */
   owner(reference: OwnerReference, namespace: string | undefined): TypedObject | undefined {
     const resource = this.resourceOf(reference);
     if (!resource) return undefined;

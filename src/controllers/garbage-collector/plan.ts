@@ -1,4 +1,4 @@
-/** What the garbage collector does with one object, from what is known of its owners and dependents. Pure. */
+/** Decides what the garbage collector does with one object, given its owners and dependents. Pure. */
 import type { OwnerReference } from '../../api/generated/types/meta-v1.ts';
 import type { TypedObject } from '../../api/types.ts';
 import { isDeleting } from '../shared/owners.ts';
@@ -6,7 +6,10 @@ import { isDeleting } from '../shared/owners.ts';
 export const foregroundFinalizer = 'foregroundDeletion';
 export const orphanFinalizer = 'orphan';
 
-/** `waiting`: being deleted in the foreground, for which its blocking dependents must go first. `unknown`: of a kind that is not watched. */
+/**
+ * `solid`: exists and is not waiting. `waiting`: in foreground deletion, until its blocking dependents are gone.
+ * `unknown`: cannot be verified, for example because its kind is not watched.
+ */
 export type OwnerState = 'solid' | 'waiting' | 'absent' | 'unknown';
 
 export interface GarbageObservation {
@@ -18,14 +21,14 @@ export interface GarbageObservation {
 
 export type GarbageAction =
   | { readonly type: 'none' }
-  /** Its last owner is gone or wants it gone. */
+  /** Every owner is absent or in foreground deletion. */
   | { readonly type: 'delete'; readonly propagationPolicy: 'Background' | 'Foreground' | 'Orphan' }
-  /** It keeps some owners and loses these. */
+  /** Remove the references to these owners. Other owners remain. */
   | { readonly type: 'drop-owners'; readonly uids: readonly string[] }
-  /** Its owners no longer wait for it. */
+  /** Clear `blockOwnerDeletion` on these references, so that the owners stop waiting. */
   | { readonly type: 'unblock-owners'; readonly uids: readonly string[] }
   | { readonly type: 'remove-finalizer'; readonly finalizer: string }
-  /** Foreground: these must be looked at, since their owner waits for them. */
+  /** Queue these dependents, because their owner's foreground deletion waits for them. */
   | { readonly type: 'visit-dependents'; readonly dependents: readonly TypedObject[] }
   | { readonly type: 'orphan-dependents'; readonly dependents: readonly TypedObject[] };
 
@@ -49,7 +52,7 @@ export function planGarbage({ object, owners, dependents }: GarbageObservation):
   const lost = uids('absent', 'waiting');
   if (lost.length === 0) return { type: 'none' };
   if (lost.length < owners.length) return { type: 'drop-owners', uids: lost };
-  // A dependent that waits itself cannot be waited for: the circle is cut here, or nobody in it would ever go.
+  // A waiting owner and a waiting dependent may form a cycle. Break it here, or no deletion in it would finish.
   const circle = uids('waiting').length > 0 && dependents.some(isWaiting);
   if (circle) {
     const blocking = owners
@@ -57,7 +60,7 @@ export function planGarbage({ object, owners, dependents }: GarbageObservation):
       .map(({ reference }) => reference.uid);
     if (blocking.length > 0) return { type: 'unblock-owners', uids: blocking };
   }
-  // A foreground deletion reaches down the whole tree.
+  // Foreground deletion propagates down the whole tree.
   if (uids('waiting').length > 0 && dependents.length > 0) return { type: 'delete', propagationPolicy: 'Foreground' };
   const propagationPolicy = finalizers.includes(orphanFinalizer)
     ? 'Orphan'
@@ -67,7 +70,7 @@ export function planGarbage({ object, owners, dependents }: GarbageObservation):
   return { type: 'delete', propagationPolicy };
 }
 
-/** Whether it is being deleted in the foreground. With both finalizers it orphans its dependents, so it waits for none. */
+/** Whether the object is in foreground deletion. With both finalizers it orphans its dependents and waits for none. */
 export function isWaiting(object: TypedObject): boolean {
   const finalizers = object.metadata?.finalizers ?? [];
   return isDeleting(object) && finalizers.includes(foregroundFinalizer) && !finalizers.includes(orphanFinalizer);
@@ -79,7 +82,7 @@ function blocks(dependent: TypedObject, owner: TypedObject): boolean {
   );
 }
 
-/** Its owner waits in a foreground deletion, or it waits itself, or it has to let its dependents go. */
+/** Whether the object has the foreground or the orphan finalizer. */
 export function hasCollectorFinalizer(object: TypedObject): boolean {
   const finalizers = object.metadata?.finalizers ?? [];
   return finalizers.includes(foregroundFinalizer) || finalizers.includes(orphanFinalizer);

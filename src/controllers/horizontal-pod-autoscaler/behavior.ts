@@ -1,13 +1,13 @@
 /**
- * How fast a target may follow what its metrics ask for: `spec.behavior`, or the defaults without it (Kubernetes, "Configurable scaling
- * behavior"). Pure: what was asked for and done before comes in and goes out as {@link Past}.
+ * Limits how fast a target scales, following `spec.behavior` or its defaults (Kubernetes, "Configurable scaling
+ * behavior"). Pure: the history is passed in and returned as {@link Past}.
  */
 import type { HorizontalPodAutoscaler, HPAScalingRules } from '../../api/generated/types/autoscaling-v2.ts';
 
 export interface Past {
-  /** What metrics asked for, whether it was done or not. */
+  /** The replica counts that metrics recommended, whether or not they were applied. */
   readonly recommendations: readonly { readonly atMs: number; readonly replicas: number }[];
-  /** What was done: `by` pods more, or fewer. */
+  /** The applied changes. `by` is negative for a scale-down. */
   readonly changes: readonly { readonly atMs: number; readonly by: number }[];
 }
 
@@ -15,13 +15,13 @@ export interface Step {
   readonly minReplicas: number;
   readonly maxReplicas: number;
   readonly current: number;
-  /** What metrics ask for. */
+  /** The replica count that the metrics recommend. */
   readonly wanted: number;
   readonly past: Past;
   readonly nowMs: number;
 }
 
-/** Why a size was held back; undefined when it was not. */
+/** The allowed replica count. `stabilized` and `limited` give the reason if it was held back. */
 export interface Restrained {
   readonly replicas: number;
   readonly stabilized: Restraint | undefined;
@@ -63,7 +63,7 @@ export function restrain(behavior: Behavior, step: Step): Restrained {
   };
 }
 
-/** Up no further than the lowest, down no further than the highest that was asked for in the window. */
+/** Scales up no further than the lowest recommendation in the window, and down no further than the highest. */
 function stabilize(behavior: Behavior, { current, wanted, past, nowMs }: Step): number {
   const recent = (seconds: number) =>
     past.recommendations.filter(({ atMs }) => atMs > nowMs - seconds * 1_000).map(({ replicas }) => replicas);
@@ -96,7 +96,7 @@ function fastestUp(rules: HPAScalingRules | undefined, step: Step): number {
   if (selectPolicy === 'Disabled') return step.current;
   const sizes = policies.map(({ type, value, periodSeconds }) => {
     const before = sizeBefore(periodSeconds, step);
-    // A part of nothing is nothing, and would never get to a first pod.
+    // A percentage of zero is zero, so use at least 1 to allow scaling up from zero.
     return type === 'Pods' ? before + value : Math.ceil((Math.max(1, before) * (100 + value)) / 100);
   });
   return selectPolicy === 'Min' ? Math.min(...sizes) : Math.max(...sizes);
@@ -118,7 +118,7 @@ function sizeBefore(periodSeconds: number, { current, past, nowMs }: Step): numb
   return since.reduce((size, { by }) => size - by, current);
 }
 
-/** Forgets what no window and no period reaches. */
+/** Adds to the history and drops entries older than every stabilization window and policy period. */
 export function remember(behavior: Behavior, past: Past, added: Partial<Past>, nowMs: number): Past {
   const { scaleUp, scaleDown } = behavior ?? {};
   const windows = [scaleUp, scaleDown].map((rules) => rules?.stabilizationWindowSeconds ?? scaleDownWindowSeconds);

@@ -20,7 +20,10 @@ afterEach(() => {
   for (const end of ends.splice(0)) end();
 });
 
-/** A controller on the API in memory, after its first pass; `usage`: of CPU by name of the pod, and the external metric `queue`. */
+/**
+ * Starts a controller on the in-memory API and waits for its first pass. `usage` holds the CPU usage by pod name, and
+ * the external metric `queue`.
+ */
 async function start(usage: Record<string, string>) {
   const clock = new ManualClock(nowMs);
   const { client, context, stop } = harness(clock);
@@ -129,7 +132,7 @@ it('acts on a new or edited autoscaler within a second, and says for which gener
   expect(statusOf()?.conditions?.[0]).toMatchObject({ reason: 'SucceededRescale', observedGeneration: 2 });
 });
 
-/** One replica, and a queue that is empty. */
+/** Starts with one replica and an empty queue. */
 async function startIdle() {
   const usage = { queue: '0' };
   const started = await start(usage);

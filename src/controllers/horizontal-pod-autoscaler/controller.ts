@@ -1,7 +1,7 @@
 /**
- * Scales targets by what their pods use, or by other metrics. Every 15 s all autoscalers are looked at together: they share one question about
- * usage in each namespace, and their writes share rounds of consensus. A new or edited one does not wait for that.
- * What is to be done says `plan.ts`.
+ * Scales targets by their pods' resource usage or by other metrics. All autoscalers are evaluated together every 15 s,
+ * so they share one usage query per namespace and their writes share Raft rounds. A new or edited autoscaler is
+ * evaluated sooner. `plan.ts` makes the decisions.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -38,15 +38,15 @@ export const horizontalPodAutoscalers = {
 const periodMs = 15_000;
 /** New and edited autoscalers are collected for this long, because a pass reads every scale in their namespaces. */
 const collectMs = 1_000;
-/** What stays wrong is told again after this time, not in every pass. */
+/** An unchanged warning is repeated after this time instead of on every pass. */
 const repeatMs = 5 * 60_000;
-/** Of a write of the scale that others got in the way of. */
+/** The maximum number of attempts for a scale write that meets conflicts. */
 const maxAttempts = 5;
 
 export interface AutoscalerOptions {
   readonly metrics: MetricsApi;
   readonly resourceOf: FindResource;
-  /** When `resourceOf` knows all that is served. */
+  /** Resolves when `resourceOf` knows all served resources. */
   readonly synced: Promise<unknown>;
 }
 
@@ -64,13 +64,16 @@ export class HorizontalPodAutoscalerController implements Runnable {
   readonly #pods: Informer<Pod>;
   readonly #loopGuard: LoopGuard;
   readonly #recorder: EventRecorder;
-  /** By UID. A new leader starts a window anew unless it was holding the autoscaler back: see `saved-window.ts`. */
+  /**
+   * The history of each autoscaler, by UID. A new leader restarts a window unless it was holding the autoscaler back:
+   * see `saved-window.ts`.
+   */
   #pasts = new Map<string, Past>();
-  /** By uid: the warnings that were told last. */
+  /** The last reported warnings, by UID. */
   #told = new Map<string, { readonly warnings: string; readonly atMs: number }>();
-  /** By key. An older API server drops the conditions' `observedGeneration`. */
+  /** Avoids rewriting a status from which an older API server drops the conditions' `observedGeneration`. */
   readonly #kept = new KeptStatuses();
-  /** Keys of those whose spec no pass has seen. */
+  /** Keys of autoscalers that were created or edited since the last pass. */
   #edited = new Set<string>();
   /** Ends the wait for the next period. */
   #wake = new AbortController();
@@ -80,7 +83,7 @@ export class HorizontalPodAutoscalerController implements Runnable {
     this.#options = options;
     this.#autoscalers = context.informers.of<HorizontalPodAutoscaler>(horizontalPodAutoscalers);
     this.#pods = context.informers.of<Pod>(resources.pods);
-    // The next pass picks up what is released.
+    // No callback is needed: the next pass picks up autoscalers that the guard releases.
     this.#loopGuard = context.informers.guardFor(
       'horizontal-pod-autoscaler',
       horizontalPodAutoscalers,
@@ -119,7 +122,7 @@ export class HorizontalPodAutoscalerController implements Runnable {
 
   async #pass(isMeant: (autoscaler: HorizontalPodAutoscaler) => boolean): Promise<void> {
     const all = this.#autoscalers.list();
-    // Their neighbors may select the same pods.
+    // Include the whole namespace, because other autoscalers in it may select the same pods.
     const namespaces = new Set(all.filter(isMeant).map(({ metadata }) => metadata?.namespace));
     const autoscalers = all.filter(({ metadata }) => namespaces.has(metadata?.namespace));
     const uids = new Set(all.map(uidOf));
@@ -143,7 +146,7 @@ export class HorizontalPodAutoscalerController implements Runnable {
     );
   }
 
-  /** What goes wrong with one is no matter of the others; the next pass tries again. */
+  /** Isolates the failure of one autoscaler from the others. The next pass retries it. */
   async #guard<R>(autoscaler: HorizontalPodAutoscaler, work: () => Promise<R>): Promise<R | undefined> {
     const { signal, logger } = this.#context;
     try {
@@ -206,7 +209,8 @@ export class HorizontalPodAutoscalerController implements Runnable {
 
     const { replicas, reason } = plan.rescale;
     const said = `New size: ${replicas}; reason: ${reason}`;
-    // The condition comes first. If it were lost with this leader, the next one would take the zero for a pause.
+    // Write the ScaledToZero condition first. Without it, the next leader would assume that a user scaled the target to
+    // zero.
     const latest = replicas === 0 ? await this.#markZero(autoscaler, plan.status) : autoscaler;
     if (!latest) return;
     try {
@@ -215,7 +219,7 @@ export class HorizontalPodAutoscalerController implements Runnable {
       ended(0, 'internal');
       const message = messageOf(cause);
       this.#warn(autoscaler, [...plan.warnings, { reason: 'FailedRescale', message: `${said}; error: ${message}` }]);
-      // The write may have been applied all the same, so the condition stays.
+      // The failed write may still have been applied, so keep the ScaledToZero condition.
       const status = replicas === 0 ? latest.status : plan.status;
       await this.#writeStatus(latest, unableToScale({ ...latest, status }, 'write', message, this.#nowMs));
       return;
@@ -276,7 +280,7 @@ export class HorizontalPodAutoscalerController implements Runnable {
       this.#kept.written(key, status, written.status);
       return written;
     } catch (error) {
-      // Gone, or changed meanwhile: the next pass goes by what it is then.
+      // The autoscaler was deleted or changed meanwhile. The next pass uses its new state.
       if (isReason(error, 'NotFound') || isReason(error, 'Conflict')) return undefined;
       this.#recorder.record(autoscaler, 'Warning', 'FailedUpdateStatus', messageOf(error));
       throw error;

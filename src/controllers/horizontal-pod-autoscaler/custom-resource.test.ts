@@ -1,4 +1,6 @@
-/** On the real API server: the scale of a custom resource, and a status that is written only when it changes. */
+/**
+ * Tests on the real API server that a custom resource is scaled and that the status is written only when it changes.
+ */
 import { expect, it } from 'vitest';
 import { definitionOf, specOf, versionOf } from '../../api/custom-resources/testing.ts';
 import type { HorizontalPodAutoscaler } from '../../api/generated/types/autoscaling-v2.ts';
@@ -97,7 +99,7 @@ it('scales custom resources to zero and back', async () => {
   const rest = async () => {
     for (let turn = 0; turn < 50; turn++) await new Promise((resolve) => setImmediate(resolve));
   };
-  /** What the next pass writes. */
+  /** Runs the next pass and returns the kinds that it wrote. */
   const pass = async () => {
     const asked = paths.length;
     written.length = 0;
@@ -108,7 +110,7 @@ it('scales custom resources to zero and back', async () => {
   };
   const countOf = async () => (await client.get<KubernetesObject>(things, metadata)).spec;
 
-  // One metric fails, the other asks for more.
+  // One metric fails, and the other recommends more replicas.
   while (written.length < 2) await rest();
   expect(await countOf()).toEqual({ count: 3 });
   expect(paths).toEqual(['external.metrics.k8s.io/namespaces/default/queue']);

@@ -1,7 +1,11 @@
-/** The APIs that autoscalers read, whoever answers them, and the parts of their objects that are read here. */
+/** The metrics APIs that autoscalers read, and the fields that they use from the responses. */
 
 export interface MetricsApi {
-  /** Of all pods of a namespace, from `metrics.k8s.io`. @throws ApiError */
+  /**
+   * Returns the metrics of all pods in a namespace, from `metrics.k8s.io`.
+   *
+   * @throws ApiError
+   */
   podMetrics(namespace: string): Promise<readonly PodMetrics[]>;
   /** GET of `/apis/GROUP/VERSION/PATH` from an aggregated API, in the version that the cluster prefers. @throws ApiError */
   get(group: string, path: string): Promise<unknown>;

@@ -1,4 +1,7 @@
-/** Reads metrics for one pass over all autoscalers. Whoever asks the same shares one answer, and usage is asked for once in each namespace. */
+/**
+ * Reads metrics for one pass over all autoscalers. Identical queries share one request, and resource usage is queried
+ * once per namespace.
+ */
 
 import type { HorizontalPodAutoscaler, MetricSpec } from '../../api/generated/types/autoscaling-v2.ts';
 import type { LabelSelector } from '../../api/generated/types/meta-v1.ts';
@@ -12,10 +15,10 @@ import type { Reading, Sample } from './readings.ts';
 
 const customGroup = 'custom.metrics.k8s.io';
 const externalGroup = 'external.metrics.k8s.io';
-/** Of custom metrics that do not say. */
+/** The window of a custom metric that does not specify one. */
 const defaultWindowSeconds = 60;
 
-/** @throws Error when nothing of the kind is served */
+/** @throws Error if the kind is not served */
 export type FindResource = (apiVersion: string | undefined, kind: string) => GroupVersionResource;
 
 export class MetricsReader {
@@ -28,7 +31,7 @@ export class MetricsReader {
     this.#resourceOf = resourceOf;
   }
 
-  /** Of what the autoscaler's target selects. Never fails: a reading may be a problem. */
+  /** Reads a metric for the pods that `selector` matches. Never rejects: a failure is returned as a `problem`. */
   async read({ metadata }: HorizontalPodAutoscaler, metric: MetricSpec, selector: string): Promise<Reading> {
     const namespace = metadata?.namespace ?? '';
     const { resource, containerResource, pods, object, external } = metric;
@@ -69,7 +72,7 @@ export class MetricsReader {
     kind: string;
     name: string;
   }): string {
-    // Only that of the autoscaler can be meant.
+    // A Namespace reference always means the autoscaler's own namespace.
     if (kind === 'Namespace' && !apiVersion?.includes('/')) return 'metrics';
     return `${qualifiedResource(this.#resourceOf(apiVersion, kind))}/${encodeURIComponent(name)}`;
   }
@@ -120,7 +123,7 @@ async function problemOf(api: 'resource' | 'custom' | 'external', read: () => Pr
   }
 }
 
-/** Undefined unless all that is asked for was measured. */
+/** Returns undefined unless every requested container has a measurement. */
 function usageOf({ containers = [] }: PodMetrics, resource: string, container: string | undefined): number | undefined {
   const counted = container === undefined ? containers : containers.filter(({ name }) => name === container);
   let sum = 0;
@@ -145,7 +148,7 @@ function textOf(selector: LabelSelector | undefined): string {
   return formatLabelSelector(fromLabelSelector(selector) ?? []);
 }
 
-/** Go's form: `1m30s`, `17.84s`. What cannot be read counts as none. */
+/** Parses a Go duration such as `1m30s` or `17.84s`. An invalid one counts as 0. */
 function durationMs(text: string): number {
   return parseDurationMs(text) ?? 0;
 }

@@ -1,4 +1,4 @@
-/** Metrics of the autoscaler, under the names and labels that Kubernetes' has. */
+/** The autoscaler's metrics, with the same names and labels as in Kubernetes. */
 import type { HorizontalPodAutoscaler } from '../../api/generated/types/autoscaling-v2.ts';
 import { metrics } from '../../lib/metrics/registry.ts';
 
@@ -30,14 +30,14 @@ const computationDurations = metrics.histogram({
   buckets,
 });
 
-/** `spec`: what the autoscaler asks for is not possible; `internal`: something else went wrong. */
+/** `spec`: the autoscaler's spec cannot be applied. `internal`: any other failure. */
 export type ErrorLabel = 'none' | 'spec' | 'internal';
 
 export interface Outcome {
-  /** Replicas more, or less. */
+  /** The change in replicas; negative for a scale-down. */
   readonly by: number;
   readonly error: ErrorLabel;
-  /** By `performance.now()`. */
+  /** A `performance.now()` value. */
   readonly startedMs: number;
 }
 
@@ -52,13 +52,13 @@ export function observePass(outcome: Outcome): void {
   passDurations.with(...labelsOf(outcome)).observe(secondsSince(outcome.startedMs));
 }
 
-/** `type`: of the metric, such as `Resource`. */
+/** `type` is the metric's type, such as `Resource`. */
 export function observeMetric(type: string, outcome: Outcome): void {
   computations.with(...labelsOf(outcome), type).add();
   computationDurations.with(...labelsOf(outcome), type).observe(secondsSince(outcome.startedMs));
 }
 
-/** `list`: those that are looked after at the moment. */
+/** Registers gauges for the autoscalers that `list` returns. */
 export function tellAutoscalers(list: () => readonly HorizontalPodAutoscaler[], signal?: AbortSignal): void {
   metrics.sampled(
     { name: `${prefix}num_horizontal_pod_autoscalers`, help: 'Autoscalers that are looked after.', type: 'gauge' },

@@ -19,7 +19,7 @@ const justStarted = (pod: Pod) => {
   pod.status!.startTime = timestamp(nowMs - 60_000);
   pod.status!.conditions![0] = { type: 'Ready', status: 'False', lastTransitionTime: timestamp(nowMs - 60_000) };
 };
-/** Ready since a moment: its first window is not over. */
+/** Makes the pod ready so recently that its first metric window has not ended. */
 const freshlyReady = (pod: Pod) => {
   pod.status!.startTime = timestamp(nowMs - 60_000);
   pod.status!.conditions![0] = { type: 'Ready', status: 'True', lastTransitionTime: timestamp(nowMs - 5_000) };
@@ -224,7 +224,7 @@ describe('behavior', () => {
   const down = { selectPolicy: 'Max', stabilizationWindowSeconds: 0, policies: [policy('Percent', 100)] };
   const both = [policy('Pods', 1), policy('Percent', 50)];
   const ago = (seconds: number, by: number) => ({ atMs: nowMs - seconds * 1_000, by });
-  /** 10 pods; metrics ask for `wanted`. */
+  /** Plans for 10 pods while the metrics recommend `wanted`. */
   const run = (wanted: number, behavior: object, past: Partial<AutoscalerView['past']> = {}) => {
     const autoscaler = autoscalerOf({ metrics: [queue({ averageValue: '1' })], behavior });
     const readings = [{ total: wanted * 1_000 }];
@@ -359,7 +359,7 @@ it('whatever happens: within limits and policies, and the same for the same', ()
       if (readings.includes(problem)) expect(next, where).toBeGreaterThanOrEqual(size);
       past = next === size ? plan.past : rescaled(view, plan, next).past;
       sizes.push({ atMs, size: next });
-      // The size just before the minute that ends now.
+      // The size just before the last 60 seconds.
       const before = sizes.findLast((one) => one.atMs <= atMs - 60_000)!.size;
       if (next > size) expect(next - before, where).toBeLessThanOrEqual(pods.up);
       if (next < size) expect(before - next, where).toBeLessThanOrEqual(pods.down);

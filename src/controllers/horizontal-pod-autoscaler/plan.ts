@@ -1,4 +1,4 @@
-/** From a target's scale, its pods and what metrics say to the size that the target should have. Pure. */
+/** Computes a target's desired replica count from its scale, its pods and the metrics. Pure. */
 import type { Scale } from '../../api/generated/types/autoscaling-v1.ts';
 import type { HorizontalPodAutoscaler, MetricStatus } from '../../api/generated/types/autoscaling-v2.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
@@ -12,17 +12,17 @@ import { isMarkedZero, ownsZero, zeroJudgement } from './zero.ts';
 export interface AutoscalerView {
   readonly autoscaler: HorizontalPodAutoscaler;
   readonly scale: Scale;
-  /** All that the scale selects; or why that cannot be said. */
+  /** The pods that the scale selects, or the reason why they cannot be determined. */
   readonly selection: { readonly pods: readonly Pod[] } | SelectionProblem;
-  /** One for each metric of the spec; none if {@link followsMetrics} says no. */
+  /** One reading per metric in the spec. Empty if {@link followsMetrics} is false. */
   readonly readings: readonly Reading[];
-  /** Undefined the first time. */
+  /** Undefined on the first evaluation. */
   readonly past: Past | undefined;
   readonly nowMs: number;
 }
 
 export interface SelectionProblem {
-  /** Of the event. */
+  /** The reason of the Event. */
   readonly event: string;
   readonly reason: string;
   readonly message: string;
@@ -35,12 +35,12 @@ export interface Warning {
 }
 
 export interface AutoscalerPlan {
-  /** The size to write, and why; undefined when it is right. */
+  /** The replica count to write and the reason, or undefined if no change is needed. */
   readonly rescale: { readonly replicas: number; readonly reason: string } | undefined;
-  /** For when nothing is written, or that fails. */
+  /** The status to write if there is no rescale or the rescale fails. */
   readonly status: Status;
   readonly warnings: readonly Warning[];
-  /** What each metric asks for; undefined: nothing can be said by it. Absent where none was asked. */
+  /** Each metric's recommendation, or undefined for an unusable metric. Absent if no metrics were evaluated. */
   readonly proposed?: readonly (number | undefined)[];
   readonly past: Past;
 }
@@ -54,7 +54,10 @@ const gotScale: Judgement = {
   message: "the HPA controller was able to get the target's current scale",
 };
 
-/** Otherwise its limits alone say what to do, or a user has paused it by scaling the target to zero. */
+/**
+ * Whether metrics decide the size. They do not if it is outside the limits, or a user has paused scaling by setting it
+ * to zero.
+ */
 export function followsMetrics(autoscaler: HorizontalPodAutoscaler, scale: Scale): boolean {
   const { spec } = autoscaler;
   const current = scale.spec?.replicas ?? 0;
@@ -66,7 +69,7 @@ export function planAutoscaler(view: AutoscalerView): AutoscalerPlan {
   const { autoscaler, scale, nowMs } = view;
   const plan = planSize(view);
   if (!isMarkedZero(autoscaler) || (scale.spec?.replicas ?? 0) === 0) return plan;
-  // Someone else has scaled the target up, or the write of zero failed.
+  // The target is no longer at zero: another client scaled it up, or the write of zero failed.
   return { ...plan, status: statusOf({ ...autoscaler, status: plan.status }, {}, [zeroJudgement(false)], nowMs) };
 }
 
@@ -74,7 +77,7 @@ function planSize(view: AutoscalerView): AutoscalerPlan {
   const { autoscaler, scale, nowMs } = view;
   const { minReplicas = 1, maxReplicas = 0 } = autoscaler.spec ?? {};
   const current = scale.spec?.replicas ?? 0;
-  // What is there when we begin counts as asked for: a new leader takes away nothing before the window has passed.
+  // Seed the history with the current size, so that a new leader does not scale down before a full window has passed.
   const past = view.past ?? { ...emptyPast, recommendations: [{ atMs: nowMs, replicas: current }] };
   if (followsMetrics(autoscaler, scale)) return planByMetrics(view, past);
 
@@ -124,7 +127,7 @@ function planByMetrics(view: AutoscalerView, past: Past): AutoscalerPlan {
   const currentMetrics = answers.map((one) => (isRefusal(one) ? { type: '' } : one.status));
   const warnings: Warning[] = refusals.map(({ reason, message }) => ({ reason, message }));
   const [first] = refusals;
-  // What cannot be read might ask for more: with part of the metrics a target only grows.
+  // An unreadable metric might recommend more replicas, so incomplete metrics may only scale up.
   if (!highest || (first && highest.replicas < current)) {
     const count = `${refusals.length} invalid out of ${metrics.length}`;
     const error = `invalid metrics (${count}), first error is: ${first?.error ?? 'there are none'}`;
@@ -183,7 +186,7 @@ function isRefusal(answer: Proposal | Refusal): answer is Refusal {
   return 'error' in answer;
 }
 
-/** What follows from a rescale that was written. */
+/** Returns the status and history after a successful rescale. */
 export function rescaled(
   { autoscaler, scale, nowMs }: Pick<AutoscalerView, 'autoscaler' | 'scale' | 'nowMs'>,
   { status, past }: AutoscalerPlan,
@@ -207,7 +210,7 @@ export function rescaled(
   };
 }
 
-/** What follows when a scale could not be read, or not be written. */
+/** Returns the status after a failed read or write of the scale. */
 export function unableToScale(
   autoscaler: HorizontalPodAutoscaler,
   attempted: 'read' | 'write',

@@ -1,4 +1,7 @@
-/** What one metric asks for, and what the status says of it. Pure. Texts are Kubernetes' own: people and tools know them. */
+/**
+ * Computes one metric's recommendation and status. The texts match Kubernetes, because users and tools rely on them.
+ * Pure.
+ */
 
 import type { Quantity } from '../../api/generated/types/apimachinery.ts';
 import type {
@@ -25,7 +28,7 @@ import { requestsOf } from './requests.ts';
 
 export interface Proposal {
   readonly replicas: number;
-  /** The metric, in a sentence. */
+  /** A description of the metric, for use in messages. */
   readonly name: string;
   readonly status: MetricStatus;
 }
@@ -33,17 +36,17 @@ export interface Proposal {
 export interface Refusal {
   readonly reason: string;
   readonly message: string;
-  /** The same, with what was attempted. */
+  /** `message`, prefixed with the attempted operation. */
   readonly error: string;
 }
 
 export interface TargetView {
   readonly autoscaler: HorizontalPodAutoscaler;
-  /** Replicas that are asked for. */
+  /** The desired replica count in the scale's spec. */
   readonly current: number;
-  /** Replicas that there are. */
+  /** The actual replica count in the scale's status. */
   readonly running: number;
-  /** All that the target selects. */
+  /** All pods that the target selects. */
   readonly pods: readonly Pod[];
   readonly nowMs: number;
 }
@@ -187,7 +190,11 @@ function byAverage(samples: Samples, target: number, isCpu: boolean, view: Targe
   return { replicas, average: measured.average };
 }
 
-/** One amount for all pods: each has its share, or the whole is held at a value. @throws MetricError */
+/**
+ * Scales on a single value for the whole target, compared either per pod (`averageValue`) or as a total (`value`).
+ *
+ * @throws MetricError
+ */
 function byTotal(total: number, { value, averageValue }: Partial<MetricTarget>, view: TargetView) {
   const { running, current, pods } = view;
   const tolerance = toleranceOf(view.autoscaler);
@@ -246,7 +253,7 @@ function externalName({ name, selector }: { readonly name: string; readonly sele
   return `external metric ${name}(${selectorText(selector)})`;
 }
 
-/** As Go prints it: that is how events of autoscalers look everywhere. */
+/** Formats the selector as Go prints it, so that events match those of Kubernetes. */
 function selectorText(selector: LabelSelector | undefined): string {
   if (!selector) return 'nil';
   const labels = Object.entries(selector.matchLabels ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));

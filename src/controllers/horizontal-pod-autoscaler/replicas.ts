@@ -1,32 +1,32 @@
 /**
- * From what pods use to how many there should be: `ceil(pods × use / target)`. Pods that say nothing, or nothing that counts yet, are taken to
- * use so much that their part makes any change smaller (Kubernetes, "Horizontal Pod Autoscaling", algorithm details). Pure.
+ * Computes the replica count from pod usage: `ceil(pods × usage / target)`. Pods that are unready or lack metrics are
+ * assigned a usage that dampens the change (Kubernetes, "Horizontal Pod Autoscaling", algorithm details). Pure.
  */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { podCondition } from '../shared/pods.ts';
 import type { Sample, Samples } from './readings.ts';
 
-/** After its start a pod's CPU counts only while it is ready. */
+/** For this long after a pod starts, its CPU usage counts only while it is ready. */
 const cpuInitializationMs = 5 * 60_000;
-/** A pod that is not ready, and last changed so soon after its start, has never been ready. */
+/** An unready pod whose readiness last changed within this time of its start has never been ready. */
 const initialReadinessMs = 30_000;
 const maxReplicas = 2 ** 31 - 1;
 
-/** How far a ratio may be from 1 before anything is done. */
+/** How far the usage ratio may deviate from 1 without causing a rescale. */
 export interface Tolerance {
   readonly scaleUp: number;
   readonly scaleDown: number;
 }
 
-/** No replicas can be told from this metric; the message goes into conditions and events. */
+/** Thrown if a metric yields no replica count. The message appears in conditions and events. */
 export class MetricError extends Error {
   override readonly name = 'MetricError';
 }
 
 export interface PodsView {
-  /** Replicas that are asked for. */
+  /** The desired replica count in the scale's spec. */
   readonly current: number;
-  /** All that the target selects. */
+  /** All pods that the target selects. */
   readonly pods: readonly Pod[];
   readonly samples: Samples;
   readonly isCpu: boolean;
@@ -37,11 +37,12 @@ export interface PodsView {
 /** Amounts by name of the pod. */
 export type Amounts = ReadonlyMap<string, number>;
 
-/** `ratio`: of use to target. */
+/** `ratio` is usage divided by target. */
 export type Measure<M extends { readonly ratio: number }> = (amounts: Amounts) => M;
 
 /**
- * `missing`: what a pod without a sample is taken to use when all others are below the target; above it, nothing.
+ * `missing` returns the assumed usage of a pod without a sample when the others are below the target. Above the target,
+ * zero is assumed.
  *
  * @throws MetricError
  */
@@ -75,7 +76,11 @@ export function replicasByPods<M extends { readonly ratio: number }>(
   return { measured, replicas: turns || isWithin(tolerance, cautious) ? current : replicas };
 }
 
-/** For a metric that is not of pods. From zero it takes any use to get to the first pod. @throws MetricError */
+/**
+ * Computes replicas for a metric that is not per pod. At zero replicas, any positive value yields at least one pod.
+ *
+ * @throws MetricError
+ */
 export function replicasByRatio(
   ratio: number,
   { current, pods, tolerance }: Pick<PodsView, 'current' | 'pods' | 'tolerance'>,
@@ -91,7 +96,7 @@ export function replicasByRatio(
   return countOf(ratio * ready.length);
 }
 
-/** So many pods that each has its part of the total. */
+/** Returns the number of pods at which each handles `share` of the total. */
 export function replicasByShare(total: number, share: number, running: number, tolerance: Tolerance): number {
   return isWithin(tolerance, total / (share * running)) ? running : countOf(total / share);
 }
@@ -110,7 +115,7 @@ interface SortedPods {
   readonly silent: readonly string[];
 }
 
-/** Those that fail or go are left out altogether. */
+/** Classifies the pods, omitting failed and terminating ones. */
 function sortPods({ pods, samples, isCpu, nowMs }: PodsView): SortedPods {
   const counted = new Map<string, number>();
   const unready: string[] = [];
@@ -128,7 +133,7 @@ function sortPods({ pods, samples, isCpu, nowMs }: PodsView): SortedPods {
   return { counted, unready, silent };
 }
 
-/** What a program uses to start says nothing of its load. */
+/** Whether the pod is still starting. CPU usage during startup does not reflect its load. */
 function isStarting(pod: Pod, { atMs, windowMs }: Sample, nowMs: number): boolean {
   const condition = podCondition(pod, 'Ready');
   const startTime = pod.status?.startTime;

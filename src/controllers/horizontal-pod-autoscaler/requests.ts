@@ -1,10 +1,14 @@
-/** What pods ask for, as what they use is measured by. In thousandths. */
+/** Computes the resource requests of pods, in thousandths. Utilization is measured against them. */
 import type { Container, Pod } from '../../api/generated/types/core-v1.ts';
 import { podRequests } from '../../api/meta/pod-resources.ts';
 import { milliValue, parseQuantity } from '../../api/meta/quantity.ts';
 import { type Amounts, MetricError } from './replicas.ts';
 
-/** By name of the pod; `container`: only of this one. @throws MetricError when one does not say */
+/**
+ * Returns the requests by pod name, for only `container` if given.
+ *
+ * @throws MetricError if a request is missing
+ */
 export function requestsOf(pods: readonly Pod[], resource: string, container: string | undefined): Amounts {
   return new Map(pods.map((pod) => [pod.metadata?.name ?? '', requestOf(pod, resource, container)]));
 }

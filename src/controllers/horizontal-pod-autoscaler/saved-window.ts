@@ -10,7 +10,7 @@ import type { Status } from './status.ts';
 
 export const windowAnnotation = 'trimast.io/stabilization-window';
 
-/** Undefined unless a window holds the autoscaler back. `replicas`: the present size of its target. */
+/** Returns undefined unless a window holds the autoscaler back. `replicas` is the target's current size. */
 export function windowToSave(status: Status, past: Past, replicas: number, nowMs: number): string | undefined {
   if (!isHeldBack(status)) return undefined;
   // Of a run of equal recommendations, the last one stays in the window longest.
@@ -20,7 +20,7 @@ export function windowToSave(status: Status, past: Past, replicas: number, nowMs
   return JSON.stringify({ replicas, recommendations });
 }
 
-/** Undefined if nothing readable was saved for this size. The window then starts anew. */
+/** Returns undefined if no valid window was saved for this size. The window then restarts. */
 export function savedPast(
   { metadata, status }: HorizontalPodAutoscaler,
   replicas: number,
@@ -40,7 +40,7 @@ export function savedPast(
     }));
     return { recommendations, changes: [] };
   } catch {
-    // Somebody else wrote the annotation. The next save replaces it.
+    // Another client wrote an invalid annotation. The next save replaces it.
     return undefined;
   }
 }

@@ -10,7 +10,7 @@ const pods = [
   podOf({ name: 'd', labels: { tier: 'back' } }),
 ];
 
-/** What each selector gets, all of them together. */
+/** Adds all selectors to one Selections and returns the result for each. */
 function select(...selectors: (string | undefined)[]) {
   const selections = new Selections(() => pods);
   const all = selectors.map((selector, index) => ({ namespace: 'ns', name: `h${index}`, selector }));

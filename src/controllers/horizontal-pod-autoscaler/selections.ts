@@ -1,4 +1,7 @@
-/** Which pods each target selects. Pods that two autoscalers would count for are an error: both would scale on the other's load. Pure. */
+/**
+ * Finds the pods that each target selects. Pods selected by two autoscalers are an error, because each would scale on
+ * the other's load. Pure.
+ */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { type LabelRequirements, matchesLabels, parseLabelSelector } from '../../api/meta/label-selector.ts';
 import type { AutoscalerView } from './plan.ts';
@@ -7,15 +10,15 @@ type Selection = AutoscalerView['selection'];
 
 export interface Selecting {
   readonly namespace: string;
-  /** The autoscaler's. */
+  /** The autoscaler's name. */
   readonly name: string;
-  /** That of the target's scale, as text. */
+  /** The label selector from the target's scale. */
   readonly selector: string | undefined;
 }
 
 export class Selections {
   readonly #podsOf: (namespace: string) => readonly Pod[];
-  /** By namespace, all of one moment. */
+  /** A snapshot of the pods, by namespace. */
   readonly #pods = new Map<string, PodsByLabel>();
   readonly #selected = new Map<Selecting, Selection>();
   readonly #selecting = new Map<Pod, Selecting[]>();
@@ -24,7 +27,7 @@ export class Selections {
     this.#podsOf = podsOf;
   }
 
-  /** All are added before the first one is asked for. */
+  /** Every autoscaler must be added before the first call to `of`. */
   add(one: Selecting): void {
     const pods = this.#pods.get(one.namespace) ?? new PodsByLabel(this.#podsOf(one.namespace));
     this.#pods.set(one.namespace, pods);
@@ -49,7 +52,7 @@ export class Selections {
   }
 }
 
-/** Most selectors ask for a value of a label: then only pods that have it are looked at. */
+/** Indexes pods by label. Most selectors require a label value, so only pods with that value need checking. */
 class PodsByLabel {
   readonly #all: readonly Pod[];
   /** By key of the label, then by its value. */

@@ -1,4 +1,4 @@
-/** The status of an autoscaler, in Kubernetes' words. Pure. */
+/** Builds an autoscaler's status, with the same texts as Kubernetes. Pure. */
 import type {
   HorizontalPodAutoscaler,
   HorizontalPodAutoscalerCondition,
@@ -15,7 +15,7 @@ export interface Judgement {
   readonly message: string;
 }
 
-/** As it was, as far as nothing else is said; the last judgement of a type counts. */
+/** Applies `changes` and the conditions in `judgements` to the current status. The last condition of each type wins. */
 export function statusOf(
   { metadata, status }: HorizontalPodAutoscaler,
   changes: Partial<Status>,
@@ -32,7 +32,7 @@ export function statusOf(
       status?.conditions ?? [],
     ),
   };
-  // As it is when it is read again, without what is empty: only what differs is written.
+  // Omit empty fields as the API server does, so that an unchanged status compares equal and is not rewritten.
   if (next.currentReplicas === 0) delete next.currentReplicas;
   return Object.fromEntries(Object.entries(next).filter(([, value]) => value !== undefined)) as unknown as Status;
 }

@@ -1,4 +1,4 @@
-/** Builders for the tests of this folder. */
+/** Builders for the tests in this directory. */
 import type { Scale } from '../../api/generated/types/autoscaling-v1.ts';
 import type { HorizontalPodAutoscaler, MetricSpec } from '../../api/generated/types/autoscaling-v2.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
@@ -42,7 +42,7 @@ export const scaleOf = (replicas: number, running = replicas): Scale => ({
   status: { replicas: running, selector: 'app=web' },
 });
 
-/** `p0`, `p1` and so on, each asking for one CPU; ready for an hour, unless told otherwise. */
+/** Returns pods `p0`, `p1`, … that request one CPU each and, by default, have been ready for an hour. */
 export function podsOf(count: number, change: (pod: Pod, index: number) => void = () => {}): Pod[] {
   return Array.from({ length: count }, (_, index) => {
     const pod = podOf({ name: `p${index}`, node: 'n', readySinceMs: nowMs - 3600_000 });
@@ -53,7 +53,7 @@ export function podsOf(count: number, change: (pod: Pod, index: number) => void 
   });
 }
 
-/** Thousandths, by index of the pod; undefined: it says nothing. */
+/** Builds a reading from usage in thousandths, by pod index. Undefined means that the pod has no sample. */
 export function used(...amounts: (number | undefined)[]): Reading {
   const samples = amounts.flatMap((amount, index) =>
     amount === undefined ? [] : [[`p${index}`, { amount, atMs: nowMs, windowMs: 15_000 }] as const],

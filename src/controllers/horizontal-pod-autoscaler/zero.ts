@@ -1,4 +1,6 @@
-/** Tells a target that its autoscaler has scaled to zero from one that a user has paused that way. Pure. */
+/**
+ * Distinguishes a target that its autoscaler scaled to zero from one that a user paused by scaling it to zero. Pure.
+ */
 import type { HorizontalPodAutoscaler } from '../../api/generated/types/autoscaling-v2.ts';
 import type { Judgement } from './status.ts';
 
@@ -13,7 +15,8 @@ export function isMarkedZero({ status }: HorizontalPodAutoscaler): boolean {
 
 /**
  * Whether the autoscaler may scale up a target that has no replicas. Older versions do not set the condition, so their
- * desired size of zero counts too. So does a new autoscaler with `minReplicas: 0`, which they let start at zero.
+ * desired size of zero also counts. A new autoscaler with `minReplicas: 0` counts too, because older versions let it
+ * start at zero.
  */
 export function ownsZero(autoscaler: HorizontalPodAutoscaler): boolean {
   if (isMarkedZero(autoscaler)) return true;

@@ -1,4 +1,7 @@
-/** How long a Job waits after failures: 10 s, twice as long with each further one, 10 minutes at most. Pure; a new leader sees the same pods. */
+/**
+ * Computes a Job's backoff after failures: 10 s, doubling with each further failure, up to 10 minutes. It depends only
+ * on the pods, so a new leader computes the same value. Pure.
+ */
 import type { Job } from '../../api/generated/types/batch-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { backoffMs } from '../../client/backoff.ts';
@@ -8,7 +11,10 @@ import { endedAtMs } from './pods.ts';
 const baseMs = 10_000;
 const maxMs = 600_000;
 
-/** Since the last success. Indexes with a limit of their own do not wait for each other. Who was deleted is replaced at once. */
+/**
+ * Counts the failures since the last success, ignoring deleted pods. With backoffLimitPerIndex there is no Job-wide
+ * backoff.
+ */
 export function retryInMs({ spec }: Job, pods: readonly Pod[], nowMs: number): number {
   if (spec?.backoffLimitPerIndex !== undefined) return 0;
   const successes = pods.filter(({ status }) => status?.phase === 'Succeeded').map(endedAtMs);

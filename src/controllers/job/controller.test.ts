@@ -1,4 +1,4 @@
-/** The controller on the fake API: whatever happens, each success counts once and nothing runs too often. */
+/** Tests on the fake API that, under any faults, each success counts once and parallelism is respected. */
 import { afterEach, expect, it } from 'vitest';
 import type { Job, JobSpec } from '../../api/generated/types/batch-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
@@ -48,7 +48,7 @@ it.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])('counts every success once in storm %i'
     invariant: (state) => {
       const pods = state.all<Pod>(resources.pods);
       expect(pods.filter(isActive).length).toBeLessThanOrEqual(parallelism);
-      // One that was surplus before it succeeded has no finalizer and does not count.
+      // A pod that became surplus before it succeeded has no finalizer and does not count.
       for (const { status, metadata } of pods) if (status?.phase === 'Succeeded') succeeded.add(metadata!.uid!);
     },
     isSettled: has('Complete'),

@@ -1,4 +1,4 @@
-/** Runs pods to their end, as many as each Job needs, and takes finished Jobs away when their time is over. */
+/** Runs each Job's pods to completion, and deletes finished Jobs after `ttlSecondsAfterFinished`. */
 import type { Job } from '../../api/generated/types/batch-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
@@ -33,9 +33,9 @@ export function jobController(context: ControllerContext): Runnable {
   const isSelected = ({ spec }: Job, { metadata }: Pod) => selects(spec?.selector, metadata?.labels);
   const pods = loop.owns<Pod>(resources.pods, isSelected);
   pods.informer.addIndexer('trackedFor', trackedFor);
-  // Pods that lose their Job keep its finalizer: they wake the key that stands for no Job at all.
+  // Orphaned pods keep the tracking finalizer. They enqueue the key `NAMESPACE/`, which names no Job.
   loop.watches<Pod>(resources.pods, ({ object }) => (controllerOf(object) ? [] : trackedFor(object)));
-  // A Job that stops adopting may have been the reason to leave them their finalizer.
+  // Recheck orphaned pods when a Job stops adopting, because they may have kept their finalizer for that Job.
   loop.watches<Job>(resources.jobs, ({ object, isGone }) =>
     isGone || !adopts(object) ? [`${object.metadata?.namespace}/`] : [],
   );
@@ -68,7 +68,7 @@ export function jobController(context: ControllerContext): Runnable {
   }
 
   async function reconcile(job: Job) {
-    // At the same time, so that a Job goes on while the pods of an earlier one cannot be released.
+    // Run both concurrently, so that a failure to release an earlier Job's pods does not block this Job.
     const [pass, release] = await Promise.allSettled([advance(job), releaseOfGoneJobs(keyOf(job), job)]);
     if (pass.status === 'rejected') throw pass.reason;
     if (release.status === 'rejected') throw release.reason;
@@ -84,7 +84,7 @@ export function jobController(context: ControllerContext): Runnable {
     const startedMs = performance.now();
     const claimed = claim(job, pods.candidates(job), (pod) => isSelected(job, pod));
     await pods.changeHands(job, claimed);
-    // They come back through the cache, which wakes the Job again.
+    // The watch events for adopted pods requeue the Job.
     if (claimed.adopt.length > 0) return undefined;
     const plan = planJob({ job, pods: claimed.owned, nowMs: loop.nowMs });
     try {
@@ -143,7 +143,7 @@ function adopts(job: Job): boolean {
   return !isEnded(job) && !isDeleting(job) && !isForeign(job);
 }
 
-/** The key of the Job that a pod still has to be counted for; without an owner, its namespace and no name. */
+/** Returns the key of the Job that must still count this pod, or `NAMESPACE/` if the pod has no owner. */
 function trackedFor(pod: Pod): string[] {
   const owner = controllerOf(pod);
   if (!isTracked(pod) || (owner && (owner.kind !== 'Job' || !owner.apiVersion.startsWith('batch/')))) return [];

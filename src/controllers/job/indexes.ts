@@ -1,5 +1,5 @@
 /**
- * Sets of completion indexes, as a Job's status has them: `1,3-5,7`. They are kept as ranges, so `0-2147483646` costs
+ * Sets of completion indexes, written as in a Job's status: `1,3-5,7`. They are kept as ranges, so `0-2147483646` costs
  * as little as `0`. Pure.
  */
 
@@ -71,7 +71,7 @@ export function readIndexes(text: string | undefined): IndexSet {
   );
 }
 
-/** Three in a row and more are a range. */
+/** Writes three or more consecutive indexes as a range. */
 export function writeIndexes({ ranges }: IndexSet): string {
   return ranges
     .map(([first, last]) => (first === last ? first : `${first}${last - first === 1 ? ',' : '-'}${last}`))

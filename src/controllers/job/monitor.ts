@@ -1,4 +1,4 @@
-/** What is measured of Jobs, under the names of kube-controller-manager. */
+/** Job metrics, with the same names as in kube-controller-manager. */
 import type { Job, JobStatus } from '../../api/generated/types/batch-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { metrics } from '../../lib/metrics/registry.ts';
@@ -46,7 +46,7 @@ export function observePass(job: Job, plan: JobPlan, result: 'success' | 'error'
   passDurations.with(...labels).observe((performance.now() - startedMs) / 1_000);
 }
 
-/** The Job has got this status: what is new in it counts. */
+/** Counts the differences between the Job's old status and the newly written `status`. */
 export function observeStatus(job: Job, status: JobStatus): void {
   const before = job.status ?? {};
   for (const result of ['succeeded', 'failed'] as const) {
@@ -64,7 +64,7 @@ export function observeStatus(job: Job, status: JobStatus): void {
   if (end) jobs.with(modeOf(job), end.type === 'Complete' ? 'succeeded' : 'failed', end.reason ?? '').add();
 }
 
-/** These pods have lost the Job's finalizer. */
+/** Counts failure policy matches among pods whose tracking finalizer was just removed. */
 export function observeUntracked({ spec }: Job, untracked: readonly Pod[]): void {
   for (const pod of untracked) {
     const failure = hasFailed(pod, spec!) ? failureOf(pod, spec!) : undefined;
@@ -77,11 +77,11 @@ export function observeCreation({ spec }: Job, plan: JobPlan, status: 'succeeded
   const count = plan.create.length;
   const isReplacing = (plan.status.failed ?? 0) + (plan.status.uncountedTerminatedPods?.failed?.length ?? 0) > 0;
   const again = spec?.podReplacementPolicy === 'Failed' ? 'recreate_failed' : 'recreate_terminating_or_failed';
-  // The first failure ends a pass.
+  // A sync stops at the first failed creation, so count only one.
   if (count > 0) creations.with(isReplacing ? again : 'new', status).add(status === 'failed' ? 1 : count);
 }
 
-/** From one state of any pod to the next; undefined: there is none. */
+/** Records a pod transition. `old` is undefined for a new pod, and `pod` for a deleted one. */
 export function observePod(old: Pod | undefined, pod: Pod | undefined): void {
   const waits = (one: Pod | undefined) =>
     one !== undefined && isTracked(one) && (one.status?.phase === 'Succeeded' || one.status?.phase === 'Failed');

@@ -1,4 +1,4 @@
-/** The tracking finalizer of pods that no Job will count any more. */
+/** Tests the removal of the tracking finalizer from pods that no Job will count. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { Job } from '../../api/generated/types/batch-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';

@@ -146,7 +146,7 @@ describe('planJob for indexed Jobs', () => {
     const first = pod('Failed', { index: 0, failures: { counted: 0, ignored: 0 } });
     const retried = plan(jobOf(limited), first);
     expect(retried.create[0]).toEqual({ index: 0, failures: { counted: 1, ignored: 0 } });
-    // It stays until its successor is there.
+    // The failed pod keeps its finalizer until its replacement exists.
     expect(retried.untrack).toEqual([]);
     const second = pod('Failed', { index: 0, failures: { counted: 1, ignored: 0 } });
     const given = plan(jobOf(limited), first, second);

@@ -1,4 +1,4 @@
-/** From a Job and its pods to the next step and the status. Pure. */
+/** Computes the next step and the status of a Job from its pods. Pure. */
 import type { Job, JobStatus } from '../../api/generated/types/batch-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { withoutZeros } from '../shared/counts.ts';
@@ -16,18 +16,18 @@ import { deadlineInMs, judge } from './verdict.ts';
 
 export interface JobObservation {
   readonly job: Job;
-  /** Those that it owns. */
+  /** The pods that the Job owns. */
   readonly pods: readonly Pod[];
   readonly nowMs: number;
 }
 
-/** In the order in which it has to be done. */
+/** The fields are listed in the order in which they must be applied. */
 export interface JobPlan {
   readonly status: JobStatus;
   readonly events: readonly JobEvent[];
-  /** Counted, or of no account: their finalizer goes. */
+  /** Pods whose tracking finalizer is removed, because they are recorded in the status or do not count. */
   readonly untrack: readonly Pod[];
-  /** Adopted ones: without a finalizer they would not be counted. */
+  /** Adopted pods that need the tracking finalizer in order to be counted. */
   readonly track: readonly Pod[];
   readonly delete: readonly Pod[];
   readonly create: readonly NewPod[];

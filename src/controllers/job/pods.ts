@@ -1,11 +1,11 @@
-/** What a Job's pods say about themselves, and what new ones look like. Pure. */
+/** Inspects a Job's pods and builds new ones. Pure. */
 import type { Job, JobSpec } from '../../api/generated/types/batch-v1.ts';
 import type { Container, ContainerStatus, Pod } from '../../api/generated/types/core-v1.ts';
 import { isDeleting } from '../shared/owners.ts';
 import { isFinished, podCondition } from '../shared/pods.ts';
 import { podOfTemplate } from '../workloads/pod-of-template.ts';
 
-/** On every pod that is not counted yet: so nobody can take it away before. */
+/** Keeps a pod from being removed until the Job has counted it. */
 export const trackingFinalizer = 'batch.kubernetes.io/job-tracking';
 const indexAnnotation = 'batch.kubernetes.io/job-completion-index';
 const failuresAnnotation = 'batch.kubernetes.io/job-index-failure-count';
@@ -20,19 +20,22 @@ export function isIndexed({ completionMode }: JobSpec): boolean {
   return completionMode === 'Indexed';
 }
 
-/** Undefined when it has none, or one that the Job does not have. */
+/** Returns the pod's completion index, or undefined if it is missing or out of range. */
 export function indexOf({ metadata }: Pod, { completions = 0 }: JobSpec): number | undefined {
   const text = metadata?.annotations?.[indexAnnotation] ?? '';
   return /^\d+$/.test(text) && Number(text) < completions ? Number(text) : undefined;
 }
 
-/** Failures of the same index before this pod. */
+/** Returns the number of failures of the same index before this pod. */
 export function earlierFailures({ metadata }: Pod): { readonly counted: number; readonly ignored: number } {
   const read = (name: string) => Number(metadata?.annotations?.[name]) || 0;
   return { counted: read(failuresAnnotation), ignored: read(ignoredAnnotation) };
 }
 
-/** Deleted pods may never get as far as to fail, so they count at once; unless only those that have failed are replaced. */
+/**
+ * A deleted pod may never reach the Failed phase, so it counts as failed immediately. With `podReplacementPolicy:
+ * Failed`, it counts only once it has stopped.
+ */
 export function hasFailed(pod: Pod, { podReplacementPolicy }: JobSpec): boolean {
   if (pod.status?.phase === 'Failed') return true;
   if (pod.status?.phase === 'Succeeded' || !isDeleting(pod)) return false;
@@ -43,18 +46,19 @@ export function isTerminating(pod: Pod): boolean {
   return isDeleting(pod) && !isFinished(pod) && !isStopped(pod);
 }
 
-/** Its node has stopped it, or nobody waits for that: only finalizers keep it. */
+/** Whether the node has stopped the pod or it was force-deleted, so that only finalizers keep it. */
 function isStopped({ metadata }: Pod): boolean {
   return metadata?.deletionGracePeriodSeconds === 0;
 }
 
-/** Milliseconds since 1970. */
+/** Returns when the pod finished, in milliseconds since 1970. */
 export function endedAtMs(pod: Pod): number {
   const { containerStatuses = [], initContainerStatuses = [] } = pod.status ?? {};
   const endsOf = (statuses: readonly ContainerStatus[]) =>
     statuses.map(({ state }) => Date.parse(state?.terminated?.finishedAt ?? '')).filter((end) => !Number.isNaN(end));
   const ends = endsOf(containerStatuses);
-  // Sidecars end after the containers. Without those, only an init container that failed marks the end of the pod.
+  // Sidecars exit after the main containers. If no main container has exited, only a failed init container marks the
+  // end of the pod.
   const closing = initContainerStatuses.filter(({ state }) => ends.length > 0 || state?.terminated?.exitCode);
   const known = [...ends, ...endsOf(closing)];
   if (known.length > 0) return Math.max(...known);
@@ -64,9 +68,9 @@ export function endedAtMs(pod: Pod): number {
 }
 
 export interface NewPod {
-  /** Of an indexed Job. */
+  /** Set only for an indexed Job. */
   readonly index?: number | undefined;
-  /** Of the index so far; absent without a limit for each. */
+  /** The earlier failures of this index. Absent without `backoffLimitPerIndex`. */
   readonly failures?: { readonly counted: number; readonly ignored: number } | undefined;
 }
 

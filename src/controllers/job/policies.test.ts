@@ -1,4 +1,4 @@
-/** How success policies, failure policies and limits decide a Job, and which of them wins. */
+/** Tests how success policies, failure policies and limits decide a Job's outcome, and their precedence. */
 import { expect, it } from 'vitest';
 import type { Job, JobSpec, PodFailurePolicyRule } from '../../api/generated/types/batch-v1.ts';
 import type { ContainerStatus, Pod, PodStatus } from '../../api/generated/types/core-v1.ts';

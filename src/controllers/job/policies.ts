@@ -1,4 +1,4 @@
-/** What a pod's failure means, and which successes are enough. The first rule that matches counts. Pure. */
+/** Evaluates pod failure policies and success policies. The first matching rule applies. Pure. */
 import type { JobSpec, PodFailurePolicyRule } from '../../api/generated/types/batch-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { type IndexSet, readIndexes } from './indexes.ts';
@@ -8,7 +8,7 @@ export interface Failure {
   readonly message: string;
 }
 
-/** Without a policy, and where no rule matches, a failure counts. */
+/** The action is Count if there is no policy or no rule matches. */
 export function failureOf(pod: Pod, { podFailurePolicy }: JobSpec): Failure {
   for (const [index, rule] of (podFailurePolicy?.rules ?? []).entries()) {
     const what = matchExitCode(pod, rule) ?? matchCondition(pod, rule);
@@ -36,7 +36,7 @@ function matchCondition({ metadata, status }: Pod, { onPodConditions = [] }: Pod
   return found && `Pod ${metadata?.namespace}/${metadata?.name} has condition ${found.type}`;
 }
 
-/** What to say when the successes suffice although others are missing. */
+/** Returns the condition message if the succeeded indexes satisfy the success policy, otherwise undefined. */
 export function matchSuccessPolicy({ successPolicy }: JobSpec, succeeded: IndexSet): string | undefined {
   const index = (successPolicy?.rules ?? []).findIndex(({ succeededIndexes, succeededCount }) => {
     if (succeededIndexes === undefined) return succeeded.size >= (succeededCount ?? Number.POSITIVE_INFINITY);

@@ -1,4 +1,4 @@
-/** Which pods the status takes in with the next write, and whose finalizer goes after it. Pure. */
+/** Decides which finished pods the next status write records, and which pods lose their finalizer after it. Pure. */
 import type { Job, JobStatus } from '../../api/generated/types/batch-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { withoutZeros } from '../shared/counts.ts';
@@ -8,7 +8,7 @@ import { hasFailed, isIndexed, isTracked } from './pods.ts';
 import type { Tally } from './tally.ts';
 import type { Verdict } from './verdict.ts';
 
-/** Pods whose uids the status may have at a time. */
+/** The maximum number of UIDs in `uncountedTerminatedPods`. */
 const maxWaiting = 500;
 
 export interface PodRecord {
@@ -31,7 +31,8 @@ export function recordPods(job: Job, pods: readonly Pod[], tally: Tally, verdict
     if (known.has(uid)) untrack.push(pod);
     else if ((hasEnded || isOver) && succeeded.length + failed.length < maxWaiting) {
       untrack.push(pod);
-      // A Job that fails takes with it what still runs. Of an index it is enough that it is among the completed ones.
+      // A failing Job counts its running pods as failed. An indexed Job records successes in `completedIndexes` instead
+      // of by UID.
       if (tally.failed.has(pod) || (!hasEnded && verdict?.type === 'FailureTarget')) failed.push(uid);
       else if (tally.succeeded.has(pod) && !isIndexed(spec)) succeeded.push(uid);
     }

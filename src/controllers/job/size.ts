@@ -1,4 +1,4 @@
-/** How many pods a Job should run, which of them, and which are too many. Pure. */
+/** Decides how many pods a Job should run, for which indexes, and which pods are surplus. Pure. */
 
 import type { Job, JobSpec } from '../../api/generated/types/batch-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
@@ -11,13 +11,13 @@ import { endedAtMs, indexOf, isIndexed, isTerminating, type NewPod } from './pod
 import { failureOf } from './policies.ts';
 import { failuresAfter, type Tally } from './tally.ts';
 
-/** Never more than there are completions left. Without a number of them, nothing new starts after the first success. */
+/** Returns at most the remaining completions. If `completions` is unset, no new pod starts after the first success. */
 function wantedSize({ parallelism = 1, completions }: JobSpec, active: number, { total }: Tally): number {
   if (completions === undefined) return total.succeeded > 0 ? Math.min(active, parallelism) : parallelism;
   return Math.max(0, Math.min(parallelism, completions - total.succeeded));
 }
 
-/** Second pods of an index before all others. */
+/** Returns the pods to delete, starting with those whose index is invalid, duplicated or already complete. */
 export function surplusPods(spec: JobSpec, active: readonly Pod[], tally: Tally): Pod[] {
   if (spec.suspend) return active.slice(0, burstReplicas);
   const seen = new Set<number | undefined>();
@@ -37,13 +37,13 @@ export function surplusPods(spec: JobSpec, active: readonly Pod[], tally: Tally)
 
 export interface NewPods {
   readonly pods: readonly NewPod[];
-  /** Until an index may be tried again; 0: none waits. */
+  /** The time until the next index leaves its backoff, or 0 if none is backing off. */
   readonly waitMs: number;
 }
 
 export function planNewPods({ spec }: Job, pods: readonly Pod[], tally: Tally, nowMs: number): NewPods {
   const job = spec!;
-  // Where only failed pods are replaced, one that is ending still has its place.
+  // With `podReplacementPolicy: Failed`, a terminating pod is not replaced yet.
   const present = pods.filter((pod) => isActive(pod) || (job.podReplacementPolicy === 'Failed' && isTerminating(pod)));
   const missing = wantedSize(job, pods.filter(isActive).length, tally) - present.length;
   const count = Math.min(Math.max(0, missing), burstReplicas);

@@ -10,7 +10,7 @@ export interface State {
   readonly events: readonly JobEvent[];
 }
 
-/** `isSettled`: no pod runs, and all are counted. */
+/** `isSettled` means that no pod is running and all are counted. */
 export function tellState(job: Job, verdict: Verdict | undefined, isSettled: boolean, nowMs: number): State {
   const present = job.status?.conditions ?? [];
   const set = (type: string, status: 'True' | 'False', reason: string, message: string): JobCondition[] => {

@@ -1,7 +1,7 @@
 /**
- * Counts each pod of a Job once, whatever is lost on the way. A pod that has ended keeps a finalizer until the status has it: first among
- * `uncountedTerminatedPods` (an index: among the completed ones), then its finalizer goes, and only then is it added to the number.
- * Pure.
+ * Counts each pod of a Job exactly once, even if writes are lost. A finished pod is first listed in
+ * `uncountedTerminatedPods` (or its index in `completedIndexes`), then loses its finalizer, and only then is added to
+ * the counter. Pure.
  */
 import type { Job, JobStatus } from '../../api/generated/types/batch-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
@@ -11,18 +11,20 @@ import { earlierFailures, hasFailed, indexOf, isIndexed, isTracked } from './pod
 import { failureOf } from './policies.ts';
 
 export interface Tally {
-  /** Numbers that the status has, and pods that it is about to count. */
+  /** `settled` counts pods whose finalizer is gone. `waiting` holds the UIDs listed as uncounted that still have it. */
   readonly settled: { readonly succeeded: number; readonly failed: number };
   readonly waiting: { readonly succeeded: readonly string[]; readonly failed: readonly string[] };
-  /** Ended, and not in the status yet. Those whose failure is to be ignored are in neither. */
+  /** Finished pods that are not in the status yet. Ignored failures are in neither set. */
   readonly succeeded: ReadonlySet<Pod>;
   readonly failed: ReadonlySet<Pod>;
-  /** Of indexed Jobs. */
+  /** Empty unless the Job is indexed. */
   readonly succeededIndexes: IndexSet;
   readonly failedIndexes: IndexSet;
-  /** By index: the last failed pod, which stays until its successor knows how often the index has failed. */
+  /**
+   * The last failed pod of each index. It keeps its finalizer until its replacement carries the index's failure count.
+   */
   readonly held: ReadonlyMap<number, Pod>;
-  /** All, those that are not settled included. */
+  /** The totals, including pods that are not settled yet. */
   readonly total: { readonly succeeded: number; readonly failed: number };
 }
 
@@ -72,14 +74,14 @@ export function tallyPods({ spec, status }: Job, pods: readonly Pod[]): Tally {
   return { settled, waiting, succeeded, failed, succeededIndexes, failedIndexes, held, total };
 }
 
-/** Those whose finalizer is still there; the others are settled. */
+/** Returns the uncounted pods that still have their finalizer. The others are settled. */
 function waitingOf(status: JobStatus | undefined, tracked: ReadonlySet<string>): Tally['waiting'] {
   const { succeeded = [], failed = [] } = status?.uncountedTerminatedPods ?? {};
   const isThere = (uid: string) => tracked.has(uid);
   return { succeeded: succeeded.filter(isThere), failed: failed.filter(isThere) };
 }
 
-/** Of its index, this pod's own failure included. */
+/** Returns the failure counts of the pod's index, including this pod's failure. */
 export function failuresAfter(pod: Pod, action: string): { readonly counted: number; readonly ignored: number } {
   const { counted, ignored } = earlierFailures(pod);
   return action === 'Ignore' ? { counted, ignored: ignored + 1 } : { counted: counted + 1, ignored };

@@ -1,6 +1,6 @@
 /**
- * Whether a Job is decided, and how. The decision is written first (`FailureTarget`, `SuccessCriteriaMet`) and stands; the end (`Failed`,
- * `Complete`) follows when no pod runs any more and all are counted. Pure.
+ * Decides a Job's outcome. The outcome is written first (`FailureTarget`, `SuccessCriteriaMet`) and never changes. The
+ * terminal condition (`Failed`, `Complete`) follows once no pod is running and all are counted. Pure.
  */
 import type { Job, JobCondition } from '../../api/generated/types/batch-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
@@ -54,7 +54,7 @@ function failure(job: Job, pods: readonly Pod[], tally: Tally, nowMs: number): V
   return undefined;
 }
 
-/** Containers that are restarted in their pod fail without a failed pod. */
+/** With `restartPolicy: OnFailure`, failures appear as container restarts instead of failed pods. */
 function restartsExceed({ spec }: Job, pods: readonly Pod[], limit: number): boolean {
   if (spec?.template?.spec?.restartPolicy !== 'OnFailure') return false;
   const restarts = pods
@@ -74,7 +74,7 @@ function success({ spec }: Job, pods: readonly Pod[], { total, succeededIndexes 
   const succeeds = (reason: string, message: string): Verdict => ({ type: 'SuccessCriteriaMet', reason, message });
   const policy = isIndexed(spec!) ? matchSuccessPolicy(spec!, succeededIndexes) : undefined;
   if (policy) return succeeds('SuccessPolicy', policy);
-  // Without a number one success shows that the work is done; the others may finish theirs.
+  // If `completions` is unset, one success is enough, but the other pods may still finish.
   const isEnough = total.succeeded >= (spec?.completions ?? 1);
   if (!isEnough || pods.some(isActive)) return undefined;
   return succeeds('CompletionsReached', 'Reached expected number of succeeded pods');

@@ -1,6 +1,6 @@
 /**
- * Empties a terminating namespace and lets it go. Whether it is empty is asked of the API, never of a cache: with the namespace
- * terminating nothing new can be created in it, so what is empty stays empty.
+ * Deletes the contents of a terminating namespace and then finalizes it. Emptiness is checked with the API server,
+ * never with a cache. Nothing can be created in a terminating namespace, so an empty one stays empty.
  */
 import type { Namespace } from '../../api/generated/types/core-v1.ts';
 import { qualifiedResource } from '../../api/status.ts';
@@ -16,17 +16,20 @@ import { isDeleting } from '../shared/owners.ts';
 import { planNamespace, type Remaining } from './plan.ts';
 
 const workers = 8;
-/** Finished pods and the like wake us at once; this is the safety behind it, and for resources that are not watched. */
+/**
+ * Deletions of watched objects requeue the namespace immediately. This interval is the fallback, and covers unwatched
+ * resources.
+ */
 const retryMs = 30_000;
-/** Objects read per resource to tell finalizers. */
+/** The number of objects read per resource to report remaining finalizers. */
 const sampleSize = 100;
 
 export interface NamespaceControllerOptions {
-  /** Everything that can lie in a namespace. */
+  /** All built-in namespaced resources. */
   readonly contents: readonly DeletableResource[];
-  /** Of those, the ones that are watched anyway: their going wakes the namespace. */
+  /** The subset of `contents` that is already watched. Their deletions requeue the namespace. */
   readonly watched: readonly DeletableResource[];
-  /** Beside them. */
+  /** Custom resources, which are deleted in addition to `contents`. */
   readonly custom?: CustomResources | undefined;
 }
 
@@ -39,9 +42,9 @@ function isPods({ group, resource }: DeletableResource): boolean {
 export function namespaceController(context: ControllerContext, options: NamespaceControllerOptions): Runnable {
   const { client } = context;
   const loop = new ControlLoop<Namespace>(context, { resource: resources.namespaces, kind: 'Namespace' });
-  /** Uids of those that were let go, by name, until the cache shows it. */
+  /** UIDs of finalized namespaces by name, kept until the cache shows their removal. */
   const finalized = new Map<string, string>();
-  // What a namespace holds must be known before one is called empty.
+  // All custom resources must be known before a namespace is declared empty.
   const definitions = loop.watches(customResourceDefinitions);
   for (const resource of options.watched)
     context.informers.of<TypedObject>(resource).addHandler({
@@ -59,7 +62,8 @@ export function namespaceController(context: ControllerContext, options: Namespa
     if (finalized.get(name) === uid) return undefined;
     const failures: string[] = [];
     await awaitCaches([definitions], namespace).catch((error: Error) => failures.push(error.message));
-    // Pods go first: what they use stays until they are gone (Kubernetes, "Ordered namespace deletion").
+    // Delete pods first, so that the objects they use remain until they are gone (Kubernetes, "Ordered namespace
+    // deletion").
     const pods = await findIn(name, options.contents.filter(isPods));
     const found = pods.length > 0 ? pods : await findIn(name, contents(), failures);
     // Its finalizer may have been removed by hand, and the contents may belong to a new namespace of that name.

@@ -54,7 +54,7 @@ it('waits for pods that end gracefully and objects with finalizers, and says for
   expect(condition('NamespaceContentRemaining')).toBe(
     'True SomeResourcesRemain: Some resources are remaining: pods. has 1 resource instances',
   );
-  // What a pod uses is there until the pod is gone.
+  // Other objects remain until the pod is gone.
   expect(h.client.all<ConfigMap>(resources.configMaps)[0]?.metadata?.deletionTimestamp).toBeUndefined();
   await h.client.delete(resources.pods, { namespace: 'team', name: 'p' }, { gracePeriodSeconds: 0 });
   await h.client.until(() => condition('NamespaceContentRemaining')?.includes('pods') === false);

@@ -1,4 +1,4 @@
-/** What a terminating namespace still has, as its status tells it, and whether it may go. Pure. */
+/** Computes the conditions of a terminating namespace and whether it can be finalized. Pure. */
 import type { Namespace, NamespaceCondition } from '../../api/generated/types/core-v1.ts';
 import { qualifiedResource } from '../../api/status.ts';
 import type { GroupVersionResource } from '../../api/types.ts';
@@ -9,14 +9,14 @@ const namespaceFinalizer = 'kubernetes';
 export interface Remaining {
   readonly resource: GroupVersionResource;
   readonly count: number;
-  /** Objects that hold each finalizer. */
+  /** The number of objects that hold each finalizer. */
   readonly finalizers: ReadonlyMap<string, number>;
 }
 
 export interface NamespaceObservation {
   readonly namespace: Namespace;
   readonly remaining: readonly Remaining[];
-  /** What went wrong when contents were deleted. */
+  /** The errors from listing or deleting the contents. */
   readonly failures: readonly string[];
   readonly nowMs: number;
 }

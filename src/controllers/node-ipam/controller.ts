@@ -1,6 +1,6 @@
 /**
- * Gives each node its own range of pod addresses, once. No two nodes ever share one: a single worker allocates, it remembers what it
- * gave out until the cache shows it, and its writes are fenced by the leader's term.
+ * Assigns each node its pod CIDRs, once. No two nodes share a range: a single worker allocates, it remembers its
+ * assignments until the cache shows them, and its writes are fenced by the leader's term.
  */
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
@@ -9,11 +9,11 @@ import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
 import { freeRanges, isIPv6Range, podRangesOf } from './plan.ts';
 
 export interface NodeIpamOptions {
-  /** Ranges with commas between them, used in order. The first one's family is that of `podCIDR`. */
+  /** Comma-separated ranges, used in order. The first one determines the family of `podCIDR`. */
   readonly podCidr: string;
-  /** If `podCidr` can change: calls back after it has. */
+  /** Registers a listener for changes of `podCidr`. Absent if it cannot change. */
   readonly onPodCidrChange?: ((listener: () => void) => void) | undefined;
-  /** What to do when no range is free. */
+  /** Advice appended to the event that is recorded when no range is free. */
   readonly exhaustedAdvice?: string | undefined;
   /** Prefix length of a node's IPv4 range. */
   readonly nodeCidrMaskSize: number;
@@ -22,16 +22,19 @@ export interface NodeIpamOptions {
 }
 
 const defaultMaskSizeIPv6 = 64;
-/** Ranges come back only when nodes go, which wakes those that wait; this is the safety behind it. */
+/** A node deletion frees a range and requeues the waiting nodes. This interval is only a fallback. */
 const exhaustedRetryMs = 60_000;
 
 export function nodeIpamController(context: ControllerContext, options: NodeIpamOptions): Runnable {
   const kind = { resource: resources.nodes, kind: 'Node', component: 'node-ipam-controller' };
   const loop = new ControlLoop<Node>(context, kind);
   const concerns = ({ spec }: Node) => !spec?.podCIDR;
-  /** By node uid: given out, perhaps not in the cache yet. */
+  /** The assigned ranges by node UID, which the cache may not show yet. */
   const given = new Map<string, readonly string[]>();
-  /** The free ranges of each family. Rebuilt only after a change by others, so a new node does not cost a pass over all. */
+  /**
+   * The free ranges of each family. Rebuilt only after an external change, so that a new node does not cost a scan of
+   * all nodes.
+   */
   let free: Iterator<string, undefined>[] | undefined;
   loop.watches<Node>(resources.nodes, ({ object, isGone }) => {
     if (!isGone) return [];
@@ -50,7 +53,7 @@ export function nodeIpamController(context: ControllerContext, options: NodeIpam
     loop.wake(loop.objects.list().filter(concerns));
   });
 
-  // One worker: ranges are given out one after the other.
+  // A single worker serializes allocation.
   return loop.runs(
     1,
     async (node) => {
@@ -71,7 +74,7 @@ export function nodeIpamController(context: ControllerContext, options: NodeIpam
     { concerns },
   );
 
-  /** One of each family, or none at all. */
+  /** Returns one free range per family, or undefined if any family is exhausted. */
   function next(): string[] | undefined {
     free ??= findFree();
     const ranges = free.map((ofFamily) => ofFamily.next().value);
@@ -82,7 +85,7 @@ export function nodeIpamController(context: ControllerContext, options: NodeIpam
     const { podCidr, nodeCidrMaskSize, nodeCidrMaskSizeIPv6 = defaultMaskSizeIPv6 } = options;
     const taken = [...loop.objects.list().flatMap(rangesOf), ...[...given.values()].flat()];
     return [...Map.groupBy(podRangesOf(podCidr), isIPv6Range)].map(function* ([isIPv6, cidrs]) {
-      // Its own ranges count as taken, in case two of the cluster's overlap.
+      // Treat yielded ranges as taken, in case two cluster ranges overlap.
       const used = [...taken];
       for (const cidr of cidrs)
         for (const range of freeRanges(cidr, isIPv6 ? nodeCidrMaskSizeIPv6 : nodeCidrMaskSize, used)) {

@@ -6,14 +6,18 @@ interface Range {
   readonly family: 4 | 6;
   readonly base: bigint;
   readonly prefix: number;
-  /** How many addresses. */
+  /** The number of addresses. */
   readonly size: bigint;
 }
 
-/** Ranges that are looked at before the search is given up: as many nodes as no cluster has. */
+/** The maximum number of ranges searched, which exceeds the node count of any cluster. */
 const maxSearched = 65_536n;
 
-/** `10.244.0.0/16` or `fd00::/48`. @throws Error for anything else */
+/**
+ * Parses `10.244.0.0/16` or `fd00::/48`.
+ *
+ * @throws Error for anything else
+ */
 export function parseCidr(cidr: string): Range {
   const block = parseBlock(cidr);
   if (!block) throw new Error(`"${cidr}" is not a range of addresses`);
@@ -23,7 +27,7 @@ export function parseCidr(cidr: string): Range {
   return { family: family as 4 | 6, base: first - (first % size), prefix: bits, size };
 }
 
-/** `10.244.0.0/16,fd00::/48` → each of them. */
+/** Splits a list such as `10.244.0.0/16,fd00::/48`. */
 export function podRangesOf(podCidr: string): string[] {
   return podCidr.split(',').map((cidr) => cidr.trim());
 }
@@ -33,14 +37,15 @@ export function isIPv6Range(cidr: string): boolean {
 }
 
 /**
- * The lowest free range of length `nodeMaskSize` within `podCidr`, or undefined when all are taken. A taken range of another length (from an earlier configuration) blocks
- * every range that it overlaps; one of the other family none.
+ * Returns the lowest free range of length `nodeMaskSize` within `podCidr`, or undefined if all are taken. A taken range
+ * of another length (from an earlier configuration) blocks every range that it overlaps. Ranges of the other family are
+ * ignored.
  */
 export function nextRange(podCidr: string, nodeMaskSize: number, taken: Iterable<string>): string | undefined {
   return freeRanges(podCidr, nodeMaskSize, taken).next().value;
 }
 
-/** All of them, in ascending order. */
+/** Yields all free ranges in ascending order. */
 export function* freeRanges(
   podCidr: string,
   nodeMaskSize: number,

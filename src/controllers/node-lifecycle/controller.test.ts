@@ -12,7 +12,7 @@ let h: Harness;
 let clock: ManualClock;
 let lastSeen: LastSeen;
 const lastHeardMs = new Map<string, number>();
-/** Holds answers back, as another master does that is slow. */
+/** Lets a test delay heartbeat responses, as a slow master would. */
 let answer: (agesMs: number[]) => Promise<number[]>;
 const ready = (name: string) =>
   h.client.find<Node>(resources.nodes, { name })?.status?.conditions?.find(({ type }) => type === 'Ready')?.status;
@@ -20,7 +20,7 @@ const taints = (name: string) =>
   (h.client.find<Node>(resources.nodes, { name })?.spec?.taints ?? []).map(({ effect }) => effect);
 const pod = (name: string) => h.client.find<Pod>(resources.pods, { namespace: 'default', name });
 
-/** Time passes; the nodes named are heard of all the while. */
+/** Advances the clock while the nodes in `alive` keep sending heartbeats. */
 async function pass(durationMs: number, ...alive: string[]): Promise<void> {
   for (let passed = 0; passed < durationMs; passed += 500) {
     clock.advance(500);

@@ -1,9 +1,10 @@
 /**
- * Judges which nodes are alive and moves pods away from those that are not.
+ * Detects lost nodes and evicts their pods.
  *
- * A node of which no master has heard for the grace period: conditions Unknown, taints, its pods not ready at once, and deleted when
- * they tolerate it no longer. They stay Terminating until the node is back to stop them; their replacements do not wait.
- * Tolerations count only time in which eviction was possible: see `eviction-gate.ts`.
+ * If no master has heard from a node for the grace period, its conditions become Unknown, it is tainted, and its pods
+ * are marked not ready. The pods are deleted when their tolerations expire. They stay Terminating until the node
+ * returns to stop them, but their replacements do not wait. Tolerations count only time in which eviction was possible:
+ * see `eviction-gate.ts`.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -27,18 +28,21 @@ import { evictsPods } from './taints.ts';
 
 export interface NodeLifecycleOptions {
   readonly lastSeen: LastSeen;
-  /** Default 10,000. */
+  /** How long a node may be silent before it is considered lost. Default 10,000. */
   readonly graceMs?: number | undefined;
-  /** Replaces the default toleration of unhealthy nodes (300 s), and limits other timed ones. Absent: as pods tolerate. */
+  /**
+   * Replaces the default toleration of unhealthy nodes (300 s), and caps other timed ones. If absent, the pods'
+   * tolerations apply.
+   */
   readonly evictionMs?: number | undefined;
 }
 
 export const defaultGraceMs = 10_000;
 const workers = 16;
-/** Heartbeat rounds do not wake a node for this long after a failed write. */
+/** The backoff after a failed write, during which heartbeat rounds do not requeue the node. */
 const refusedBaseMs = 5;
 const refusedMaxMs = 15_000;
-/** After a node's return, until what it has to report is in. */
+/** The time that a returning node gets to report the state of its pods. */
 const catchUpMs = 2_000;
 const evictedByTaint = {
   reason: 'DeletionByTaintManager',
@@ -71,14 +75,14 @@ export function nodeLifecycleController(
   });
   const liveness = new Liveness(graceMs);
   const gate = new EvictionGate(liveness);
-  /** Of nodes whose evictions are held back: the pace that their last event reported. */
+  /** The last reported pace of each node whose evictions are paused or slowed. */
   const reportedPaces = new Map<string, EvictionPace>();
   const refusals = new FailureBackoff(refusedBaseMs, refusedMaxMs);
-  /** By name, so that a round reads no object of a healthy node. */
+  /** Sets of names, so that a heartbeat round need not read the Node objects of healthy nodes. */
   const names = new Set<string>();
   const notReady = new Set<string>();
   const isChanging = (name: string) => {
-    // A change of the node itself wakes it anyway.
+    // Skip healthy nodes. A change to the Node object requeues it anyway.
     if (liveness.silentMs(name) <= graceMs && !notReady.has(name)) return false;
     const node = loop.objects.get(name);
     if (!node || refusals.remainingMs(name, clock.monotonicMs()) > 0) return false;
@@ -98,7 +102,9 @@ export function nodeLifecycleController(
       loop.wake(asked.filter(isChanging));
     },
   });
-  /** When nodes that came back just now will have reported what happened while they were away. */
+  /**
+   * For each node that has just returned, the time by which it should have reported what happened during its absence.
+   */
   const caughtUpMs = new Map<string, number>();
   loop.watches<Node>(resources.nodes, ({ object, old, isGone }) => {
     const name = keyOf(object);
@@ -137,7 +143,7 @@ export function nodeLifecycleController(
       wanted = plan(node, nowMs);
     }
     if (!wanted.conditions && !wanted.taints) return movePods(node, nowMs);
-    // The cache shows the node as it is then, and wakes it for its pods.
+    // The watch event for this write requeues the node, and that reconcile handles its pods.
     await noteRefusal(node, write(node, wanted));
     return undefined;
   }

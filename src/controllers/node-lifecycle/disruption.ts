@@ -1,5 +1,5 @@
 /**
- * Whether pods may be evicted from unhealthy nodes, judged by how many nodes are unhealthy. Pure.
+ * Decides from the number of unhealthy nodes whether pods may be evicted from them. Pure.
  *
  * When most nodes fail together, the cause is usually the network or the control plane, and the remaining nodes could
  * not take the pods anyway. The thresholds are those of Kubernetes' node lifecycle controller.
@@ -42,7 +42,7 @@ export class Disruption {
   readonly #nodes = new Map<string, Counted>();
   readonly #zones = new Map<string, Counts>();
   #ready = 0;
-  /** Without the excluded ones. */
+  /** The number of Ready nodes that are not excluded. */
   #readyInZones = 0;
   #unknown = 0;
 
@@ -67,7 +67,7 @@ export class Disruption {
   paceIn(zone: string): EvictionPace {
     if ((this.#zones.size > 0 ? this.#readyInZones : this.#ready) === 0) return 'paused';
     const { total, unhealthy } = this.#zones.get(zone) ?? { total: 0, unhealthy: 0 };
-    // A zone that is lost as a whole, while nodes elsewhere are Ready, has really failed.
+    // If a whole zone is unhealthy while nodes elsewhere are Ready, the zone has really failed.
     if (unhealthy === total || unhealthy < minUnhealthyNodes || unhealthy / total < minUnhealthyShare) return 'normal';
     return total > maxSmallZoneNodes ? 'slowed' : 'paused';
   }

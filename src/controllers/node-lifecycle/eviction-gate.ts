@@ -1,8 +1,8 @@
 /**
- * Decides which NoExecute taints may evict pods now, and keeps their timers. Pure.
+ * Decides which NoExecute taints may currently evict pods, and keeps their timers. Pure.
  *
- * Taints of users act unless every node is lost. The taints for unhealthy nodes also obey `disruption.ts`, and wait
- * while the leader has no evidence of its own that a Ready node exists.
+ * User taints apply unless every node is lost. The taints for unhealthy nodes also obey `disruption.ts`, and are held
+ * until the leader has its own evidence that a Ready node exists.
  */
 import type { Node, Taint } from '../../api/generated/types/core-v1.ts';
 import { keyOf } from '../../client/object-cache.ts';
@@ -11,17 +11,20 @@ import type { Liveness } from './liveness.ts';
 import { isHealthTaint, TaintTimers, type TimerMode, timersAnnotation } from './taint-timers.ts';
 import { evictsPods } from './taints.ts';
 
-/** While evictions are slowed, one node per zone is admitted in this time. Kubernetes' secondary rate is the same. */
+/**
+ * While evictions are slowed, one node per zone starts evicting per interval. This matches Kubernetes' secondary
+ * eviction rate.
+ */
 export const slowedIntervalMs = 100_000;
 
 interface Tainted {
   node: Node;
   readonly timers: TaintTimers;
-  /** Some of its pods would be evicted sooner or later. */
+  /** Whether any pod on the node would eventually be evicted. */
   isAwaited: boolean;
-  /** Some of its pods have time left on a running timer. */
+  /** Whether any pod on the node has time left on a running timer. */
   isCounting: boolean;
-  /** What decided its timers at the last round. */
+  /** The inputs that controlled the timers in the last round, joined into a string to detect changes. */
   verdict: string;
 }
 
@@ -55,8 +58,8 @@ export class EvictionGate {
   }
 
   /**
-   * Advances all timers after a round of heartbeats, and returns the nodes that need a pass. `isConfirmed`: a Ready node
-   * was heard from, and no mass silence is waiting for its verdict.
+   * Advances all timers after a heartbeat round, and returns the nodes to reconcile. `isConfirmed` means that a Ready
+   * node was heard from and the grace period is not extended because of mass silence.
    */
   round(isConfirmed: boolean, nowMs: number): string[] {
     this.#isConfirmed = isConfirmed;
@@ -80,7 +83,7 @@ export class EvictionGate {
     return tainted.timers.inForce(nowMs);
   }
 
-  /** Records whether pods wait for their eviction, and returns what {@link TaintTimers.toSave} does. */
+  /** Records whether pods await eviction, and returns the result of {@link TaintTimers.toSave}. */
   toSave(node: Node, pods: Pick<Tainted, 'isAwaited' | 'isCounting'>): string | null | undefined {
     const tainted = this.#tainted.get(keyOf(node));
     if (tainted) Object.assign(tainted, pods);
@@ -93,7 +96,7 @@ export class EvictionGate {
     return isUnhealthy ? this.#disruption.paceIn(zoneOf(node)) : 'normal';
   }
 
-  /** A new leader has measured no silence yet, and goes by the verdicts of the last. */
+  /** A new leader has measured no silence yet, so it also uses the conditions that the previous leader wrote. */
   #isEveryNodeLost(): boolean {
     return this.#liveness.isEveryNodeLost() || this.#disruption.isEveryNodeUnknown;
   }

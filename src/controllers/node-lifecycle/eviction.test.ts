@@ -1,4 +1,4 @@
-/** When pods leave a tainted node: tolerations count only time in which eviction was possible. */
+/** Tests when pods are evicted from a tainted node. Tolerations count only time in which eviction was possible. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Event, Node, Pod, Taint, Toleration } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
@@ -22,7 +22,7 @@ beforeEach(() => {
 });
 afterEach(() => stop());
 
-/** Ends the present leadership, if there is one, and starts the next. */
+/** Stops the current leader, if any, and starts a new one. */
 function lead(evictionMs?: number): void {
   stop();
   const leadership = contextFor(client, clock);
@@ -51,7 +51,7 @@ function addPod(name: string, node: string, ...tolerations: Toleration[]): void 
   client.seed(resources.pods, { ...pod, spec: { ...pod.spec!, tolerations } });
 }
 
-/** Nodes `PREFIX0`, `PREFIX1` and so on, each with a pod of its own name. */
+/** Adds nodes `PREFIX0`, `PREFIX1`, …, each with a pod of the same name. */
 function addNodes(count: number, tolerationSeconds: number, prefix = 'n', labels = {}): string[] {
   return Array.from({ length: count }, (_, index) => {
     const name = `${prefix}${index}`;

@@ -6,7 +6,7 @@ const never = -1;
 
 /** A leader that starts at time 0. Its nodes are numbered. */
 class Leader {
-  /** When each node was first judged lost. */
+  /** When each node was first considered lost. */
   readonly lostAtMs = new Map<number, number>();
   readonly #liveness = new Liveness(graceMs);
   readonly #nodes: string[];

@@ -1,11 +1,12 @@
 /**
- * How long nodes have been silent, as far as this leader can know. Pure.
+ * Tracks how long each node has been silent, as observed by this leader. Pure.
  *
- * Silence counts only while the leader watches: not before its first round, and not while it stalls, because heartbeats
- * then wait unread. A round that brings no news of a node never makes its silence jump, so a slow follower does no harm.
+ * Silence counts only while the leader is observing: not before its first round, and not while it stalls, because
+ * heartbeats then wait unread. A round without news of a node never makes its silence jump, so a slow follower does no
+ * harm.
  *
- * Many nodes that fall silent or return together point to the control plane rather than to the nodes. The grace period
- * is then longer.
+ * When many nodes fall silent or return together, the cause is more likely the control plane than the nodes, so the
+ * grace period is extended.
  */
 
 /** One round adds at most this much silence. A round that waits for a frozen master still counts in full. */
@@ -13,16 +14,16 @@ const maxStepMs = 2_500;
 /** A node is late after half the grace period, but not before it has missed two heartbeats. */
 const minLateMs = 5_000;
 /**
- * A mass silence must show sooner. In a large cluster heartbeats are due up to a grace period apart, so only half of the
- * nodes are late when the first has used up its grace.
+ * Mass silence needs a lower threshold than "late". In a large cluster heartbeats are up to a grace period apart, so
+ * only half of the nodes are late when the first one's grace period expires.
  */
 const overdueShare = 0.3;
 const minOverdueMs = 3_000;
-/** Fewer nodes than this say nothing about the control plane. */
+/** The minimum number of affected nodes that suggests a control plane problem. */
 const minDisruptedNodes = 10;
 /** Kubernetes' threshold for an unhealthy zone. */
 const massSilenceShare = 0.55;
-/** The grace period while more than that share of the nodes is overdue. */
+/** The grace period while more than `massSilenceShare` of the nodes are overdue. */
 const massSilenceGraceMs = 60_000;
 /** The grace period while late nodes keep returning: the others may be waiting for their turn to connect. */
 const reconnectGraceMs = 300_000;
@@ -31,9 +32,9 @@ interface Watched {
   silentMs: number;
   isLate: boolean;
   isOverdue: boolean;
-  /** Some master heard from it within the grace period. */
+  /** Whether any master heard from the node within the grace period. */
   isHeard: boolean;
-  /** The last round that asked for it. */
+  /** The last round that included the node. */
   round: number;
 }
 
@@ -42,7 +43,7 @@ export class Liveness {
   readonly #nodes = new Map<string, Watched>();
   #round = 0;
   #lastRoundMs: number | undefined;
-  /** Time without the leader's stalls. */
+  /** The total observed time, which excludes the leader's stalls. */
   #watchedMs = 0;
   /** When the latest {@link minDisruptedNodes} late nodes were heard again, in watched time. */
   #returnsMs: number[] = [];
@@ -53,7 +54,7 @@ export class Liveness {
     this.#graceMs = graceMs;
   }
 
-  /** One round: what all masters saw. `agesMs[i]` belongs to `nodes[i]`, -1 for never. */
+  /** Records one round of heartbeat ages from all masters. `agesMs[i]` belongs to `nodes[i]`, and is -1 for never. */
   observe(nodes: readonly string[], agesMs: readonly number[], nowMs: number): void {
     const lateMs = Math.max(minLateMs, this.#graceMs / 2);
     const overdueMs = Math.max(minOverdueMs, overdueShare * this.#graceMs);
@@ -61,7 +62,7 @@ export class Liveness {
     const stepMs = Math.min(elapsedMs, maxStepMs);
     this.#lastRoundMs = nowMs;
     this.#watchedMs += stepMs;
-    // After a long pause the agents have to reconnect, as to a new leader.
+    // After a long pause the agents must reconnect, so start over like a new leader.
     if (elapsedMs > lateMs) this.#nodes.clear();
     const round = ++this.#round;
     nodes.forEach((node, index) => {
@@ -90,7 +91,9 @@ export class Liveness {
     this.#isEveryNodeLost = all.length > 0 && all.every(({ silentMs }) => silentMs > this.#graceMs);
   }
 
-  /** 0 for a node of which nothing is known yet. Does not pass the grace period while that is extended. */
+  /**
+   * Returns 0 for an unknown node. The result is capped at the grace period until an extended grace period has passed.
+   */
   silentMs(node: string): number {
     const silentMs = this.#nodes.get(node)?.silentMs ?? 0;
     return silentMs > this.#extendedGraceMs ? silentMs : Math.min(silentMs, this.#graceMs);
@@ -101,12 +104,14 @@ export class Liveness {
     return this.#isEveryNodeLost;
   }
 
-  /** Whether the last round has evidence that it is alive. A low {@link silentMs} may only mean that the leader is new. */
+  /**
+   * Whether the last round showed that the node is alive. A low {@link silentMs} may only mean that the leader is new.
+   */
   isHeard(node: string): boolean {
     return this.#nodes.get(node)?.isHeard ?? false;
   }
 
-  /** Whether many nodes are silent or reconnecting, so that their verdicts are postponed. */
+  /** Whether many nodes are silent or reconnecting, so that declaring them lost is postponed. */
   isGraceExtended(): boolean {
     return this.#extendedGraceMs > 0;
   }

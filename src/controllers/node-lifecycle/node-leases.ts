@@ -1,4 +1,4 @@
-/** When nodes were last heard of, where they say so by renewing their Leases: kubelets do. */
+/** Derives the heartbeat age of nodes from their Lease renewals, which is how kubelets report liveness. */
 import type { Lease } from '../../api/generated/types/coordination-v1.ts';
 import { resources } from '../../api/types.ts';
 import type { InformerSet } from '../../client/informer-set.ts';
@@ -9,7 +9,7 @@ const namespace = 'kube-node-lease';
 /** The share of the grace period after which a node's silence is checked against the API server. */
 const suspectShare = 0.8;
 
-/** For a check that the cache is not merely behind, before a node counts as lost. */
+/** Used to confirm a node's silence with the API server, in case the cache is stale. */
 export interface LiveLeases {
   readonly client: ApiClient;
   readonly graceMs: number;
@@ -18,11 +18,14 @@ export interface LiveLeases {
 interface Renewal {
   readonly renewTime: string | undefined;
   readonly seenMs: number;
-  /** The API server had no later one. */
+  /** Whether the API server has confirmed that there is no later renewal. */
   isConfirmed: boolean;
 }
 
-/** By our own clock: when we saw the renewal, not when the node says that it was. What is there at first counts as just renewed. */
+/**
+ * Measures ages from when a renewal was observed on the local clock, not from the node's timestamp. Leases that exist
+ * at startup count as just renewed.
+ */
 export function nodeLeases(
   informers: InformerSet,
   clock: Clock,
@@ -44,7 +47,9 @@ export function nodeLeases(
     },
   });
 
-  /** One list for all suspects, once per silence. If it fails, no node is judged. */
+  /**
+   * Checks all suspect nodes with one list request, once per silence. If the request fails, no node is declared lost.
+   */
   async function confirm(nodes: readonly string[], { client, graceMs }: LiveLeases): Promise<void> {
     const sinceMs = clock.monotonicMs() - suspectShare * graceMs;
     const suspects = nodes

@@ -1,4 +1,4 @@
-/** From what is known of a node to its conditions and taints, and to what becomes of its pods. Pure. */
+/** Computes a node's conditions and taints, and which of its pods are marked not ready or evicted. Pure. */
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Node, NodeCondition, Pod, PodCondition, Taint } from '../../api/generated/types/core-v1.ts';
@@ -9,23 +9,23 @@ import { timestamp } from '../shared/time.ts';
 import { readinessOf } from './disruption.ts';
 import { evictionTimeMs, wantedTaints } from './taints.ts';
 
-/** What an agent that is silent can no longer vouch for. */
+/** The conditions that become Unknown when the agent is silent. */
 const reportedConditions = ['Ready', 'MemoryPressure', 'DiskPressure', 'PIDPressure'] as const;
 
 export interface NodeObservation {
   readonly node: Node;
-  /** Since any master last heard of it, as far as this leader can have known. */
+  /** The time since any master last heard from the node, as observed by this leader. */
   readonly silentMs: number;
   readonly graceMs: number;
   readonly nowMs: number;
 }
 
 export interface NodePlan {
-  /** All conditions, when some change. */
+  /** The complete new list of conditions, or undefined if unchanged. */
   readonly conditions: NodeCondition[] | undefined;
-  /** All taints, when some change. */
+  /** The complete new list of taints, or undefined if unchanged. */
   readonly taints: Taint[] | undefined;
-  /** The node was reachable until now. */
+  /** Whether the node changes from Ready to Unknown in this plan. */
   readonly isLost: boolean;
 }
 
@@ -67,23 +67,25 @@ function sameTaints(a: readonly Taint[], b: readonly Taint[]): boolean {
 export interface PodsObservation {
   readonly node: Node;
   readonly pods: readonly Pod[];
-  /** No node can be reached: the fault is more likely ours, and there is nowhere to go. */
+  /**
+   * No node is reachable. The control plane is then more likely at fault, and evicted pods would have nowhere to run.
+   */
   readonly isEveryNodeLost: boolean;
   readonly evictionMs: number | undefined;
-  /** The node is back for long enough to have reported whatever changed while it was away. */
+  /** Whether the node has been back long enough to have reported what changed during its absence. */
   readonly hasCaughtUp: boolean;
   readonly nowMs: number;
 }
 
 export interface PodsPlan {
-  /** Pods whose readiness changes because their node went or came back, with all their conditions as they should be. */
+  /** Pods whose readiness changes because their node was lost or returned, each with its complete new conditions. */
   readonly rewrite: readonly { readonly pod: Pod; readonly conditions: PodCondition[] }[];
   readonly evict: readonly Pod[];
-  /** Until the next pod must leave. */
+  /** The time until the next eviction is due. */
   readonly requeueAfterMs: number | undefined;
 }
 
-/** Its agent still reports, but its pods are as unreachable as those of a silent node. */
+/** Whether the node has lost its address. Its agent still reports, but its pods are unreachable. */
 export function lacksAddress({ status }: Node): boolean {
   return status?.conditions?.some(({ type, reason }) => type === 'Ready' && reason === addressMissingReason) ?? false;
 }
@@ -127,7 +129,7 @@ function rewritten(pod: Pod, nodeReady: string | undefined, hasCaughtUp: boolean
     const message = 'The node is unreachable.';
     return [{ pod, conditions: withReady(pod, { status: 'False', reason: lostReason, message, lastTransitionTime }) }];
   }
-  // Agents report changes only: what still bears our mark is as it was before the node was lost.
+  // Agents report only changes, so a pod that still has the NodeLost reason is as ready as before the node was lost.
   const isMarked = pod.status?.conditions?.some(({ type, reason }) => type === 'Ready' && reason === lostReason);
   if (nodeReady === 'True' && hasCaughtUp && isMarked && !isDeleting(pod))
     return [{ pod, conditions: withReady(pod, { status: 'True', lastTransitionTime }) }];

@@ -1,16 +1,16 @@
-/** Asks all masters, again and again, of which nodes they have heard. Whoever asks at the same time shares one round. */
+/** Polls all masters for node heartbeats in rounds. Concurrent callers share one round. */
 import { delay } from '../../client/backoff.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import type { Liveness } from './liveness.ts';
 
-/** Milliseconds since any master last heard of each node, in the order of the question; -1 for never. */
+/** Returns the milliseconds since any master last heard from each node, in the order of `nodes`, or -1 for never. */
 export type LastSeen = (nodes: string[]) => Promise<number[]>;
 
-/** Rounds per grace period: a death is noticed at most this share of it late. */
+/** The number of rounds per grace period. A dead node is detected at most one round late. */
 const perGrace = 10;
 const minRoundMs = 100;
 const maxRoundMs = 1_000;
-/** An answer that is older than this when a node is to be declared lost is asked for again. */
+/** Before a node is declared lost, a response older than this is refreshed. */
 const maxAnswerAgeMs = 250;
 
 export interface RoundsOptions {
@@ -26,9 +26,9 @@ export class Rounds {
   readonly #options: RoundsOptions;
   #begun = 0;
   #current: Promise<void> | undefined;
-  /** The last one that was answered. */
+  /** The last completed round. */
   #answered = { number: 0, begunMs: Number.NEGATIVE_INFINITY };
-  /** How many had begun when a node last changed. */
+  /** For each node, the number of rounds that had started when it last changed. */
   readonly #begunAtChange = new Map<string, number>();
 
   constructor(context: ControllerContext, options: RoundsOptions) {
@@ -57,7 +57,10 @@ export class Rounds {
     }
   }
 
-  /** Until an answer is younger than the node's last change: often that change is its return, and an older answer would declare it lost again. */
+  /**
+   * Waits for a recent round that started after the node's last change. That change is often the node's return, and an
+   * older round would declare it lost again.
+   */
   async younger(node: string): Promise<void> {
     const sinceMs = this.#context.clock.monotonicMs() - maxAnswerAgeMs;
     while (this.#answered.number <= (this.#begunAtChange.get(node) ?? 0) || this.#answered.begunMs < sinceMs)

@@ -1,8 +1,8 @@
 /**
- * How long each NoExecute taint of one node has been in force while eviction was possible. Pure.
+ * Tracks how long each NoExecute taint of one node has been in force while eviction was possible. Pure.
  *
- * `timeAdded` cannot tell that: kubectl does not set it, and it also ages while no master runs or every node is lost.
- * The times are saved in an annotation of the node, so that the next leader goes on from there:
+ * `timeAdded` is unsuitable: kubectl does not set it, and it also ages while no master runs or every node is lost. The
+ * times are saved in an annotation on the node, so that the next leader continues from them:
  *
  *     {"seconds":{"KEY=VALUE@TIME_ADDED":120},"isAdmitted":true}
  *
@@ -34,7 +34,7 @@ export function isHealthTaint({ key }: Taint): boolean {
 }
 
 export class TaintTimers {
-  /** The node has had its turn while evictions are slowed. */
+  /** Whether the rate limit of slowed evictions has admitted this node. */
   isAdmitted: boolean;
   #timers = new Map<string, Timer>();
   #inherited: ReadonlyMap<string, number> | undefined;
@@ -63,7 +63,7 @@ export class TaintTimers {
     this.#inherited = undefined;
   }
 
-  /** The taints whose timers run, each with a `timeAdded` that lies its counted time before `nowMs`. */
+  /** Returns the taints whose timers are running, each with `timeAdded` set to `nowMs` minus its counted time. */
   inForce(nowMs: number): Taint[] {
     return [...this.#timers.values()]
       .filter(({ mode }) => mode === 'run')
@@ -101,7 +101,7 @@ function idOf({ key, value = '', timeAdded = '' }: Taint): string {
   return `${key}=${value}@${timeAdded}`;
 }
 
-/** Ten years. Larger values are not ours, and would not make a valid date. */
+/** Ten years. This controller never writes larger values, and they could produce an invalid date. */
 const maxSavedSeconds = 10 * 365 * 86_400;
 
 function parse({ metadata }: Node): { elapsedMs: Map<string, number>; isAdmitted: boolean } {
@@ -112,7 +112,7 @@ function parse({ metadata }: Node): { elapsedMs: Map<string, number>; isAdmitted
     );
     return { elapsedMs: new Map(entries), isAdmitted: isAdmitted === true };
   } catch {
-    // Somebody else wrote it. The next save replaces it.
+    // Another client wrote an invalid annotation. The next save replaces it.
     return { elapsedMs: new Map(), isAdmitted: false };
   }
 }

@@ -1,4 +1,4 @@
-/** What a node's conditions mean for pods: taints, and for how long a pod puts up with them. Pure. */
+/** Derives taints from a node's conditions, and computes how long a pod tolerates them. Pure. */
 import type { Node, Pod, Taint, Toleration } from '../../api/generated/types/core-v1.ts';
 import { timestamp } from '../shared/time.ts';
 
@@ -16,14 +16,17 @@ const pressureTaints: Readonly<Record<string, string>> = {
 
 const managed = new Set([notReadyTaint, unreachableTaint, unschedulableTaint, ...Object.values(pressureTaints)]);
 
-/** What admission gives a pod that has no toleration of its own for a node that is not ready or unreachable. */
+/** The default toleration that admission adds to pods for not-ready and unreachable nodes. */
 const defaultTolerationMs = 300_000;
 
 export function evictsPods({ spec }: Node): boolean {
   return spec?.taints?.some(({ effect }) => effect === 'NoExecute') ?? false;
 }
 
-/** The taints that the node should have: those of others as they are, ours as its conditions want them, each since when it began. */
+/**
+ * Returns the taints that the node should have. Unmanaged taints are kept. Managed taints follow the conditions, and
+ * existing ones keep their `timeAdded`.
+ */
 export function wantedTaints(
   node: Node,
   conditions: readonly { type: string; status: string }[],
@@ -63,9 +66,9 @@ function tolerates(toleration: Toleration, taint: Taint): boolean {
 }
 
 /**
- * When a pod must leave a node, in milliseconds since 1970; undefined: never.
+ * Returns when a pod must be evicted, in milliseconds since 1970, or undefined for never.
  *
- * @param capMs for a node that is not ready or unreachable: replaces the default toleration, and limits other timed ones.
+ * @param capMs for a node that is not ready or unreachable: replaces the default toleration, and caps other timed ones.
  */
 export function evictionTimeMs(
   pod: Pod,
@@ -78,7 +81,7 @@ export function evictionTimeMs(
     if (taint.effect !== 'NoExecute') continue;
     const tolerations = (pod.spec?.tolerations ?? []).filter((toleration) => tolerates(toleration, taint));
     const [first] = tolerations;
-    // Kubernetes goes by the first toleration that matches, so a later one must not end an unlimited stay.
+    // Kubernetes uses the first matching toleration, so a later one must not limit an unlimited one.
     if (first && first.tolerationSeconds === undefined) continue;
     const addedMs = Math.max(taint.timeAdded ? Date.parse(taint.timeAdded) : nowMs, arrivalMs(pod));
     const isCapped = capMs !== undefined && (taint.key === notReadyTaint || taint.key === unreachableTaint);

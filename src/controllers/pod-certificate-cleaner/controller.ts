@@ -1,4 +1,7 @@
-/** Deletes PodCertificateRequests after 15 minutes, answered or not. A node that still needs one asks again. */
+/**
+ * Deletes PodCertificateRequests after 15 minutes, whether or not they were issued. A node that still needs a
+ * certificate creates a new request.
+ */
 import type { TypedObject } from '../../api/types.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';

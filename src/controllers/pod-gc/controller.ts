@@ -1,6 +1,6 @@
 /**
- * Removes pods whose node object is gone, deleted pods that never had a node or whose node is out of service, and terminated pods over a
- * limit.
+ * Removes pods whose Node was deleted, terminating pods that are unbound or on an out-of-service node, and terminated
+ * pods over a limit.
  */
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
@@ -15,7 +15,7 @@ import { isFinished } from '../shared/pods.ts';
 import { isOutOfService, isUnassignedAndDeleted, surplusTerminated } from './plan.ts';
 
 const workers = 8;
-/** As upstream's --terminated-pod-gc-threshold. */
+/** The default of Kubernetes' --terminated-pod-gc-threshold. */
 export const defaultTerminatedLimit = 12_500;
 /** The limit on terminated pods is checked again at most this often. */
 const terminatedCheckMs = 30_000;
@@ -62,12 +62,12 @@ export function podGcController(context: ControllerContext, options: PodGcOption
 
   function checkTerminated(): void {
     cancelCheck = undefined;
-    // One that stays is found by the next check.
+    // If a deletion fails, the next check finds the pod again.
     for (const pod of surplusTerminated(loop.objects.list(), terminatedLimit))
       remove(pod).catch((error: unknown) => logger.debug({ pod: keyOf(pod), err: error }, 'pod not removed'));
   }
 
-  /** The cache of nodes may be behind the cache of pods: the API decides. */
+  /** Confirms with the API server, because the node cache may be behind the pod cache. */
   async function hasLostNode({ spec }: Pod): Promise<boolean> {
     const name = spec?.nodeName;
     return name !== undefined && !nodes.get(name) && (await gone(client.get(resources.nodes, { name }))) === undefined;

@@ -1,4 +1,4 @@
-/** Pods that nobody else will ever remove. Pure. */
+/** Identifies pods that no other component will remove. Pure. */
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { isDeleting } from '../shared/owners.ts';
 import { isFinished } from '../shared/pods.ts';
@@ -14,15 +14,16 @@ export function surplusTerminated(pods: readonly Pod[], limit: number): Pod[] {
 }
 
 /**
- * Somebody has made sure that this node is off and said so by the taint: then its pods have surely ended, and others may take their names and
- * volumes. Of a node that is merely silent nobody knows that, so there they stay until it is back, or its Node is deleted.
+ * Whether an operator has confirmed with the out-of-service taint that the node is off. Its pods have then certainly
+ * stopped, and other pods may take their names and volumes. Pods on a merely silent node stay until it returns or its
+ * Node is deleted.
  */
 export function isOutOfService({ spec, status }: Node): boolean {
   const isReady = status?.conditions?.some((one) => one.type === 'Ready' && one.status === 'True');
   return !isReady && spec?.taints?.some(({ key }) => key === 'node.kubernetes.io/out-of-service') === true;
 }
 
-/** Marked for deletion but never given to a node: no agent will confirm that it has stopped. */
+/** Whether the pod is terminating but was never bound, so that no agent will confirm that it has stopped. */
 export function isUnassignedAndDeleted(pod: Pod): boolean {
   return isDeleting(pod) && !pod.spec?.nodeName;
 }

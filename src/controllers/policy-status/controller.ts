@@ -1,4 +1,4 @@
-/** Tells in the status of ValidatingAdmissionPolicies what looks wrong in their expressions. */
+/** Type-checks the expressions of ValidatingAdmissionPolicies and reports warnings in their status. */
 
 import { checkPolicy } from '../../api/cel/check-policy.ts';
 import type { ValidatingAdmissionPolicy } from '../../api/generated/types/admissionregistration-v1.ts';

@@ -1,4 +1,4 @@
-/** Keeps as many pods as each ReplicaSet, or each ReplicationController, asks for. */
+/** Maintains the desired number of pods for each ReplicaSet or ReplicationController. */
 import type { ReplicaSet } from '../../api/generated/types/apps-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
@@ -15,11 +15,11 @@ import { observeAges } from './monitor.ts';
 import { planReplicaSet, restMsOf, withFailure } from './plan.ts';
 
 const workers = 32;
-/** Safety only: the window wakes a waiting ReplicaSet when its turn has come. */
+/** Only a fallback: the create window requeues a waiting ReplicaSet when its turn comes. */
 const windowRetryMs = 10_000;
 
 export function replicaSetController(context: ControllerContext, kind: ReplicaKind): Runnable {
-  // As they are stored: what differs between the kinds is the kind's business.
+  // The loop holds objects in their stored form. `kind` converts them to ReplicaSets where needed.
   const loop = new ControlLoop<ReplicaSet>(context, kind);
   loop.objects.addIndexer('controller', ownerIndexers.controller);
   const pods = loop.owns<Pod>(resources.pods, (set, pod) =>

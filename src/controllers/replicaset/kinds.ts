@@ -1,4 +1,7 @@
-/** The two kinds that ask for a number of pods alike: a ReplicationController is a ReplicaSet with a plain map as its selector. */
+/**
+ * Adapts ReplicaSets and ReplicationControllers to one controller. A ReplicationController is a ReplicaSet with a plain
+ * map as its selector.
+ */
 import type { ReplicaSet, ReplicaSetStatus } from '../../api/generated/types/apps-v1.ts';
 import type { ReplicationController } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
@@ -6,7 +9,7 @@ import type { ControlledKind } from '../runtime/control-loop.ts';
 
 export interface ReplicaKind extends ControlledKind {
   asReplicaSet(stored: ReplicaSet): ReplicaSet;
-  /** What of a planned status this kind has. */
+  /** Reduces a planned status to the fields that this kind has. */
   status(planned: ReplicaSetStatus): ReplicaSetStatus;
 }
 

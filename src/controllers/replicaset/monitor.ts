@@ -1,4 +1,4 @@
-/** Whether scaling down takes the youngest pods; under the name of kube-controller-manager. */
+/** Shows whether scaling down deletes the youngest pods. The metric has the same name as in kube-controller-manager. */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { metrics } from '../../lib/metrics/registry.ts';
 import { isReady } from '../shared/pods.ts';

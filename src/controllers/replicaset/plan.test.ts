@@ -32,7 +32,7 @@ describe('planReplicaSet', () => {
     expect(plan(rounds(1))).toMatchObject({ create: 0, requeueAfterMs: 1_000 });
     expect(plan(rounds(4))).toMatchObject({ create: 0, requeueAfterMs: 8_000 });
     expect(plan([refused(nowMs - 1_000)]).create).toBe(3);
-    // An evicted pod ran well until then.
+    // A pod with container statuses was evicted, not rejected, so there is no backoff.
     const container = { name: 'c', image: '', imageID: '', ready: false, restartCount: 0 };
     expect(plan([refused(nowMs, { containerStatuses: [container] })]).create).toBe(3);
   });

@@ -1,4 +1,4 @@
-/** From a ReplicaSet and the pods it sees to what must be done. Pure. */
+/** Computes the actions and the status of a ReplicaSet from its pods. Pure. */
 
 import type { ReplicaSet, ReplicaSetCondition, ReplicaSetStatus } from '../../api/generated/types/apps-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
@@ -11,14 +11,17 @@ import { burstReplicas, restMsFor } from '../workloads/burst.ts';
 import { inDeletionOrder } from '../workloads/deletion-order.ts';
 import { refusedForMs } from '../workloads/refusals.ts';
 
-/** So much shorter is the rest while pods are to be made or deleted. */
+/** The factor by which the pause between reconciles is shortened while pods must be created or deleted. */
 const haste = 2;
 
 export interface ReplicaSetObservation {
   readonly replicaSet: ReplicaSet;
-  /** Pods that it controls and pods of its namespace that nobody controls. */
+  /** The pods that the ReplicaSet controls, and the pods in its namespace that have no controller. */
   readonly pods: readonly Pod[];
-  /** Pods of all ReplicaSets of the same Deployment, for spreading what is left; its own included. Asked for only if some have to go. */
+  /**
+   * The pods of all ReplicaSets of the same Deployment, including this one. Read only on scale-down, to keep the
+   * remaining pods spread over nodes.
+   */
   readonly relatedPods: readonly Pod[];
   readonly nowMs: number;
 }
@@ -29,11 +32,11 @@ export interface ReplicaSetPlan {
   readonly create: number;
   readonly delete: readonly Pod[];
   readonly status: ReplicaSetStatus;
-  /** When the next pod becomes available, or may be made, by mere passing of time. */
+  /** The time until the next pod becomes available or the creation backoff expires. */
   readonly requeueAfterMs: number | undefined;
 }
 
-/** Runs after most changes of each pod, so it looks at all of them as seldom as it can. */
+/** Runs after most pod changes, so it iterates over the pods as few times as possible. */
 export function planReplicaSet(observation: ReplicaSetObservation): ReplicaSetPlan {
   const { replicaSet, pods, nowMs } = observation;
   const matches = (pod: Pod) => selects(replicaSet.spec?.selector, pod.metadata?.labels);
@@ -64,8 +67,8 @@ export function planReplicaSet(observation: ReplicaSetObservation): ReplicaSetPl
 }
 
 /**
- * Each pass counts all pods, and as long as they only become ready, one after the other, it has nothing else to do. Milliseconds until that is
- * worth it again.
+ * Returns the minimum pause between reconciles, in milliseconds. Each reconcile counts all pods, which is wasteful
+ * while they merely become ready one by one.
  */
 export function restMsOf({ metadata, spec, status }: ReplicaSet): number {
   const replicas = spec?.replicas ?? 1;
@@ -104,7 +107,10 @@ function statusOf(replicaSet: ReplicaSet, active: Pod[], owned: Pod[], nowMs: nu
   };
 }
 
-/** The condition ReplicaFailure says why pods cannot be created or deleted; it goes when they can. */
+/**
+ * Sets the ReplicaFailure condition, which says why pods cannot be created or deleted, or removes it if there is no
+ * failure.
+ */
 export function withFailure(
   status: ReplicaSetStatus,
   failure: { readonly reason: 'FailedCreate' | 'FailedDelete'; readonly message: string } | undefined,

@@ -1,4 +1,7 @@
-/** Makes the ResourceClaims that pods ask for by a template, and takes devices back when the last pod of a claim is done. */
+/**
+ * Creates the ResourceClaims that pods request through templates, and deallocates a claim's devices when its last pod
+ * is done.
+ */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import type { ResourceClaim, ResourceClaimTemplate } from '../../api/generated/types/resource-v1.ts';
 import {
@@ -21,7 +24,7 @@ const component = 'resource_claim';
 
 const none: readonly string[] = [];
 
-/** Keys of its claims, or of its templates. */
+/** Returns the keys of the pod's claims or of its claim templates. */
 function named(pod: Pod, what: 'name' | 'template'): readonly string[] {
   const names = what === 'name' ? claimNamesOf(pod) : templatesOf(pod);
   return names.length === 0 ? none : names.map((name) => `${pod.metadata?.namespace}/${name}`);
@@ -36,7 +39,7 @@ export function claimTemplateController(context: ControllerContext): Runnable {
   const loop = new ControlLoop<Pod>(context, { resource: resources.pods, kind: 'Pod', component });
   const claims = loop.owns<ResourceClaim>(resources.resourceClaims);
   const concerns = (pod: Pod) => named(pod, 'template').length > 0 && !isDeleting(pod) && !isDone(pod);
-  // Seldom: a template mostly comes before its pods.
+  // This scan rarely finds anything, because a template usually exists before its pods.
   const templates = loop.watches<ResourceClaimTemplate>(resources.resourceClaimTemplates, ({ object, old, isGone }) =>
     old || isGone
       ? []
@@ -75,7 +78,10 @@ export function resourceClaimController(context: ControllerContext): Runnable {
   const pods = loop.watches<Pod>(resources.pods, ({ object }) => named(object, 'name'));
   pods.addIndexer('device-claim', (pod) => named(pod, 'name'));
 
-  /** A pod that the cache lacks may be too new for it: its devices must not go to another one. */
+  /**
+   * Reads uncached consumers from the API server. Such a pod may merely be new, and its devices must not be given to
+   * another pod.
+   */
   async function podsOf(claim: ResourceClaim): Promise<Pod[]> {
     const { namespace } = claim.metadata!;
     const owner = controllerOf(claim);

@@ -1,4 +1,6 @@
-/** Which ResourceClaims a pod is to get from templates, and what becomes of a claim whose pods come and go. Pure. */
+/**
+ * Decides which ResourceClaims to create for a pod from templates, and how to update a claim as its pods change. Pure.
+ */
 import type { Pod, PodResourceClaimStatus } from '../../api/generated/types/core-v1.ts';
 import type {
   ResourceClaim,
@@ -18,22 +20,22 @@ import {
 import { isDeleting } from '../shared/owners.ts';
 import { isFinished } from '../shared/pods.ts';
 
-/** On a claim that was made from a template: as what its pod knows it. */
+/** On a claim created from a template, holds the claim's name within the pod's spec. */
 export const localNameAnnotation = 'resource.kubernetes.io/pod-claim-name';
 
-/** With five random letters a name stays within 63. */
+/** Leaves space for the five random characters within the 63-character limit. */
 const maxPrefixLength = 58;
 const maxLocalPart = 24;
 
 export interface PodPlan {
   readonly create: readonly ResourceClaim[];
-  /** What the pod's status is to say; undefined: it does. */
+  /** The new `resourceClaimStatuses` of the pod, or undefined if unchanged. */
   readonly statuses: readonly PodResourceClaimStatus[] | undefined;
-  /** Why a claim cannot be made. */
+  /** The reasons why claims cannot be created. */
   readonly problems: readonly string[];
 }
 
-/** `own`: the claims that were made for the pod. */
+/** `own` holds the claims that were created for the pod. */
 export function planPod(
   pod: Pod,
   own: readonly ResourceClaim[],
@@ -44,7 +46,7 @@ export function planPod(
   const found: PodResourceClaimStatus[] = [];
   for (const { localName, name, template: templateName } of deviceClaimsOf(pod)) {
     if (templateName === undefined || own.some(({ metadata }) => metadata?.name === name)) continue;
-    // A leader may have ended between making it and saying so.
+    // A leader may have stopped after creating the claim but before recording it in the pod's status.
     const made = own.find(({ metadata }) => metadata?.annotations?.[localNameAnnotation] === localName);
     const template = templateOf(templateName);
     if (made) found.push({ name: localName, resourceClaimName: made.metadata?.name });
@@ -75,22 +77,22 @@ function claimFrom({ spec }: ResourceClaimTemplate, { metadata }: Pod, localName
 
 const cut = (name: string, length: number) => name.slice(0, length).replace(/[.-]+$/, '');
 
-/** It will never run again, or never at all. */
+/** Whether the pod has finished or was deleted before it was bound, so that it will not run again. */
 export function isDone(pod: Pod): boolean {
   return isFinished(pod) || (isDeleting(pod) && !pod.spec?.nodeName);
 }
 
 export interface ClaimPlan {
-  /** Undefined: it stays. */
+  /** The new status, or undefined if unchanged. */
   readonly status: ResourceClaimStatus | undefined;
-  /** After that: it has no devices any more, and may go. */
+  /** Whether to remove the finalizer after the status write, because the claim no longer has devices. */
   readonly unprotect: boolean;
   readonly delete: boolean;
 }
 
 /**
- * `pods`: all that name the claim, own it, or have it reserved; a consumer that is not among them is gone for sure.
- * Devices are taken back only where a scheduler has given them: its finalizer says so.
+ * `pods` must hold all pods that name, own or have reserved the claim. Any other pod consumer is treated as gone.
+ * Devices are deallocated only if the claim has the scheduler's finalizer.
  */
 export function planClaim(claim: ResourceClaim, pods: readonly Pod[]): ClaimPlan {
   const live = new Set(pods.filter((pod) => !isDone(pod)).map(({ metadata }) => metadata?.uid));
@@ -110,7 +112,7 @@ export function planClaim(claim: ResourceClaim, pods: readonly Pod[]): ClaimPlan
   };
 }
 
-/** Of a pod that got its node from no scheduler. */
+/** Whether a pod that was bound without a scheduler still needs a reservation of the claim. */
 function needsReservation(pod: Pod, claim: ResourceClaim): boolean {
   const { uid } = pod.metadata ?? {};
   if (!pod.spec?.nodeName || isDone(pod) || isDeleting(pod)) return false;
