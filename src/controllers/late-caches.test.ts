@@ -91,7 +91,7 @@ it('keeps the contents of a namespace that replaced a terminating one', async ()
 it.each([
   ['lost its owner reference', { ownerReferences: [] }, 1],
   ['only got a label', { labels: { seen: 'yes' } }, 0],
-])('the collector looks again at garbage that %s just before its deletion', async (_, change, left) => {
+])('the garbage collector rechecks an object that %s just before its deletion', async (_, change, left) => {
   const key = { namespace: 'default', name: 'child' };
   const ownerReferences = [{ apiVersion: 'v1', kind: 'Secret', name: 'gone', uid: 'gone' }];
   seed(resources.secrets, { metadata: { ...key, ownerReferences } });
@@ -107,7 +107,7 @@ it.each([
   expect([h.client.intercept, h.client.all(resources.secrets).length]).toEqual([undefined, left]);
 });
 
-it('pod GC spares the next pod of a name whose last pod was on a deleted node', async () => {
+it('pod GC keeps a new pod with the same name as a pod on a deleted node', async () => {
   seed(resources.nodes, nodeOf('a'));
   seed(resources.pods, podOf({ name: 'db-0', node: 'deleted' }));
   await freezeCache(h, resources.pods);

@@ -34,7 +34,7 @@ const say = (pod: Pod, status: object) =>
 const lines = () => metrics.text().split('\n');
 const shows = (...wanted: string[]) => expect.poll(lines, patience).toEqual(expect.arrayContaining(wanted));
 
-it('Jobs: pods, indexes, failures that a rule matched, the end, and the deletion after it', async () => {
+it('Jobs: counts pods, indexes, failure policy matches, completion and TTL deletion', async () => {
   void jobController(h.context).run();
   const podFailurePolicy = { rules: [{ action: 'FailIndex', onExitCodes: { operator: 'In', values: [3] } }] };
   const indexed = { completionMode: 'Indexed', completions: 3, parallelism: 3, backoffLimitPerIndex: 1 };
@@ -60,7 +60,7 @@ it('Jobs: pods, indexes, failures that a rule matched, the end, and the deletion
   );
 });
 
-it('CronJobs: how late a Job was made', async () => {
+it('CronJobs: measures the delay in creating a Job', async () => {
   void cronJobController(h.context).run();
   await make(resources.cronJobs, 'CronJob', 'often', { schedule: '* * * * *', jobTemplate: { spec: { template } } });
   await h.client.idle();
@@ -70,7 +70,7 @@ it('CronJobs: how late a Job was made', async () => {
   expect(sum).toMatch(/ 3$/);
 });
 
-it('StatefulSets: how many pods may be missing, and are', async () => {
+it('StatefulSets: reports maxUnavailable and the unavailable replicas', async () => {
   void statefulSetController(h.context).run();
   const updateStrategy = { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: '50%' } };
   await make(resources.statefulSets, 'StatefulSet', 'db', { ...common, replicas: 5, updateStrategy });
@@ -81,7 +81,7 @@ it('StatefulSets: how many pods may be missing, and are', async () => {
   );
 });
 
-it('ReplicaSets: how old the pods are that go', async () => {
+it('ReplicaSets: measures the relative age of deleted pods', async () => {
   void replicaSetController(h.context, replicaSetKind).run();
   await make(resources.replicaSets, 'ReplicaSet', 'web', { ...common, replicas: 2 });
   await expect.poll(pods, patience).toHaveLength(2);

@@ -76,7 +76,7 @@ test.each<[string, (write: Write) => boolean]>([
   ['creates and deletes', ({ verb }) => /^(create|delete|evict)/.test(verb)],
   ['writes of pods', ({ resource }) => resource === 'pods'],
   ['calls of storage drivers', ({ verb }) => verb === 'driver'],
-])('every controller comes to rest when %s are refused', { timeout: 120_000 }, async (what, isRefused) => {
+])('every controller backs off when %s are refused', { timeout: 120_000 }, async (what, isRefused) => {
   const clock = new ManualClock(Date.parse('2026-06-01T10:00:00Z'));
   const { client, context, stop } = harness(clock);
   onTestFinished(stop);

@@ -20,7 +20,7 @@ const hints = (zones: string, shares: ReadonlyMap<string, number> | undefined) =
     .join('');
 
 describe('zoneShares', () => {
-  it('are of the processors of ready nodes that are no masters', () => {
+  it('counts the CPUs of ready nodes outside the control plane', () => {
     const master = node('m', 'a', '64', { labels: { 'node-role.kubernetes.io/control-plane': '' } });
     const lost = { ...node('l', 'a', '64'), status: nodeOf('l', 'Unknown').status };
     const shares = zoneShares([node('1', 'b', '6'), node('2', 'a', '1500m'), node('3', 'a', '500m'), master, lost]);
@@ -30,7 +30,7 @@ describe('zoneShares', () => {
     ]);
   });
 
-  it('are not known with one zone, or with a node that does not say', () => {
+  it('is undefined with a single zone, or if a node has no zone or no CPUs', () => {
     expect(zoneShares([node('1', 'a', '2'), node('2', 'a', '2')])).toBeUndefined();
     expect(zoneShares([node('1', 'a', '2'), node('2', 'b', '2'), node('3', undefined, '2')])).toBeUndefined();
     expect(zoneShares([node('1', 'a', '2'), node('2', 'b', '0')])).toBeUndefined();

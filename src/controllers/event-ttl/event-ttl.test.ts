@@ -9,7 +9,7 @@ import { eventTtlController } from './controller.ts';
 let h: Harness | undefined;
 afterEach(() => h?.stop());
 
-it('keeps the newest of too many', async () => {
+it('keeps the newest events when there are too many', async () => {
   const clock = new ManualClock(10 * 3_600_000);
   h = harness(clock);
   const { client, context } = h;

@@ -25,7 +25,7 @@ it('deletes namespaced dependents of a cluster-scoped owner, and only when it is
   expect(await t.read(secrets, 'other/dependent')).toBeUndefined();
 });
 
-it('keeps a dependent with a second owner, which does not hold up the first', async () => {
+it('keeps a dependent that has a second owner, without blocking the deletion of the first', async () => {
   const t = await started();
   const leaving = referenceTo(await t.create(configMaps, 'default/leaving'));
   const staying = referenceTo(await t.create(things, 'default/staying'));
@@ -82,7 +82,7 @@ it('deletes the dependents of custom resources whose definition is deleted', asy
   await poll(() => t.read(secrets, 'default/dependent')).toBeUndefined();
 });
 
-it('looks again at a dependent when the kind of its owner is installed', async () => {
+it("rechecks a dependent when its owner's kind is installed", async () => {
   const t = await started();
   await t.client.delete(customResourceDefinitions, { name: 'things.example.com' });
   await poll(() => t.read(customResourceDefinitions, 'things.example.com')).toBeUndefined();
@@ -93,7 +93,7 @@ it('looks again at a dependent when the kind of its owner is installed', async (
   await poll(() => t.read(secrets, 'default/dependent')).toBeUndefined();
 });
 
-it('deletes the dependent of an owner that went before its cache was filled', async () => {
+it('deletes the dependent of an owner that was deleted before its cache synced', async () => {
   const t = await setUp(true);
   const late = Promise.withResolvers<void>();
   t.faults.gate = ({ resource }) => (resource === 'things' ? late.promise : undefined);

@@ -30,7 +30,7 @@ beforeEach(() => {
 afterEach(() => h.stop());
 
 describe('GarbageCollector', () => {
-  it('leaves everything alone whose owners live, even before all caches are full', async () => {
+  it('leaves objects with live owners alone, even before all caches have synced', async () => {
     h.client.intercept = ({ verb, resource }) =>
       verb === 'list' && resource.resource === 'deployments' ? h.client.idle(30) : undefined;
     start();
@@ -39,7 +39,7 @@ describe('GarbageCollector', () => {
     expect(h.client.calls.filter(({ verb }) => verb === 'delete' || verb === 'patch')).toEqual([]);
   });
 
-  it('in the background deletes the tree after its root; an assigned pod ends gracefully', async () => {
+  it('background deletion removes the dependents after the root, and a bound pod gracefully', async () => {
     start();
     await h.client.delete(resources.deployments, deployment, { propagationPolicy: 'Background' });
     await h.client.until(
@@ -48,7 +48,7 @@ describe('GarbageCollector', () => {
     );
   });
 
-  it('in the foreground keeps the root until the last blocking dependent is gone', async () => {
+  it('foreground deletion keeps the root until the last blocking dependent is gone', async () => {
     start();
     await h.client.delete(resources.deployments, deployment, { propagationPolicy: 'Foreground' });
     await h.client.until(() => left().join() === '1,1,1');
@@ -58,7 +58,7 @@ describe('GarbageCollector', () => {
     await h.client.until(() => left().join() === '0,0,0');
   });
 
-  it('orphans dependents when asked to', async () => {
+  it('orphans dependents with the Orphan policy', async () => {
     start();
     await h.client.delete(resources.deployments, deployment, { propagationPolicy: 'Orphan' });
     await h.client.until(() => left().join() === '0,1,2');
@@ -67,7 +67,7 @@ describe('GarbageCollector', () => {
     expect(h.client.all(resources.replicaSets)[0]?.metadata?.ownerReferences).toEqual([]);
   });
 
-  it('deletes what was created for an owner that is gone or was replaced by another of its name', async () => {
+  it('deletes a new object whose owner was replaced by another of the same name', async () => {
     start();
     const late = podOf({ name: 'late' });
     late.metadata!.ownerReferences = [
@@ -78,7 +78,7 @@ describe('GarbageCollector', () => {
     expect(left()).toEqual([1, 1, 2]);
   });
 
-  it('asks the API before it believes that an owner is absent', async () => {
+  it('confirms with the API server that an owner is absent before deleting', async () => {
     start();
     await h.client.idle();
     h.client.holdWatches(resources.deployments);

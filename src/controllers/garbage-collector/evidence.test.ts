@@ -11,7 +11,7 @@ describe('a reference with the UID of a live owner', () => {
     ['namespace', 'other/copy', {}],
     ['name', 'default/copy', { name: 'misspelled' }],
     ['kind', 'default/copy', { kind: 'Secret' }],
-  ])('and a wrong %s costs only the object that has it', async (_, path, change) => {
+  ])('and a wrong %s deletes only the object with that reference', async (_, path, change) => {
     const t = await setUp(true);
     const owner = referenceTo(await t.create(configMaps, 'default/owner'));
     t.start();
@@ -95,7 +95,7 @@ it('collects other kinds while a built-in kind cannot be listed', async () => {
   expect(await t.read(configMaps, 'default/dependent')).toBeDefined();
 });
 
-it('lists nothing to finish a deletion in a master whose caches work', async () => {
+it('finishes a deletion without list requests in a master with working caches', async () => {
   const t = await setUp(true);
   await t.create(secrets, 'default/dependent', referenceTo(await t.create(configMaps, 'default/owner')));
   t.start();

@@ -10,7 +10,7 @@ import { GarbageCollector } from './controller.ts';
 
 const autoscalers = { group: 'autoscaling', version: 'v2', resource: 'horizontalpodautoscalers' };
 
-it('follows a reference in any served version, and keeps what names an unserved one', async () => {
+it('resolves a reference in any served version, and keeps a dependent that names an unserved one', async () => {
   const { client } = await createTestApi();
   const key = { namespace: 'default', name: 'web' };
   const owner = await client.create<KubernetesObject>(autoscalers, {

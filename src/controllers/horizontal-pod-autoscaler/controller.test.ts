@@ -82,7 +82,7 @@ const named = (name: string, target = name): HorizontalPodAutoscaler => {
   return { ...autoscaler, metadata: { name, namespace: 'default' } };
 };
 
-it('scales by use, up at once and down after the window', async () => {
+it('scales up immediately on high usage, and down after the stabilization window', async () => {
   const usage: Record<string, string> = { p0: '1', p1: '1000m' };
   const { client, next, statusOf, replicasOf, reasonOf, events } = await start(usage);
   client.seed(resources.deployments, deploymentOf('web', 2));
@@ -103,7 +103,7 @@ it('scales by use, up at once and down after the window', async () => {
   expect(replicasOf()).toBe(1);
 });
 
-it('scales down although the leader changes every three minutes, and counts no time without one', async () => {
+it('carries the scale-down window across leaders, excluding time without a leader', async () => {
   const { client, next, replicasOf, changeLeader } = await start({ p0: '100m', p1: '100m' });
   client.seed(resources.deployments, deploymentOf('web', 2));
   for (const pod of podsOf(2)) client.seed(resources.pods, pod);
@@ -119,7 +119,7 @@ it('scales down although the leader changes every three minutes, and counts no t
 
 const key = { namespace: 'default', name: 'web' };
 
-it('acts on a new or edited autoscaler within a second, and says for which generation', async () => {
+it('acts on a new or edited autoscaler within a second, and reports the observed generation', async () => {
   const { client, next, replicasOf, statusOf } = await start({ p0: '1' });
   client.seed(resources.deployments, deploymentOf('web', 1));
   client.seed(resources.pods, podsOf(1)[0]!);
@@ -149,7 +149,7 @@ async function startIdle() {
   return { ...started, usage };
 }
 
-it('wakes a target that it scaled to zero, and leaves one that a user did', async () => {
+it('scales up a target that it scaled to zero, but not one that a user scaled to zero', async () => {
   const { client, usage, next, replicasOf, reasonOf } = await startIdle();
   await next();
   expect([replicasOf(), reasonOf('ScaledToZero')]).toEqual([0, 'ScaledToZero']);
@@ -162,7 +162,7 @@ it('wakes a target that it scaled to zero, and leaves one that a user did', asyn
   expect([replicasOf(), reasonOf('ScalingActive')]).toEqual([0, 'ScalingDisabled']);
 });
 
-it('wakes the target even if no status could be written after the scale', async () => {
+it('scales up from zero even if the status write after the scale-down failed', async () => {
   const { client, usage, next, replicasOf } = await startIdle();
   client.intercept = ({ verb, resource }) => {
     if (verb === 'update' && resource.resource === autoscalers.resource && replicasOf() === 0)
@@ -176,7 +176,7 @@ it('wakes the target even if no status could be written after the scale', async 
   expect(replicasOf()).toBe(2);
 });
 
-it('without metrics it says why, and changes nothing more', async () => {
+it('reports missing metrics once and changes nothing else', async () => {
   const { client, next, replicasOf, reasonOf, events } = await start({});
   client.seed(resources.deployments, deploymentOf('web', 1));
   client.seed(resources.pods, podsOf(1)[0]!);
@@ -190,7 +190,7 @@ it('without metrics it says why, and changes nothing more', async () => {
   expect(client.calls.map(({ verb }) => verb)).toEqual(['get']);
 });
 
-it('is measured under the names of Kubernetes', async () => {
+it('exports metrics under the Kubernetes names', async () => {
   const { client, next } = await start({ p0: '1' });
   client.seed(resources.deployments, deploymentOf('web', 1));
   client.seed(resources.pods, podsOf(1)[0]!);
@@ -213,7 +213,7 @@ it('is measured under the names of Kubernetes', async () => {
   );
 });
 
-it('asks once for the use of a namespace, however many autoscalers there are', async () => {
+it('queries usage once per namespace, regardless of the number of autoscalers', async () => {
   const { client, next, asked, replicasOf } = await start(
     Object.fromEntries(podsOf(20).map((pod) => [pod.metadata!.name!, '1'])),
   );
@@ -232,7 +232,7 @@ it('asks once for the use of a namespace, however many autoscalers there are', a
   expect(asked).toHaveLength(2);
 });
 
-it('does nothing where two would scale by the same pods', async () => {
+it('does not scale when two autoscalers select the same pods', async () => {
   const { client, next, replicasOf, reasonOf, statusOf, events } = await start({ p0: '1' });
   client.seed(resources.deployments, deploymentOf('web', 1));
   client.seed(resources.pods, podsOf(1)[0]!);
@@ -256,7 +256,7 @@ it('does nothing where two would scale by the same pods', async () => {
   expect(replicasOf()).toBe(2);
 });
 
-it('says what it cannot find, and goes on with the others', async () => {
+it('reports a missing target and continues with the other autoscalers', async () => {
   const { client, next, replicasOf, statusOf } = await start({ p0: '1' });
   client.seed(resources.deployments, deploymentOf('web', 1));
   client.seed(resources.pods, podsOf(1)[0]!);
@@ -275,7 +275,7 @@ it('says what it cannot find, and goes on with the others', async () => {
   );
 });
 
-it('a write that others get in the way of is tried again; one that is refused is told', async () => {
+it('retries a conflicting scale write and reports a forbidden one', async () => {
   const { client, next, replicasOf, reasonOf, events } = await start({ p0: '1' });
   client.seed(resources.deployments, deploymentOf('web', 1));
   client.seed(resources.pods, podsOf(1)[0]!);

@@ -32,7 +32,7 @@ function reading(answers: Record<string, unknown>, pods: Awaited<ReturnType<Metr
   };
 }
 
-it('adds up what the containers of a pod use, or has one of them', async () => {
+it("sums the usage of a pod's containers, or reads a single container", async () => {
   const containers = [
     { name: 'main', usage: { cpu: '250m', memory: '1Ki' } },
     { name: 'proxy', usage: { cpu: '50000001n' } },
@@ -49,7 +49,7 @@ it('adds up what the containers of a pod use, or has one of them', async () => {
   expect(asked).toEqual(['default']);
 });
 
-it('asks custom and external metrics as their servers expect it, and once for the same', async () => {
+it('queries custom and external metrics at the standard paths, without duplicate requests', async () => {
   const custom = 'custom.metrics.k8s.io/namespaces/default';
   const selector = { matchLabels: { verb: 'GET' } };
   const pods = `${custom}/pods/*/rps?labelSelector=app%3Dweb%2Ctier+in+%28a%2Cb%29&metricLabelSelector=verb%3DGET`;
@@ -79,7 +79,7 @@ it('asks custom and external metrics as their servers expect it, and once for th
   expect(await read({ external: { metric: { name: 'queue', selector }, target } })).toEqual({ total: 3500 });
 });
 
-it('says what is wrong', async () => {
+it('reports why a metric cannot be read', async () => {
   const { read } = reading({ 'external.metrics.k8s.io/namespaces/default/queue': { items: [] } });
   const problems = [
     { resource: { name: 'cpu', target } },

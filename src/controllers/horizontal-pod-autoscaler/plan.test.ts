@@ -31,7 +31,7 @@ const last = (change: (pod: Pod) => void, from: number) => (pod: Pod, index: num
   if (index >= from) change(pod);
 };
 
-describe('CPU, of which pods should use half of what they ask for', () => {
+describe('CPU with a target utilization of 50%', () => {
   const cases: [what: string, pods: Pod[], uses: (number | undefined)[], replicas: number][] = [
     ['twice the target: twice the pods', podsOf(3), [1000, 1000, 1000], 6],
     ['a part of a pod is a pod', podsOf(3), [700, 700, 700], 5],
@@ -61,7 +61,7 @@ describe('CPU, of which pods should use half of what they ask for', () => {
     expect(sizeOf(plan, pods.length)).toBe(replicas);
   });
 
-  it('is shown as a part of the request, and as an amount', () => {
+  it('reports both utilization and average value in the status', () => {
     const { status, rescale } = planAutoscaler(viewOf(2, { readings: [used(900, 701)] }));
     const current = { averageUtilization: 80, averageValue: '800m' };
     expect(status).toMatchObject({
@@ -72,7 +72,7 @@ describe('CPU, of which pods should use half of what they ask for', () => {
     expect(rescale?.reason).toBe('cpu resource utilization (percentage of request) above target');
   });
 
-  it('needs requests of every pod, or of the pod as a whole', () => {
+  it('requires requests on every container or at the pod level', () => {
     const silent = podsOf(2, (pod) => delete pod.spec!.containers[0]!.resources);
     const plan = planAutoscaler(viewOf(2, { selection: { pods: silent }, readings: [used(900, 900)] }));
     expect(condition(plan, 'ScalingActive')).toMatchObject({
@@ -149,7 +149,7 @@ describe('several metrics', () => {
   const autoscaler = autoscalerOf({ metrics: [cpu(50), queue({ value: '10' })] });
   const plan = (...readings: Reading[]) => planAutoscaler(viewOf(4, { autoscaler, readings }));
 
-  it('follows the one that asks for most', () => {
+  it('follows the metric that recommends the most replicas', () => {
     expect(plan(used(250, 250, 250, 250), { total: 20_000 }).rescale).toEqual({
       replicas: 8,
       reason: 'external metric queue(nil) above target',
@@ -157,7 +157,7 @@ describe('several metrics', () => {
     expect(plan(used(1000, 1000, 1000, 1000), { total: 1_000 }).rescale?.replicas).toBe(8);
   });
 
-  it('grows without one of them, and never shrinks', () => {
+  it('scales up but never down while one metric is unavailable', () => {
     const up = plan(problem, { total: 20_000 });
     expect(up.rescale?.replicas).toBe(8);
     expect(condition(up, 'ScalingActive')?.status).toBe('True');
@@ -177,13 +177,13 @@ describe('limits', () => {
     [2, { minReplicas: 3 }, 3, 'Current number of replicas below Spec.MinReplicas'],
     [0, { minReplicas: 3 }, 0, undefined],
   ];
-  it.each(cases)('%i pods with %j become %i, whatever metrics say', (current, spec, replicas, reason) => {
+  it.each(cases)('scales %i pods with %j to %i, regardless of metrics', (current, spec, replicas, reason) => {
     const plan = planAutoscaler(viewOf(current, { autoscaler: autoscalerOf(spec) }));
     expect([sizeOf(plan, current), plan.rescale?.reason]).toEqual([replicas, reason]);
     if (current === 0) expect(condition(plan, 'ScalingActive')).toMatchObject({ reason: 'ScalingDisabled' });
   });
 
-  it('says when more or less was asked for than is allowed', () => {
+  it('reports when a limit caps the recommendation', () => {
     const limitedBy = (spec: object, use: number) => {
       const readings = [used(use, use, use, use)];
       const plan = planAutoscaler(viewOf(4, { autoscaler: autoscalerOf(spec), readings }));
@@ -195,7 +195,7 @@ describe('limits', () => {
     expect(limitedBy({}, 1000)).toEqual([8, 'DesiredWithinRange']);
   });
 
-  it('goes to zero and comes back with a metric that needs no pods', () => {
+  it('scales to zero and back on a metric that needs no pods', () => {
     for (const target of [{ value: '10' }, { averageValue: '10' }]) {
       const autoscaler = autoscalerOf({ minReplicas: 0, metrics: [cpu(50), queue(target)] });
       const idle = [used(0), { total: 0 }];
@@ -211,7 +211,7 @@ describe('limits', () => {
   it.each([
     [0, 2],
     [3, 3],
-  ])('with minReplicas %i, wakes a target that an older version scaled to zero', (minReplicas, replicas) => {
+  ])('with minReplicas %i, scales up a target that an older version scaled to zero', (minReplicas, replicas) => {
     const status = { desiredReplicas: 0, lastScaleTime: '1970-01-01T00:00:00Z' };
     const autoscaler = { ...autoscalerOf({ minReplicas, metrics: [queue({ value: '10' })] }), status };
     expect(planAutoscaler(viewOf(0, { autoscaler, readings: [{ total: 12_000 }] })).rescale?.replicas).toBe(replicas);
@@ -263,7 +263,7 @@ describe('behavior', () => {
   const asked = (...of: [seconds: number, replicas: number][]) => ({
     recommendations: of.map(([seconds, replicas]) => ({ atMs: nowMs - seconds * 1_000, replicas })),
   });
-  it('waits for a window before it shrinks, five minutes unless told otherwise', () => {
+  it('delays a scale-down by the stabilization window, five minutes by default', () => {
     const held = run(
       2,
       { scaleUp: up, scaleDown: { ...down, stabilizationWindowSeconds: undefined } },
@@ -276,7 +276,7 @@ describe('behavior', () => {
     expect(run(2, { scaleUp: up, scaleDown: down }, asked([299, 8])).rescale?.replicas).toBe(2);
   });
 
-  it('waits for a window before it grows, if there is one', () => {
+  it('delays a scale-up by the stabilization window, if one is set', () => {
     const scaleUp = { ...up, stabilizationWindowSeconds: 60 };
     const plan = run(40, { scaleUp, scaleDown: down }, asked([70, 1], [50, 12]));
     expect(plan.rescale?.replicas).toBe(12);
@@ -294,14 +294,14 @@ describe('behavior', () => {
 });
 
 describe('status', () => {
-  it('of a selector that cannot be used', () => {
+  it('reports an unusable selector', () => {
     const selection = { event: 'AmbiguousSelector', reason: 'AmbiguousSelector', message: 'two', error: 'two' };
     const plan = planAutoscaler(viewOf(2, { selection }));
     expect(plan.rescale).toBeUndefined();
     expect(condition(plan, 'ScalingActive')).toMatchObject({ status: 'False', reason: 'AmbiguousSelector' });
   });
 
-  it('after a rescale, and after one that failed', () => {
+  it('reports a successful and a failed rescale', () => {
     const view = viewOf(2, { readings: [used(1000, 1000)] });
     const plan = planAutoscaler(view);
     const { status, past } = rescaled(view, plan, 4);
@@ -325,7 +325,7 @@ describe('status', () => {
   });
 });
 
-it('whatever happens: within limits and policies, and the same for the same', () => {
+it('planning is deterministic and respects limits and policies for random inputs', () => {
   for (let seed = 1; seed <= 40; seed++) {
     const random = new Prng(seed);
     const minReplicas = random.integer(0, 5);

@@ -35,7 +35,7 @@ it.each([
   expect(select(selector).map(namesOf)).toEqual([names]);
 });
 
-it('says which autoscalers count the same pods, and spares the others', () => {
+it('reports autoscalers that select the same pods, and only those', () => {
   const [web, front, db] = select('app=web', 'tier=front', 'app=db');
   expect([web, front].map((one) => (one as { reason: string }).reason)).toEqual([
     'AmbiguousSelector',
@@ -44,7 +44,7 @@ it('says which autoscalers count the same pods, and spares the others', () => {
   expect(namesOf(db!)).toBe('c');
 });
 
-it('refuses a scale without a selector, and one that cannot be read', () => {
+it('rejects a missing or unparsable selector', () => {
   expect(select('', undefined, 'a=b=c')).toMatchObject([
     { event: 'SelectorRequired', reason: 'InvalidSelector' },
     { event: 'SelectorRequired', reason: 'InvalidSelector' },

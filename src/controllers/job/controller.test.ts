@@ -29,7 +29,7 @@ const statusOf = (client: FakeApiClient) => client.find<Job>(resources.jobs, key
 const has = (type: string) => (client: FakeApiClient) =>
   statusOf(client)?.conditions?.some((one) => one.type === type) === true;
 
-it.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])('counts every success once in storm %i', async (seed) => {
+it.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])('counts every success once under random faults (seed %i)', async (seed) => {
   const parallelism = 3;
   const completions = 12;
   const succeeded = new Set<string>();
@@ -62,7 +62,7 @@ it.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])('counts every success once in storm %i'
 let h: Harness | undefined;
 afterEach(() => h?.stop());
 
-it('lets go of the pods of a Job that is gone, and takes a finished one away after its time', async () => {
+it('releases the pods of a deleted Job, and deletes a finished Job after its TTL', async () => {
   h = harness();
   const { client } = h;
   void jobController(h.context).run();

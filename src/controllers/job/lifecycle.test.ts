@@ -71,7 +71,7 @@ it('follows its parallelism down and up without counting failures', async () => 
   expect((await t.status())?.failed).toBeUndefined();
 });
 
-it('forgets the completed indexes that an elastic Job is scaled below', async () => {
+it('drops completed indexes beyond the new size of an elastic Job', async () => {
   const t = await setUp({ completionMode: 'Indexed', completions: 3, parallelism: 3 });
   await poll(t.active).toBe(3);
   await t.end((await t.pods())[2]!, 0);
@@ -83,7 +83,7 @@ it('forgets the completed indexes that an elastic Job is scaled below', async ()
   expect(await t.status()).toMatchObject({ succeeded: 1, completedIndexes: '0' });
 });
 
-it('forgets the failed indexes that an elastic Job is scaled below', async () => {
+it('drops failed indexes beyond the new size of an elastic Job', async () => {
   const t = await setUp({ completionMode: 'Indexed', completions: 3, parallelism: 3, backoffLimitPerIndex: 0 });
   await poll(t.active).toBe(3);
   await t.end((await t.pods())[2]!, 1);
@@ -93,7 +93,7 @@ it('forgets the failed indexes that an elastic Job is scaled below', async () =>
   expect(await t.conditions()).toBeUndefined();
 });
 
-it('fails by its policy for a pod that failed and was deleted while no controller ran', async () => {
+it('applies podFailurePolicy to a pod that failed and was deleted while no controller ran', async () => {
   const rules = [{ action: 'FailJob', onExitCodes: { operator: 'In', values: [5] } }];
   const t = await setUp({ podFailurePolicy: { rules } });
   await poll(t.status).toMatchObject({ active: 1 });
@@ -106,7 +106,7 @@ it('fails by its policy for a pod that failed and was deleted while no controlle
   expect([(await t.status())?.failed, await t.pods()]).toEqual([1, []]);
 });
 
-it('releases all pods past its backoff limit, and fails only when they have stopped', async () => {
+it('releases all pods once the backoff limit is exceeded, and fails only when they have stopped', async () => {
   const t = await setUp({ completions: 3, parallelism: 3, backoffLimit: 0 });
   await poll(t.active).toBe(3);
   const [first, ...others] = await t.pods();
@@ -117,7 +117,7 @@ it('releases all pods past its backoff limit, and fails only when they have stop
   await poll(t.conditions).toContain('Failed');
 });
 
-it('runs a Job that replaces another at once, and releases the pods of the other', async () => {
+it('starts a recreated Job immediately, and releases the pods of its predecessor', async () => {
   const t = await setUp({});
   await poll(t.status).toMatchObject({ active: 1 });
   t.stop();

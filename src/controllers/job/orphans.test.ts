@@ -49,7 +49,7 @@ it.each([
   ['running', {}],
   ['finished', { status: finished }],
   ['externally managed', { spec: { managedBy: 'example.com/queue' } }],
-])('releases the pod of an earlier Job whose name a %s Job has', async (_, job) => {
+])('releases the pod of an earlier Job when a %s Job has the same name', async (_, job) => {
   addJob(job);
   addPod(earlier, true);
   start();
@@ -86,7 +86,7 @@ it('leaves the finalizer to the manager of a finished, externally managed Job', 
   expect(await isPodTracked()).toBe(true);
 });
 
-it('releases a pod that an orphaning deletion left, also if the cache shows the deletion late', async () => {
+it('releases a pod left by an orphaning deletion, even if the cache shows the deletion late', async () => {
   addPod(controllerReference(addJob(), 'batch/v1', 'Job'));
   start();
   await h.client.idle();

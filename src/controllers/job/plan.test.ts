@@ -53,7 +53,7 @@ const types = (job: Job, ...pods: Pod[]) =>
   plan(job, ...pods).status.conditions?.map(({ type, reason }) => `${type} ${reason}`);
 
 describe('planJob', () => {
-  it('runs no more pods than it may, nor than there are completions left', () => {
+  it('runs no more pods than parallelism and the remaining completions allow', () => {
     expect(plan(jobOf()).create).toHaveLength(2);
     expect(plan(jobOf(), pod('Running')).create).toHaveLength(1);
     expect(plan(jobOf({}, { succeeded: 2 }), pod('Running')).create).toHaveLength(0);
@@ -61,7 +61,7 @@ describe('planJob', () => {
     expect(plan(jobOf({ suspend: true }), pod('Running')).delete).toHaveLength(1);
   });
 
-  it('counts a pod in three steps: listed, finalizer gone, added', () => {
+  it('counts a pod in three steps: list it as uncounted, remove its finalizer, increment the counter', () => {
     const done = pod('Succeeded');
     const first = plan(jobOf(), done);
     expect(first.status.uncountedTerminatedPods).toEqual({ succeeded: uids([done]) });
@@ -74,7 +74,7 @@ describe('planJob', () => {
     expect(last.create).toHaveLength(2);
   });
 
-  it('is complete in two steps: decided, then ended when nothing is left to count', () => {
+  it('sets SuccessCriteriaMet first, and Complete once all pods are counted', () => {
     const done = jobOf({ completions: 1 }, { succeeded: 1 });
     const decided = plan(done);
     expect(decided.status.conditions).toMatchObject([{ type: 'SuccessCriteriaMet', reason: 'CompletionsReached' }]);
@@ -83,7 +83,7 @@ describe('planJob', () => {
     expect(ended.status.completionTime).toBeDefined();
   });
 
-  it('waits longer after each failure, and fails past the limit together with what still runs', () => {
+  it('backs off after each failure, and beyond backoffLimit fails the Job and its running pods', () => {
     const failures = [pod('Failed', { endedMs: nowMs - 5_000 }), pod('Failed', { endedMs: nowMs - 30_000 })];
     expect(plan(jobOf(), ...failures)).toMatchObject({ create: [], requeueAfterMs: 15_000 });
     const running = pod('Running');
@@ -93,13 +93,13 @@ describe('planJob', () => {
     expect(result.delete).toEqual([running]);
   });
 
-  it('ends at its deadline, which does not run while it is suspended', () => {
+  it('fails at its deadline, unless it is suspended', () => {
     expect(types(jobOf({ activeDeadlineSeconds: 60 }))).toEqual(['FailureTarget DeadlineExceeded']);
     expect(plan(jobOf({ activeDeadlineSeconds: 90 })).requeueAfterMs).toBe(30_000);
     expect(types(jobOf({ activeDeadlineSeconds: 60, suspend: true }))).toEqual(['Suspended JobSuspended']);
   });
 
-  it('heeds the failure policy', () => {
+  it('applies the pod failure policy', () => {
     const onExitCodes = { operator: 'In', values: [42] };
     const rule = (action: string) => ({
       podReplacementPolicy: 'Failed',
@@ -113,7 +113,7 @@ describe('planJob', () => {
     expect(ignored.create).toHaveLength(2);
   });
 
-  it('takes adopted pods into account, and lets all go once it is deleted', () => {
+  it('tracks adopted pods, and releases all pods once the Job is deleted', () => {
     const [adopted, own] = [pod('Running', { tracked: false }), pod('Running')];
     expect(plan(jobOf(), adopted, own)).toMatchObject({ track: [adopted], untrack: [] });
     const { metadata, ...rest } = jobOf();
@@ -121,7 +121,7 @@ describe('planJob', () => {
     expect(plan(deleted, adopted, own)).toMatchObject({ track: [], untrack: [own], create: [], delete: [] });
   });
 
-  it('replaces a pod that is ending at once, or only when it has failed', () => {
+  it('replaces a terminating pod immediately or only after it has failed, per podReplacementPolicy', () => {
     const ending = pod('Running', { deleting: true });
     expect(plan(jobOf(), ending).create).toHaveLength(2);
     const patient = jobOf({ podReplacementPolicy: 'Failed' });
@@ -141,7 +141,7 @@ describe('planJob for indexed Jobs', () => {
     expect(plan(jobOf(indexed), pod('Running', { index: 2 }), pod('Running', { index: 2 })).delete).toHaveLength(1);
   });
 
-  it('gives every index tries of its own, and hands the number of its failures on', () => {
+  it('applies the backoff limit per index, and passes the failure count to the next pod', () => {
     const limited = { ...indexed, backoffLimitPerIndex: 1, backoffLimit: 2 ** 31 - 1 };
     const first = pod('Failed', { index: 0, failures: { counted: 0, ignored: 0 } });
     const retried = plan(jobOf(limited), first);
@@ -158,7 +158,7 @@ describe('planJob for indexed Jobs', () => {
     ]);
   });
 
-  it('succeeds early by its success policy, and takes the others away', () => {
+  it('succeeds early by its success policy, and deletes the remaining pods', () => {
     const successPolicy = { rules: [{ succeededIndexes: '0,2-3', succeededCount: 2 }] };
     const running = pod('Running', { index: 3 });
     const pods = [pod('Succeeded', { index: 0 }), pod('Succeeded', { index: 2 }), running];
@@ -169,6 +169,6 @@ describe('planJob for indexed Jobs', () => {
   });
 });
 
-it('writes indexes as they are read', () => {
+it('round-trips index lists', () => {
   for (const text of ['', '0', '1,2', '1,3-5,7', '0-99']) expect(writeIndexes(readIndexes(text))).toBe(text);
 });

@@ -74,7 +74,7 @@ it.each<[string, Job, Pod[], string | undefined, number]>([
   ['a success policy and an index with tries left', jobOf({ ...anyOne, backoffLimitPerIndex: 2 }), [failed(1), done], 'SuccessPolicy', 1],
   ['a fatal failure after a success verdict', jobOf({ ...anyOne, ...fatal }, 'SuccessCriteriaMet'), [failed(7), done], 'Earlier', 1],
   ['a success after a failure verdict', jobOf(anyOne, 'FailureTarget'), [done], 'Earlier', 0],
-])('judges %s', (_, job, pods, reason, failures) => {
+])('decides the outcome for %s', (_, job, pods, reason, failures) => {
   const { conditions = [], uncountedTerminatedPods } = planJob({ job, pods, nowMs }).status;
   expect(conditions.map((one) => one.reason)).toEqual(reason ? [reason] : []);
   expect(uncountedTerminatedPods?.failed ?? []).toHaveLength(failures);

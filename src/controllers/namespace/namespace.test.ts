@@ -39,13 +39,13 @@ it('deletes everything in a namespace, nothing elsewhere, then the namespace', a
   expect(h.client.all(resources.configMaps).map(({ metadata }) => metadata?.name)).toEqual(['b']);
 });
 
-it('lets an active namespace be', async () => {
+it('leaves an active namespace alone', async () => {
   await h.client.create(resources.configMaps, configMap('a'));
   await h.client.idle();
   expect(h.client.all(resources.configMaps)).toHaveLength(1);
 });
 
-it('waits for pods that end gracefully and objects with finalizers, and says for what', async () => {
+it('waits for terminating pods and objects with finalizers, and reports them in conditions', async () => {
   const pod = podOf({ name: 'p', node: 'n1' });
   h.client.seed(resources.pods, { ...pod, metadata: { ...pod.metadata, namespace: 'team' } });
   await h.client.create(resources.configMaps, configMap('held', ['example.com/hold']));
@@ -76,7 +76,7 @@ it('keeps the namespace while its contents cannot be deleted, and tries again', 
   await h.client.until(() => found() === undefined);
 });
 
-it('lets a namespace go once, also while the cache does not show it yet', async () => {
+it('finalizes a namespace only once, even while the cache is stale', async () => {
   for (const name of ['a', 'b']) await h.client.create(resources.configMaps, configMap(name));
   await h.client.idle();
   const finalizations = () => h.client.calls.filter(({ subresource }) => subresource === 'finalize').length;

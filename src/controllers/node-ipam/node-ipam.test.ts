@@ -24,12 +24,12 @@ it.each([
   expect(nextRange(podCidr, mask, taken)).toBe(expected);
 });
 
-it('refuses what is no range', () => {
+it('rejects an invalid CIDR', () => {
   for (const cidr of ['10.0.0.0', '10.0.0.256/8', 'fd00::/129', '1.2.3.4/33'])
     expect(() => parseCidr(cidr)).toThrow(cidr);
 });
 
-it('gives nodes that appear together different ranges, and tells when there are none left until one goes', async () => {
+it('assigns distinct ranges to concurrent nodes, and reports exhaustion until a node is deleted', async () => {
   h = harness();
   const { client, context } = h;
   void nodeIpamController(context, { podCidr: '10.244.0.0/22', nodeCidrMaskSize: 24 }).run();
@@ -54,7 +54,7 @@ it('gives a node of a dual-stack cluster one range of each family', async () => 
   expect(ranges().flat().sort()).toEqual(['10.244.0.0/24', '10.244.1.0/24', 'fd00:7:0:1::/64', 'fd00:7::/64']);
 });
 
-it('serves waiting nodes from a range that is added, and skips what others assign meanwhile', async () => {
+it('assigns an added range to waiting nodes, and skips ranges that other clients assign meanwhile', async () => {
   h = harness();
   const { client, context } = h;
   let changed = () => {};

@@ -42,7 +42,7 @@ beforeEach(() => {
 });
 afterEach(() => h.stop());
 
-it('replaces the pods of a dead worker, and takes the taints away when it is back', async () => {
+it('replaces the pods of a dead worker, and removes the taints when it returns', async () => {
   const set = h.client.seed(resources.replicaSets, replicaSetOf('rs', 1));
   const tolerations = [{ operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 300 }];
   const victim = podOf({ name: 'victim', owner: set, node: 'n1', readySinceMs: 0 });
@@ -85,7 +85,7 @@ it('evicts from a node that lacks its address only while another node is Ready',
   expect(pod('bare')?.metadata?.deletionTimestamp).toBeDefined();
 });
 
-it('makes pods ready again when their node is back before they had to leave', async () => {
+it('marks pods ready again when their node returns before they are evicted', async () => {
   const tolerations = [{ operator: 'Exists' }];
   const patient = podOf({ name: 'patient', node: 'n1', readySinceMs: 0 });
   h.client.seed(resources.pods, { ...patient, spec: { ...patient.spec!, tolerations } });
@@ -103,7 +103,7 @@ it('makes pods ready again when their node is back before they had to leave', as
   expect(pod('patient')?.metadata?.deletionTimestamp).toBeUndefined();
 });
 
-it('does not declare a node lost again that came back after the last look', async () => {
+it('does not mark a node lost again when it returned after the last heartbeat round', async () => {
   await pass(1_000, 'n1', 'n2');
   await pass(7_000, 'n2');
   expect(ready('n1')).toBe('Unknown');
@@ -119,7 +119,7 @@ it('does not declare a node lost again that came back after the last look', asyn
   expect(written).toEqual([]);
 });
 
-it('does not declare a node lost by a question that was asked before its return', async () => {
+it('does not mark a node lost based on a query sent before its return', async () => {
   await pass(1_000, 'n1', 'n2');
   await pass(7_000, 'n2');
   const held: (() => void)[] = [];
@@ -138,14 +138,14 @@ it('does not declare a node lost by a question that was asked before its return'
   expect([ready('n1'), taints('n1')]).toEqual(['True', []]);
 });
 
-it('evicts nobody when no node is heard of, since then the fault is ours', async () => {
+it('evicts no pods when all nodes are silent, which suggests a control plane fault', async () => {
   h.client.seed(resources.pods, podOf({ name: 'p', node: 'n1', readySinceMs: 0 }));
   await pass(30_000);
   expect([ready('n1'), ready('n2')]).toEqual(['Unknown', 'Unknown']);
   expect(pod('p')?.metadata?.deletionTimestamp).toBeUndefined();
 });
 
-it('evicts nobody either when a new leader finds every node lost', async () => {
+it('evicts no pods when a new leader finds every node lost', async () => {
   h.client.seed(resources.pods, podOf({ name: 'p', node: 'n1', readySinceMs: 0 }));
   await pass(7_000);
   void nodeLifecycleController(h.context, { lastSeen, graceMs: 5_000, evictionMs: 3_000 }).run();

@@ -85,7 +85,7 @@ const evicted = () =>
 const reasons = () => client.all<Event>(resources.events).map(({ reason }) => reason);
 
 describe('lost nodes', () => {
-  it('get their whole toleration after a time in which every node was lost', async () => {
+  it('get their full toleration time after a period in which every node was lost', async () => {
     lose(...addNodes(2, 30));
     lead();
     await pass(100);
@@ -124,7 +124,7 @@ describe('lost nodes', () => {
     expect(evicted()).toEqual([]);
   });
 
-  it('lose their pods although the leader changes more often than they tolerate', async () => {
+  it('lose their pods even if leaders change faster than the toleration expires', async () => {
     addNodes(2, 60);
     lose('n1');
     for (let term = 0; term < 5; term++) {
@@ -174,7 +174,7 @@ describe('lost nodes', () => {
     expect(evicted()).toEqual(lost);
   });
 
-  it('do not count toward a disruption if they are labeled so', async () => {
+  it('do not count toward a disruption if they have the exclude-disruption label', async () => {
     addNodes(1, 5);
     const lost = addNodes(4, 5, 'spot', { 'node.kubernetes.io/exclude-disruption': '' });
     lose(...lost);
@@ -183,7 +183,7 @@ describe('lost nodes', () => {
     expect(evicted()).toEqual(lost);
   });
 
-  it('keep their pods if the only Ready node does not count', async () => {
+  it('keep their pods if the only Ready node is excluded from disruption counts', async () => {
     lose(...addNodes(2, 5));
     addNodes(1, 5, 'master', { 'node.kubernetes.io/exclude-disruption': '' });
     lead();
@@ -236,7 +236,7 @@ describe('lost nodes', () => {
     expect(evicted()).toEqual(['db']);
   });
 
-  it('keep pods with the default toleration for as long as evictionMs says', async () => {
+  it('keep pods with the default toleration for evictionMs', async () => {
     addNodes(2, 300);
     addPod('impatient', 'n1', forSeconds(20));
     lose('n1');
@@ -264,7 +264,7 @@ describe('a NoExecute taint without timeAdded', () => {
     expect(evicted()).toEqual(['n0']);
   });
 
-  it('counts from the start when it is removed and added again, and leaves nothing on the node', async () => {
+  it('restarts its timer when it is removed and added again, and leaves no annotation', async () => {
     await pass(25);
     setTaints('n0');
     await pass(1);
@@ -283,7 +283,7 @@ describe('a NoExecute taint without timeAdded', () => {
     expect(evicted()).toEqual(['n0', 'late']);
   });
 
-  it('evicts each pod by the first of several taints that it tolerates no longer', async () => {
+  it('evicts each pod when its first toleration for any of the taints expires', async () => {
     const other = { key: 'other', effect: 'NoExecute' };
     addPod('partly', 'n0', { key: 'repair', operator: 'Exists' });
     addPod('briefly', 'n0', { key: 'repair', operator: 'Exists' }, { ...forSeconds(5), key: 'other' });
@@ -295,7 +295,7 @@ describe('a NoExecute taint without timeAdded', () => {
     expect(evicted()).toEqual(['partly', 'briefly']);
   });
 
-  it('does not evict a later pod of the same name in place of the one that was due', async () => {
+  it('does not evict a replacement pod that has the same name as the due pod', async () => {
     await pass(25);
     client.holdWatches(resources.pods);
     const key = { namespace: 'default', name: 'n0' };
@@ -329,7 +329,7 @@ describe('a NoExecute taint without timeAdded', () => {
   });
 });
 
-describe('taints of users', () => {
+describe('user-defined taints', () => {
   const taint = (key: string, value = ''): Taint => ({ key, value, effect: 'NoExecute' });
   const only = (key: string, tolerationSeconds?: number): Toleration => ({
     key,
@@ -376,7 +376,7 @@ describe('taints of users', () => {
     expect(isEvicted()).toBe(expected);
   });
 
-  it('spares a pod whose new toleration the cache lacks', async () => {
+  it('do not evict a pod whose new toleration is missing from the cache', async () => {
     addNodes(2, 300);
     addPod('guest', 'n0');
     lead();

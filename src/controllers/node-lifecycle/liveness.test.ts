@@ -83,7 +83,7 @@ it('finds a dead node after five minutes however many others flap', () => {
   expect([...new Leader(100).run(400_000, flapping).lostAtMs]).toEqual([[0, 321_000]]);
 });
 
-it('sees a mass silence in time where nodes pause for a whole grace period between heartbeats', () => {
+it('detects mass silence in time when heartbeats are a whole grace period apart', () => {
   const liveness = new Liveness(10_000);
   const nodes = Array.from({ length: 1_000 }, (_, index) => `node-${index}`);
   // Their heartbeats are due one after the other, and none arrives.

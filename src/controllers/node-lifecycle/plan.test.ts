@@ -21,14 +21,14 @@ describe('Liveness', () => {
     expect(liveness.isEveryNodeLost()).toBe(false);
   });
 
-  it('starts over when the leader itself did not run for a while', () => {
+  it('starts over after the leader itself was paused', () => {
     const liveness = new Liveness(graceMs);
     for (const at of [0, 1_000, 2_000]) liveness.observe(['a'], [0], at);
     liveness.observe(['a'], [60_000], 62_000);
     expect(liveness.silentMs('a')).toBe(0);
   });
 
-  it('gives a node that was deleted and made again its own grace', () => {
+  it('gives a recreated node a new grace period', () => {
     const liveness = new Liveness(graceMs);
     liveness.observe(['a'], [-1], 0);
     liveness.observe([], [], 4_000);
@@ -40,11 +40,11 @@ describe('Liveness', () => {
 describe('planNode', () => {
   const plan = (node = nodeOf('n'), silentMs = 0) => planNode({ node, silentMs, graceMs, nowMs });
 
-  it('leaves a node alone that is ready and heard of', () => {
+  it('leaves a ready node with recent heartbeats alone', () => {
     expect(plan(nodeOf('n'), graceMs)).toEqual({ conditions: undefined, taints: undefined, isLost: false });
   });
 
-  it('turns a silent node Unknown and taints it, since now', () => {
+  it('marks a silent node Unknown and taints it with the current time', () => {
     const { conditions, taints, isLost } = plan(nodeOf('n'), graceMs + 1);
     expect(isLost).toBe(true);
     expect(conditions?.find(({ type }) => type === 'Ready')).toMatchObject({
@@ -58,7 +58,7 @@ describe('planNode', () => {
     ]);
   });
 
-  it('changes nothing more once that is written', () => {
+  it('plans no further change once the conditions and taints are written', () => {
     const first = plan(nodeOf('n'), graceMs + 1);
     const written = { ...nodeOf('n'), spec: { taints: first.taints! }, status: { conditions: first.conditions! } };
     expect(planNode({ node: written, silentMs: 99_999, graceMs, nowMs: nowMs + 50_000 })).toEqual({
@@ -68,7 +68,7 @@ describe('planNode', () => {
     });
   });
 
-  it('taints a node that says it is not ready, and takes only its own taints away again', () => {
+  it('taints a node that reports NotReady, and later removes only its own taints', () => {
     const others = [{ key: 'dedicated', value: 'db', effect: 'NoSchedule' }];
     const down = { ...nodeOf('n', 'False'), spec: { taints: others, unschedulable: true } };
     const { taints } = plan(down);
@@ -100,11 +100,11 @@ describe('evictionTimeMs', () => {
     ['tolerates for ever, capped', tolerating({ operator: 'Exists' }), 5_000, undefined],
     ['tolerates another taint', tolerating({ key: 'x', operator: 'Exists' }), undefined, nowMs],
     ['two tolerations, the shorter counts', tolerating(forSeconds(300), forSeconds(10)), undefined, 70_000],
-  ])('a pod that %s leaves at the right time', (_, pod, capMs, expected) => {
+  ])('is correct for a pod that %s', (_, pod, capMs, expected) => {
     expect(evictionTimeMs(pod, [taint], capMs, nowMs)).toBe(expected);
   });
 
-  it('is never for taints without NoExecute', () => {
+  it('is undefined for taints without NoExecute', () => {
     expect(evictionTimeMs(tolerating(), [{ ...taint, effect: 'NoSchedule' }], 0, nowMs)).toBeUndefined();
   });
 });
@@ -118,7 +118,7 @@ describe('planPods', () => {
   const plan = (isEveryNodeLost: boolean) =>
     planPods({ node: lost(), pods, isEveryNodeLost, evictionMs: undefined, hasCaughtUp: false, nowMs });
 
-  it('marks ready pods of a lost node and evicts those that are not terminating already', () => {
+  it('marks ready pods of a lost node not ready, and evicts those that are not yet terminating', () => {
     const { rewrite, evict } = plan(false);
     expect(rewrite.map(({ pod, conditions }) => [pod.metadata?.name, conditions[0]?.status])).toEqual([['a', 'False']]);
     expect(evict.map(({ metadata }) => metadata?.name)).toEqual(['a']);
@@ -127,7 +127,7 @@ describe('planPods', () => {
   it.each([
     ['NodeAddressMissing', 1],
     ['KubeletNotReady', 0],
-  ])('on a node that reports %s marks %i pods', (reason, count) => {
+  ])('on a node that reports %s marks %i pods not ready', (reason, count) => {
     const node = { ...nodeOf('n'), status: { conditions: [{ type: 'Ready', status: 'False', reason }] } };
     const { rewrite } = planPods({
       node,
@@ -140,11 +140,11 @@ describe('planPods', () => {
     expect(rewrite).toHaveLength(count);
   });
 
-  it('evicts nobody while every node is lost', () => {
+  it('evicts no pods while every node is lost', () => {
     expect(plan(true).evict).toEqual([]);
   });
 
-  it('makes ready again, once the node has caught up, what it marked itself, and nothing else', () => {
+  it('restores the readiness only of pods that it marked, once the node has caught up', () => {
     const marked = { ...pods[0]!, status: { ...pods[0]!.status, conditions: plan(false).rewrite[0]!.conditions } };
     const broken = podOf({ name: 'broken', node: 'n' });
     const back = (hasCaughtUp: boolean) =>

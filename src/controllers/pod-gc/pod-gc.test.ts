@@ -33,7 +33,7 @@ it('removes the pods of a node that is deleted, and no others', async () => {
   expect(told).toEqual(Array(2).fill(expect.objectContaining({ status: { phase: 'Failed', conditions } })));
 });
 
-it('removes what was deleted on a node that is out of service, but not what a silent one may still run', async () => {
+it('removes terminating pods from an out-of-service node, but not from a silent one', async () => {
   const taints = [{ key: 'node.kubernetes.io/out-of-service', value: 'nodeshutdown', effect: 'NoExecute' }];
   h.client.seed(resources.nodes, nodeOf('silent', 'Unknown'));
   h.client.seed(resources.nodes, { ...nodeOf('back'), spec: { taints } });
@@ -51,7 +51,7 @@ it('removes what was deleted on a node that is out of service, but not what a si
   expect(names()).toEqual(['deleted-silent', 'deleted-back', 'wanted-off']);
 });
 
-it('believes the API, not a cache of nodes that is behind', async () => {
+it('trusts the API server over a stale node cache', async () => {
   await h.client.idle();
   h.client.holdWatches(resources.nodes);
   h.client.seed(resources.nodes, nodeOf('new'));
@@ -65,7 +65,7 @@ it('removes a deleted pod that never had a node', async () => {
   await h.client.until(() => names().length === 0);
 });
 
-it('keeps only the newest terminated pods over the limit', async () => {
+it('deletes the oldest terminated pods above the limit', async () => {
   h.client.seed(resources.nodes, nodeOf('n1'));
   for (let i = 0; i < 4; i++)
     h.client.seed(resources.pods, podOf({ name: `t${i}`, node: 'n1', phase: 'Succeeded', createdMs: i * 1000 }));
@@ -78,7 +78,7 @@ it('keeps only the newest terminated pods over the limit', async () => {
 
 const outOfService = [{ key: 'node.kubernetes.io/out-of-service', effect: 'NoExecute' }];
 
-it('forces no pod away from a node that is back in service, although the cache shows the taint', async () => {
+it('does not force-delete pods from a node that is back in service, even if the cache shows the taint', async () => {
   h.client.seed(resources.nodes, { ...nodeOf('n1', 'Unknown'), spec: { taints: outOfService } });
   await h.client.idle();
   h.client.holdWatches(resources.nodes);
@@ -99,7 +99,7 @@ it.each([
   expect(h.client.all<Pod>(resources.pods).map(({ status }) => status?.phase)).toEqual(['Failed']);
 });
 
-it('removes evicted pods before older ones that ended by themselves', async () => {
+it('removes evicted pods before older pods that completed normally', async () => {
   h.client.seed(resources.nodes, nodeOf('n1'));
   for (const name of ['a', 'b']) h.client.seed(resources.pods, podOf({ name, node: 'n1', phase: 'Succeeded' }));
   const evicted = podOf({ name: 'evicted', node: 'n1', createdMs: 9_000 });

@@ -25,7 +25,7 @@ beforeEach(() => {
 afterEach(() => h.stop());
 
 describe('replicaSetController', () => {
-  it('creates, replaces and deletes pods until there are as many as asked', async () => {
+  it('creates, replaces and deletes pods to match the desired count', async () => {
     start();
     await h.client.create(resources.replicaSets, replicaSetOf('rs', 40));
     await h.client.until(() => status()?.replicas === 40);
@@ -38,7 +38,7 @@ describe('replicaSetController', () => {
     expect(pods()).toHaveLength(3);
   });
 
-  it('asks for no more pods once the namespace is being deleted', async () => {
+  it('creates no more pods once the namespace is terminating', async () => {
     const metadata = { name: 'default' };
     await h.client.create(resources.namespaces, { apiVersion: 'v1', kind: 'Namespace', metadata });
     start();
@@ -83,7 +83,7 @@ describe('replicaSetController', () => {
     expect(creates()).toBe(6);
   });
 
-  it('stops early when creation fails, says so in condition and event, and goes on when it works again', async () => {
+  it('stops creating after a failure, reports it in a condition and an event, and resumes later', async () => {
     h.client.intercept = ({ verb, resource }) => {
       if (verb === 'create' && resource === resources.pods) throw new ApiError('Forbidden', 'exceeded quota');
     };
@@ -96,7 +96,7 @@ describe('replicaSetController', () => {
     await h.client.until(() => status()?.replicas === 100 && status()?.conditions === undefined);
   });
 
-  it('adopts an orphan that appears, and replaces a pod whose label is taken away', async () => {
+  it('adopts a new orphan, and replaces a pod whose label is removed', async () => {
     h.client.seed(resources.pods, podOf({ name: 'orphan' }));
     start();
     await h.client.create(resources.replicaSets, replicaSetOf('rs', 1));
@@ -125,7 +125,7 @@ describe('replicaSetController', () => {
     ).toBeDefined();
   });
 
-  it('keeps the pods of a ReplicationController, whose selector is a plain map', async () => {
+  it('manages the pods of a ReplicationController, whose selector is a plain map', async () => {
     void replicaSetController(h.context, replicationControllerKind).run();
     const { spec } = replicaSetOf('rc', 3);
     const labels = { app: 'web' };
@@ -144,7 +144,7 @@ describe('replicaSetController', () => {
   });
 });
 
-it.each([1, 2, 3, 4])('has as many pods as asked after storm %i', async (seed) => {
+it.each([1, 2, 3, 4])('reaches the desired pod count under random faults (seed %i)', async (seed) => {
   const key = { namespace: 'default', name: 'rs' };
   const size = (replicas: number) => (client: Harness['client']) =>
     client.patch(resources.replicaSets, key, 'merge', { spec: { replicas } });

@@ -10,7 +10,7 @@ const plan = (pods: Pod[], replicaSet = set) => planReplicaSet({ replicaSet, pod
 const names = (pods: readonly Pod[]) => pods.map((pod) => pod.metadata?.name);
 
 describe('planReplicaSet', () => {
-  it('creates what is missing, counting neither finished nor terminating pods', () => {
+  it('creates the missing pods, counting neither finished nor terminating ones', () => {
     const pods = [owned(), owned({ phase: 'Failed' }), owned({ phase: 'Succeeded' }), owned({ deleting: true })];
     const result = plan(pods);
     expect(result.create).toBe(2);
@@ -23,7 +23,7 @@ describe('planReplicaSet', () => {
     });
   });
 
-  it('waits longer and longer while nodes refuse its pods', () => {
+  it('backs off exponentially while nodes reject its pods', () => {
     const refused = (createdMs: number, status = {}): Pod => {
       const pod = owned({ phase: 'Failed', createdMs });
       return { ...pod, status: { ...pod.status, reason: 'NodePorts', containerStatuses: [], ...status } };
@@ -61,7 +61,7 @@ describe('planReplicaSet', () => {
     expect(result).toMatchObject({ create: 0, delete: [], adopt: [], release: [] });
   });
 
-  it('deletes in upstream order: unassigned, pending, not ready, cheap, crowded node, young in readiness, restarted, young', () => {
+  it('deletes in Kubernetes order: unbound, pending, not ready, low cost, crowded node, recently ready, restarted, newest', () => {
     const one = replicaSetOf('rs', 0);
     const cost = (value: string) => ({ 'controller.kubernetes.io/pod-deletion-cost': value });
     const pods = [
@@ -80,7 +80,7 @@ describe('planReplicaSet', () => {
     expect(names(result.delete)).toEqual([...pods.map((pod) => pod.metadata?.name)].sort());
   });
 
-  it('counts a pod as available only after minReadySeconds and asks to be called at that moment', () => {
+  it('counts a pod as available only after minReadySeconds, and requeues for that time', () => {
     const slow = replicaSetOf('rs', 2, { minReadySeconds: 10 });
     const result = plan([owned({ readySinceMs: nowMs - 4_000 }), owned({ readySinceMs: nowMs - 10_000 })], slow);
     expect(result.status).toMatchObject({ readyReplicas: 2, availableReplicas: 1 });
@@ -88,7 +88,7 @@ describe('planReplicaSet', () => {
   });
 });
 
-it('rests between counts of many pods, and half as long while some are missing or too many', () => {
+it('pauses between reconciles of a large set, and half as long while it is scaling', () => {
   const counted = (replicas: number, status: object) => restMsOf({ ...replicaSetOf('rs', replicas), status } as never);
   const generation = replicaSetOf('rs', 1).metadata?.generation;
   expect(counted(1_000, { replicas: 1_000, observedGeneration: generation })).toBe(50);
