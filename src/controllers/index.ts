@@ -109,8 +109,8 @@ const unwatched = new Set(['events']);
 const isNamespaced = ({ namespaced }: DeletableResource) => namespaced;
 
 const noMetrics: MetricsApi = {
-  podMetrics: () => Promise.reject(new Error('this server reads no metrics')),
-  get: () => Promise.reject(new Error('this server reads no metrics')),
+  podMetrics: () => Promise.reject(new Error('this server has no metrics source')),
+  get: () => Promise.reject(new Error('this server has no metrics source')),
 };
 
 interface Environment {
@@ -303,7 +303,7 @@ export async function startControllers(
     create(its, env)
       .run()
       .catch((error: unknown) => {
-        if (!signal.aborted) its.logger.error({ err: error }, 'controller ended: this is a bug');
+        if (!signal.aborted) its.logger.error({ err: error }, 'controller exited unexpectedly: this is a bug');
       });
   }
 }

@@ -29,7 +29,7 @@ export function eventTtlController({ client, clock, logger, signal }: Controller
       await delay(clock, sweepIntervalMs, signal);
       if (signal.aborted) return;
       await sweep().catch((error: unknown) => {
-        if (!signal.aborted) logger.warn({ error: String(error) }, 'events not swept, will try again');
+        if (!signal.aborted) logger.warn({ error: String(error) }, 'cannot delete expired events; will retry');
       });
     }
   }

@@ -153,7 +153,8 @@ export class HorizontalPodAutoscalerController implements Runnable {
       return this.#loopGuard.skips(autoscaler) ? undefined : await this.#loopGuard.run(autoscaler, work);
     } catch (error) {
       const { namespace, name } = autoscaler.metadata!;
-      if (!signal.aborted) logger.warn({ namespace, name, error: String(error) }, 'autoscaler: tried again later');
+      if (!signal.aborted)
+        logger.warn({ namespace, name, error: String(error) }, 'cannot evaluate the autoscaler; will retry');
       return undefined;
     }
   }

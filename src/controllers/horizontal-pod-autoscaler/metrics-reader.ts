@@ -51,7 +51,7 @@ export class MetricsReader {
         const values = await this.#values(customGroup, `${under}/${path}/${encodeURIComponent(name)}`, {
           metricLabelSelector: textOf(chosen),
         });
-        if (values.length > 1) throw new Error(`it has ${values.length} values for one object`);
+        if (values.length > 1) throw new Error(`the response has ${values.length} values for one object`);
         return { total: amountOf(values[0]!) };
       }
       const { name = '', selector: chosen } = external?.metric ?? {};

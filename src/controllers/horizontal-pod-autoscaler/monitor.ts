@@ -9,18 +9,18 @@ const buckets = Array.from({ length: 15 }, (_, power) => 0.001 * 2 ** power);
 
 const passes = metrics.counter({
   name: `${prefix}reconciliations_total`,
-  help: 'Looks at an autoscaler, by what came of them.',
+  help: 'Number of autoscaler reconciliations, by action and error.',
   labels,
 });
 const passDurations = metrics.histogram({
   name: `${prefix}reconciliation_duration_seconds`,
-  help: 'Time of one look at an autoscaler.',
+  help: 'Duration of one autoscaler reconciliation.',
   labels,
   buckets,
 });
 const computations = metrics.counter({
   name: `${prefix}metric_computation_total`,
-  help: 'Sizes that were computed from one metric.',
+  help: 'Number of replica counts computed from a single metric.',
   labels: [...labels, 'metric_type'],
 });
 const computationDurations = metrics.histogram({
@@ -61,14 +61,14 @@ export function observeMetric(type: string, outcome: Outcome): void {
 /** Registers gauges for the autoscalers that `list` returns. */
 export function tellAutoscalers(list: () => readonly HorizontalPodAutoscaler[], signal?: AbortSignal): void {
   metrics.sampled(
-    { name: `${prefix}num_horizontal_pod_autoscalers`, help: 'Autoscalers that are looked after.', type: 'gauge' },
+    { name: `${prefix}num_horizontal_pod_autoscalers`, help: 'Number of managed autoscalers.', type: 'gauge' },
     () => [[[], list().length]],
     signal,
   );
   metrics.sampled(
     {
       name: `${prefix}desired_replicas`,
-      help: 'The size that an autoscaler wants.',
+      help: 'Desired replica count of an autoscaler.',
       labels: ['namespace', 'hpa_name'],
       type: 'gauge',
     },

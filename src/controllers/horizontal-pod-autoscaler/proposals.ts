@@ -222,13 +222,15 @@ function toleranceOf({ spec }: HorizontalPodAutoscaler): Tolerance {
 /** @throws MetricError */
 function samplesOf(reading: Reading, attempted: string): Samples {
   if ('samples' in reading) return reading.samples;
-  throw new MetricError(`${attempted}: ${'problem' in reading ? reading.problem : 'it is not one of pods'}`);
+  throw new MetricError(`${attempted}: ${'problem' in reading ? reading.problem : 'the metric has no per-pod values'}`);
 }
 
 /** @throws MetricError */
 function totalOf(reading: Reading, attempted: string, where = ''): number {
   if ('total' in reading) return reading.total;
-  throw new MetricError(`${attempted}: ${'problem' in reading ? reading.problem : 'it is one of pods'}${where}`);
+  throw new MetricError(
+    `${attempted}: ${'problem' in reading ? reading.problem : 'the metric has per-pod values instead of a total'}${where}`,
+  );
 }
 
 /** @throws MetricError */

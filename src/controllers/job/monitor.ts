@@ -13,27 +13,40 @@ const counter = (name: string, help: string, ...labels: string[]) =>
   metrics.counter({ name: `job_controller_${name}`, help, labels });
 
 const passLabels = ['completion_mode', 'result', 'action'];
-const passes = counter('job_syncs_total', 'Passes over a Job that has not ended.', ...passLabels);
+const passes = counter('job_syncs_total', 'Number of syncs of unfinished Jobs.', ...passLabels);
 const passDurations = metrics.histogram({
   name: 'job_controller_job_sync_duration_seconds',
-  help: 'One pass over a Job.',
+  help: 'Duration of one Job sync.',
   labels: passLabels,
   buckets: doubling(0.004, 15),
 });
-const jobs = counter('jobs_finished_total', 'Jobs that have ended.', 'completion_mode', 'result', 'reason');
-const ofOthers = counter('jobs_by_external_controller_total', 'Jobs that others manage.', 'controller_name');
-const pods = counter('job_pods_finished_total', 'Pods that were counted.', 'completion_mode', 'result');
-const indexes = counter('job_finished_indexes_total', 'Indexes that have ended.', 'status', 'backoffLimit');
-const creations = counter('job_pods_creation_total', 'Pods that were to be made.', 'reason', 'status');
-const failures = counter('pod_failures_handled_by_failure_policy_total', 'Failures that a rule matched.', 'action');
+const jobs = counter('jobs_finished_total', 'Number of finished Jobs.', 'completion_mode', 'result', 'reason');
+const ofOthers = counter(
+  'jobs_by_external_controller_total',
+  'Number of Jobs managed by an external controller.',
+  'controller_name',
+);
+const pods = counter(
+  'job_pods_finished_total',
+  'Number of finished pods counted in a Job status.',
+  'completion_mode',
+  'result',
+);
+const indexes = counter('job_finished_indexes_total', 'Number of finished indexes.', 'status', 'backoffLimit');
+const creations = counter('job_pods_creation_total', 'Number of attempts to create a pod.', 'reason', 'status');
+const failures = counter(
+  'pod_failures_handled_by_failure_policy_total',
+  'Number of pod failures that matched a failure policy rule.',
+  'action',
+);
 const tracked = counter(
   'terminated_pods_tracking_finalizer_total',
-  'Pods that ended with the finalizer (add), and lost it (delete).',
+  'Number of pods that terminated with the tracking finalizer (add) or had it removed (delete).',
   'event',
 );
 const expiries = metrics.histogram({
   name: 'ttl_after_finished_controller_job_deletion_duration_seconds',
-  help: 'From the end of the time to live to the deletion.',
+  help: 'Time between the expiry of a Job TTL and the deletion of the Job.',
   buckets: doubling(0.1, 14),
 });
 

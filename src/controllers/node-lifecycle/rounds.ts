@@ -51,7 +51,7 @@ export class Rounds {
       try {
         await this.#join();
       } catch (error) {
-        logger.warn({ error: String(error) }, 'nobody can say which nodes are alive: none is judged');
+        logger.warn({ error: String(error) }, 'cannot query node heartbeats: no node is marked as lost');
       }
       await delay(clock, roundMs, signal);
     }

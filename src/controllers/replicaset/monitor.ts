@@ -5,7 +5,7 @@ import { isReady } from '../shared/pods.ts';
 
 const ratios = metrics.histogram({
   name: 'replicaset_controller_sorting_deletion_age_ratio',
-  help: 'Age of a ready pod that is deleted, in ages of the youngest ready one.',
+  help: 'Age of a deleted ready pod divided by the age of the youngest ready pod.',
   buckets: [0.25, 0.5, 1, 2, 4, 8],
 });
 
