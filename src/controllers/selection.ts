@@ -1,6 +1,9 @@
-/** Which loops run, said as for Kubernetes' controller manager: `*,-cronjob`. Its names are known, and ours. Pure. */
+/**
+ * Selects controllers with the syntax of kube-controller-manager's `--controllers` flag, such as `*,-cronjob`. Accepts
+ * both Kubernetes and Trimast names. Pure.
+ */
 
-/** By our name: what each loop does there, by its full name and the short one. */
+/** Maps each Trimast controller to the Kubernetes controllers that it replaces, each as `FULL_NAME [SHORT_NAME]`. */
 const theirNames: Readonly<Record<string, readonly string[]>> = {
   'service-account': [
     'serviceaccount-controller serviceaccount',
@@ -50,10 +53,10 @@ const theirNames: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-/** `*` does not mean these: only clusters whose machines join with tokens need them. */
+/** `*` excludes these controllers, because only clusters whose hosts join with bootstrap tokens need them. */
 const onlyByName: readonly string[] = ['bootstrap-signer', 'token-cleaner'];
 
-/** What Kubernetes has and we have not. */
+/** Kubernetes controllers that Trimast does not implement. */
 const notHere: readonly string[] = [
   'legacy-serviceaccount-token-cleaner-controller legacy-service-account-token-cleaner',
   'ttl-controller ttl',
@@ -64,13 +67,17 @@ const notHere: readonly string[] = [
 ];
 
 export interface Selection {
-  /** By our names. */
+  /** The Trimast names of the disabled controllers. */
   readonly disabled: readonly string[];
-  /** Asked for by name, and not here. */
+  /** Controllers that were explicitly named but are not implemented. */
   readonly missing: readonly string[];
 }
 
-/** `items`: `*` for all, `NAME`, `-NAME`; the first that fits a loop counts. @throws Error that says what cannot be followed */
+/**
+ * Each item is `*`, `NAME` or `-NAME`. The first item that names a controller decides.
+ *
+ * @throws Error for an unknown name or a partly disabled combined controller
+ */
 export function selectControllers(items: readonly string[]): Selection {
   const all = items.includes('*');
   const known = new Set([

@@ -1,7 +1,7 @@
 /**
- * Keeps the status of ResourceQuotas: what is used, of what is allowed. Writes that use more have charged the quota themselves, in their own transaction; this
- * finds out what was given back. A quota is read before its objects are listed, and written only if it is still the same then: so nothing that was
- * charged in between can get lost.
+ * Maintains the usage in the status of ResourceQuotas. A write that increases usage charges the quota in its own
+ * transaction; this controller detects released usage. It reads a quota before listing the objects and writes it only
+ * if it is unchanged, so a concurrent charge is never lost.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { CustomResourceDefinition } from '../../api/generated/types/apiextensions-v1.ts';
@@ -20,16 +20,18 @@ import { customResources, measuredResources, planStatus, sameStatus } from './pl
 
 const workers = 4;
 const quotas = { group: '', version: 'v1', resource: 'resourcequotas' } as const;
-/** Quotas are calculated anew from time to time whatever happens. */
+/** The interval of the unconditional recalculation. */
 const resyncMs = 5 * 60_000;
-/** Deletions come in bunches. */
+/** A short delay that batches bursts of deletions. */
 const settleMs = 50;
-/** What was made has been charged already; this only finds what was made before its quota was known. */
+/**
+ * The delay after creations and updates. Those are already charged, unless they happened before the quota was known.
+ */
 const lateMs = 5_000;
-/** Custom resources are not followed, but looked at this often where a quota counts them. */
+/** The polling interval for quotas that count custom resources, which are not watched here. */
 const customMs = 10_000;
 
-/** `resources`: whatever can be in a namespace and is watched anyway. */
+/** `all` lists the resources that are already watched. Only the namespaced ones are measured. */
 export function resourceQuotaController(context: ControllerContext, all: readonly DeletableResource[]): Runnable {
   const { client, informers } = context;
   const resources = all.filter(({ namespaced }) => namespaced);
@@ -39,7 +41,7 @@ export function resourceQuotaController(context: ControllerContext, all: readonl
     ({ object, isGone }) =>
       isGone ? [] : loop.objects.list().filter((quota) => customResources(quota, [object]).length > 0),
   );
-  // A class gives its devices the name of an extended resource. Older API servers have no classes.
+  // A DeviceClass maps its devices to an extended resource name. Older API servers have no DeviceClasses.
   const classKind = all.find(({ group, resource }) => group === 'resource.k8s.io' && resource === 'deviceclasses');
   const classes = classKind && loop.watches<DeviceClass>(classKind, () => loop.objects.list());
   loop.objects.addHandler({
@@ -48,7 +50,7 @@ export function resourceQuotaController(context: ControllerContext, all: readonl
       if (!isDeepStrictEqual(quota.status?.hard, old.status?.hard)) loop.wake([quota], lateMs);
     },
   });
-  // Its own status is what changes most: that needs no pass.
+  // Most changes to a quota affect only its status and need no reconcile.
   return loop.runs(workers, reconcile, { concerns: ({ status }) => status?.hard === undefined, whenSynced: follow });
 
   function follow(): void {
@@ -72,7 +74,7 @@ export function resourceQuotaController(context: ControllerContext, all: readonl
   async function reconcile({ metadata }: ResourceQuota): Promise<ReconcileResult | undefined> {
     const { namespace, name = '' } = metadata!;
     try {
-      // As a list: in a stock cluster its account may not get one.
+      // Use a list request, because this controller's stock service account may not get a single quota.
       const selection = { namespace, fieldSelector: `metadata.name=${name}` };
       const quota = (await client.list<ResourceQuota>(quotas, selection)).items[0];
       if (!quota) return undefined;
@@ -87,7 +89,7 @@ export function resourceQuotaController(context: ControllerContext, all: readonl
       if (!sameStatus(quota.status, status)) await client.update(quotas, { ...quota, status }, 'status');
       return { requeueAfterMs: customs.length > 0 ? customMs : resyncMs };
     } catch (error) {
-      // Something was charged meanwhile: measure again.
+      // The quota was charged meanwhile, so measure again.
       if (isReason(error, 'Conflict')) return { requeueAfterMs: settleMs };
       throw error;
     }

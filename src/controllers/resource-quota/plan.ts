@@ -1,4 +1,4 @@
-/** What a ResourceQuota's status must say, given all objects that it may measure. */
+/** Computes a ResourceQuota's status from the objects that it measures. */
 import type { CustomResourceDefinition } from '../../api/generated/types/apiextensions-v1.ts';
 import type { Pod, ResourceQuota, ResourceQuotaStatus } from '../../api/generated/types/core-v1.ts';
 import type { ResourceClaim } from '../../api/generated/types/resource-v1.ts';

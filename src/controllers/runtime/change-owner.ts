@@ -1,4 +1,4 @@
-/** Adopting and releasing, guarded by uid and resourceVersion so that two owners never both win. */
+/** Adopts and releases objects. The patches are conditional on UID and resourceVersion, so only one owner can win. */
 import type { OwnerReference } from '../../api/generated/types/meta-v1.ts';
 import { ApiError, isReason } from '../../api/status.ts';
 import type { GroupVersionResource, TypedObject } from '../../api/types.ts';
@@ -15,7 +15,9 @@ async function setOwners(
   await client.patch(resource, { namespace, name: name! }, 'merge', patch);
 }
 
-/** @throws ApiError `Conflict` when the owner is being deleted or was replaced: nothing may be adopted on its behalf. */
+/**
+ * @throws ApiError `Conflict` if the owner is being deleted or was replaced, in which case it must not adopt objects.
+ */
 export async function assertOwnerLives(
   client: ApiClient,
   resource: GroupVersionResource,
@@ -39,7 +41,7 @@ export function adopt(
   return setOwners(client, resource, object, [...(object.metadata?.ownerReferences ?? []), reference]);
 }
 
-/** An object that is gone needs no releasing. */
+/** Removes the owner's reference. Succeeds if the object no longer exists. */
 export async function release(
   client: ApiClient,
   resource: GroupVersionResource,

@@ -1,9 +1,10 @@
 /**
- * What every controller needs: caches that wake objects, one queue, workers, and no pass before the caches show what the last one wrote.
+ * The shared core of every controller: informers that enqueue objects, one queue, and workers. A pass (one reconcile of
+ * an object) does not start until the caches show the writes of the previous one.
  *
- * A controller says which objects it is for, what they own and what else concerns them; then it gives `runs` a function that brings
- * one object closer to what it asks for. That function is called again after every change and after every failure, so it may stop
- * anywhere. docs/internals/controllers.md has an example.
+ * A controller declares its kind, what that kind owns and what else it watches. It then gives `runs` a function that
+ * moves one object toward its desired state. That function is called again after every change and every failure, so it
+ * may stop at any point. docs/internals/controllers.md has an example.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { GroupVersionResource, TypedObject } from '../../api/types.ts';
@@ -19,21 +20,24 @@ import { KeptStatuses } from './kept-statuses.ts';
 import { Owned } from './owned.ts';
 import { PendingWrites } from './pending-writes.ts';
 
-/** Safety only: the change that makes our own writes visible wakes the object long before. */
+/** Only a fallback: the watch event that makes the loop's own writes visible requeues the object much earlier. */
 const invisibleRetryMs = 30_000;
-/** A failing object's status is reworded only this often. Each write wakes the object, which would defeat its backoff. */
+/**
+ * The minimum interval between status writes that change only the messages of a failing object. Each write requeues the
+ * object, which would defeat its backoff.
+ */
 const rewordMs = 30_000;
 
 export interface ControlledKind {
   readonly resource: GroupVersionResource;
   readonly kind: string;
-  /** Whom its events are from; default `KIND-controller`. */
+  /** The event source. Defaults to `KIND-controller`. */
   readonly component?: string;
 }
 
 export interface Change<T> {
   readonly object: T;
-  /** Of an update: the state before. */
+  /** The previous state, for an update. */
   readonly old?: T | undefined;
   readonly isGone: boolean;
 }
@@ -50,20 +54,24 @@ export interface Writer {
 }
 
 export interface RunOptions<T> {
-  /** Whether a change of one of ours leads to a pass; default all. */
+  /** Whether a change to a controlled object enqueues it. Defaults to always. */
   readonly concerns?: (object: T) => boolean;
-  /** For what an object that is gone has left behind. */
+  /** Cleans up after an object that no longer exists. */
   readonly bury?: (key: string) => Promise<void>;
-  /** In place of a pass, for a quarantined object that is being deleted: removes what the deletion waits for. */
+  /**
+   * Runs instead of a pass for a quarantined object that is being deleted, and removes whatever blocks the deletion.
+   */
   readonly abandon?: (key: string) => Promise<void>;
-  /** Once all caches are filled, before the first pass. */
+  /** Called once all caches have synced, before the first pass. */
   readonly whenSynced?: () => void;
-  /** Milliseconds between two passes of one object, where a pass costs much and the next change is close behind; default 0. */
+  /**
+   * The minimum milliseconds between two passes over one object, for expensive passes and frequent changes. Default 0.
+   */
   readonly restMs?: (object: T) => number;
 }
 
 export interface Runnable {
-  /** Until the context's signal aborts. */
+  /** Runs until the context's signal aborts. */
   run(): Promise<void>;
 }
 
@@ -77,11 +85,11 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
   readonly #synced: Promise<boolean>[];
   readonly #statuses: PendingWrites<T>;
   readonly #kept = new KeptStatuses();
-  /** Whose writes the caches have to show before the next pass. */
+  /** The writers whose writes must be visible in the caches before the next pass. */
   readonly #writers: Writer[];
-  /** When the last pass of an object that has to rest ended. */
+  /** The end time of the last pass, for objects with a nonzero `restMs`. */
   readonly #endedMs = new Map<string, number>();
-  /** Objects whose last pass failed, and when their status may be reworded next. */
+  /** Objects whose last pass failed, each with the earliest time at which its status messages may be rewritten. */
   readonly #failing = new Map<string, number>();
 
   constructor(context: ControllerContext, kind: ControlledKind) {
@@ -102,8 +110,8 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
   }
 
   /**
-   * Objects that name ours as their controller. A change of one wakes its owner; one without a controller wakes those of its namespace
-   * that `selects` it. Without `selects` nothing is adopted.
+   * Watches objects that this loop's objects control. A change to one enqueues its owner. A change to an orphan
+   * enqueues the owners in its namespace for which `selects` is true. Without `selects`, nothing is adopted.
    */
   owns<D extends TypedObject>(resource: GroupVersionResource, selects?: (owner: T, object: D) => boolean): Owned<D> {
     const owned = new Owned<D>(this.context, this.kind, resource);
@@ -121,7 +129,10 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
     return owned;
   }
 
-  /** Objects of others that ours depend on; `concerns` says which of ours a change wakes, default none. */
+  /**
+   * Watches a resource that this loop depends on. `concerns` returns the objects to enqueue for a change; by default
+   * none.
+   */
   watches<D extends TypedObject>(
     resource: GroupVersionResource,
     concerns: (change: Change<D>) => Woken = () => [],
@@ -136,12 +147,16 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
     return informer;
   }
 
-  /** For writes that do not go through the loop or what it owns. */
+  /**
+   * Makes passes also wait for the writes of `writer`. Use it for writes that bypass the loop and its `Owned` objects.
+   */
   awaits(writer: Writer): void {
     this.#writers.push(writer);
   }
 
-  /** `workers`: objects worked on at once. One object is with one worker at a time. */
+  /**
+   * `workers` is the number of objects reconciled concurrently. An object is never reconciled by two workers at once.
+   */
   runs(
     workers: number,
     reconcile: Reconcile<T>,
@@ -152,7 +167,8 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
     const run = async () => {
       const { signal, logger } = this.context;
       if (!(await Promise.all(this.#synced)).every((synced) => synced)) return;
-      // Only now: what concerns us may depend on the other caches. What is there already comes as added.
+      // Register only after all caches have synced, because `concerns` may read them. Existing objects arrive as add
+      // events.
       const wake = (object: T) => concerns(object) && this.#queue.add(keyOf(object));
       this.objects.addHandler({ add: wake, update: wake, delete: wake });
       whenSynced?.();
@@ -161,7 +177,7 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
     return { run };
   }
 
-  /** Only if it differs, or if there are `annotations` to go with it. An object that is gone needs none. */
+  /** Writes the status if it differs or `annotations` are given. Succeeds if the object no longer exists. */
   async writeStatus(object: T, status: T['status'], annotations?: Readonly<Record<string, string>>): Promise<void> {
     const key = keyOf(object);
     if (!annotations && this.#kept.isKept(key, status, object.status)) return;
@@ -176,7 +192,10 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
     this.#kept.written(key, status, written.status);
   }
 
-  /** Merges `patch` into the object, which is not looked at again before the cache shows it. An object that is gone needs none. */
+  /**
+   * Applies a merge patch. The object is not reconciled again until the cache shows the result. Returns undefined if
+   * the object no longer exists.
+   */
   async patch(object: T, patch: object, subresource?: string): Promise<T | undefined> {
     const { namespace, name = '' } = object.metadata!;
     const key = { namespace, name };
@@ -185,7 +204,7 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
     return patched;
   }
 
-  /** After `delayMs`, if that is given; an earlier time that is set already stands. */
+  /** Enqueues the objects after `delayMs`. An earlier scheduled time is kept. */
   wake(woken: Woken, delayMs = 0): void {
     for (const one of woken) if (one) this.#queue.addAfter(typeof one === 'string' ? one : keyOf(one), delayMs);
   }

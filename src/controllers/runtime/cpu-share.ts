@@ -1,6 +1,6 @@
 /**
  * Keeps a loop's passes from starving the informers. A pass that reads a whole namespace uses up the informers' time
- * slice, so they would deliver one change per pass, and each change would ask for the next pass.
+ * slice, so they would deliver one change per pass, and each change would trigger another pass.
  */
 
 import { backlogsDone } from '../../lib/async/time-slices.ts';

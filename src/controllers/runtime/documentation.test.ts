@@ -1,4 +1,4 @@
-/** The controller of docs/internals/controllers.md, as it stands there. */
+/** Runs the example controller in docs/internals/controllers.md exactly as written. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { stripTypeScriptTypes } from 'node:module';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,4 @@
-/** Controllers that must not let an object go while the cache of what uses it is late. */
+/** Tests that controllers do not finalize an object while the cache of its users is stale. */
 import { expect, it, onTestFinished } from 'vitest';
 import { definitionOf, specOf } from '../../api/custom-resources/testing.ts';
 import { type GroupVersionResource, type KubernetesObject, resources } from '../../api/types.ts';
@@ -28,7 +28,7 @@ async function setUp() {
     client,
     direct: direct.context,
     context: { ...direct.context, informers },
-    /** Holds back the events of a filled cache while `act` runs, and until the controllers have had their turns. */
+    /** Delays the watch events of a synced cache while `act` runs, and until the controllers have had time to react. */
     async whileLate(resource: GroupVersionResource, act: () => Promise<unknown>): Promise<void> {
       await informers.of(resource).synced;
       const late = Promise.withResolvers<void>();

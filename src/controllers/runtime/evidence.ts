@@ -1,10 +1,11 @@
 /**
- * The rule for destruction. A controller deletes, evicts or removes a finalizer because of another object only when
+ * The rule for destructive actions. A controller deletes, evicts or removes a finalizer because of another object only
+ * when
  *
  * 1. the caches that it reads have reached the revision of the object that triggered the decision, and
  * 2. the reason is confirmed for the full identity: resource, namespace, name and UID.
  *
- * Caches of different resources advance independently, so "not in the cache" proves nothing by itself. These checks run
+ * Caches of different resources advance independently, so absence from a cache alone proves nothing. These checks run
  * only when something is about to be destroyed, never for healthy objects.
  */
 import { ApiError, qualifiedResource } from '../../api/status.ts';
@@ -28,9 +29,9 @@ export function reach(cache: Cache, trigger: TypedObject): Promise<CacheState> {
 }
 
 /**
- * Like {@link reach} for several caches. A remote API server cannot confirm a revision, so a synced cache has to do.
+ * Like {@link reach} for several caches. A remote API server cannot confirm a revision, so a synced cache is accepted.
  *
- * @throws Error if one of the caches cannot be filled.
+ * @throws Error if one of the caches cannot sync.
  */
 export async function awaitCaches(caches: readonly Cache[], trigger: TypedObject): Promise<void> {
   const states = await Promise.all(caches.map((cache) => reach(cache, trigger)));
@@ -58,7 +59,10 @@ export async function readExactly<T extends TypedObject>(
   }
 }
 
-/** Whether the API server has a cached object that `stillHolds` for. A newer version reaches the cache by itself. */
+/**
+ * Re-reads a cached object from the API server, and returns whether it exists and satisfies `stillHolds`. If it has
+ * changed, the watch delivers the new version later.
+ */
 export async function confirm<T extends TypedObject>(
   client: ApiClient,
   resource: GroupVersionResource,

@@ -1,6 +1,6 @@
 import { isReason } from '../../api/status.ts';
 
-/** Undefined when what the request is about is no longer there: for a controller that is no failure. */
+/** Resolves with undefined if the request fails with NotFound, which is not an error for a controller. */
 export async function gone<R>(request: Promise<R>): Promise<R | undefined> {
   try {
     return await request;

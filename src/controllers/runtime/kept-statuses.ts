@@ -1,6 +1,6 @@
 /**
- * What a server has made of statuses that it did not keep as they were written: an older one drops fields that it does not know. Without this
- * they would differ, and be written again, at every pass.
+ * Remembers statuses that the server stored differently than they were written, as when an older server drops unknown
+ * fields. Otherwise such a status would differ, and be rewritten, on every pass.
  */
 import { isDeepStrictEqual } from 'node:util';
 
@@ -12,13 +12,13 @@ interface Answer {
 export class KeptStatuses {
   readonly #answers = new Map<string, Answer>();
 
-  /** `kept`: what the server has answered to `asked`. */
+  /** Records that the server stored `kept` when `asked` was written. */
   written(key: string, asked: unknown, kept: unknown): void {
     if (isDeepStrictEqual(asked, kept)) this.#answers.delete(key);
     else this.#answers.set(key, { asked, kept });
   }
 
-  /** Whether the server would answer what is `present` already. */
+  /** Whether writing `asked` would leave the stored status `present` unchanged. */
   isKept(key: string, asked: unknown, present: unknown): boolean {
     const answer = this.#answers.get(key);
     return (

@@ -1,4 +1,7 @@
-/** The objects that a controller's objects own: who belongs to whom, changes of hands, and writes that the cache has yet to show. */
+/**
+ * Manages the objects that a controller's objects own: lookup by owner, adoption and release, and writes that the cache
+ * does not show yet.
+ */
 import type { OwnerReference } from '../../api/generated/types/meta-v1.ts';
 import { apiVersionOf, type GroupVersionResource, type TypedObject } from '../../api/types.ts';
 import type { Informer } from '../../client/informer.ts';
@@ -31,12 +34,12 @@ export class Owned<T extends TypedObject> {
     this.#pending = new PendingWrites(this.informer);
   }
 
-  /** In no particular order. */
+  /** Returns the objects that `owner` controls, in no particular order. */
   of(owner: TypedObject): T[] {
     return this.informer.byIndex('controller', owner.metadata?.uid ?? '');
   }
 
-  /** Those of the owner, and those of its namespace that nobody controls: what may be claimed. */
+  /** Returns the objects that `owner` controls, and the objects in its namespace that have no controller. */
   candidates(owner: TypedObject): T[] {
     return [...this.of(owner), ...this.informer.byIndex('uncontrolled', owner.metadata?.namespace ?? '')];
   }
@@ -51,7 +54,10 @@ export class Owned<T extends TypedObject> {
     ]);
   }
 
-  /** With the owner as its controller. The owner is not looked at again before the cache shows the new object. */
+  /**
+   * Creates the object with `owner` as its controller. The owner is not reconciled again until the cache shows the
+   * object.
+   */
   async create(owner: TypedObject, object: T): Promise<T> {
     const metadata = { ...object.metadata, ownerReferences: [this.#reference(owner)] };
     const created = await this.#context.client.create<T>(this.#resource, { ...object, metadata });
@@ -59,7 +65,10 @@ export class Owned<T extends TypedObject> {
     return created;
   }
 
-  /** As {@link create}, so many of an object with a `generateName`. Each settles by itself. */
+  /**
+   * Like {@link create}, for `count` copies of an object with a `generateName`. Each copy succeeds or fails
+   * independently.
+   */
   async createCopies(owner: TypedObject, object: T, count: number): Promise<PromiseSettledResult<T>[]> {
     const metadata = { ...object.metadata, ownerReferences: [this.#reference(owner)] };
     const results = await this.#context.client.createCopies<T>(this.#resource, { ...object, metadata }, count);
@@ -67,14 +76,20 @@ export class Owned<T extends TypedObject> {
     return results;
   }
 
-  /** The owner is not looked at again before the cache shows the new state. Fails with `Conflict` if the object has changed. */
+  /**
+   * Updates the object. The owner is not reconciled again until the cache shows the new state. Fails with `Conflict` if
+   * the object has changed.
+   */
   async update(owner: TypedObject, object: T): Promise<T> {
     const updated = await this.#context.client.update<T>(this.#resource, object);
     this.#pending.created(keyOf(owner), updated);
     return updated;
   }
 
-  /** A strategic merge patch of this very object; if it is gone, that is fine. With an owner, as {@link update}. */
+  /**
+   * Applies a strategic merge patch, conditional on the UID, and ignores NotFound. If `owner` is given, it is not
+   * reconciled again until the cache shows the result.
+   */
   async patch(owner: TypedObject | undefined, object: T, patch: { readonly metadata: object }): Promise<void> {
     const { namespace, name, uid } = object.metadata!;
     const body = { ...patch, metadata: { ...patch.metadata, uid } };
@@ -85,11 +100,12 @@ export class Owned<T extends TypedObject> {
   }
 
   /**
-   * This very object, not a later one of its name, and what it owns. The owner is not looked at again before the cache shows it.
+   * Deletes the object, conditional on the UID, and its dependents in the background. The owner is not reconciled again
+   * until the cache shows the deletion.
    */
   async delete(owner: TypedObject, object: T): Promise<void> {
     const { namespace, name, uid } = object.metadata!;
-    // Some kinds leave their dependents behind unless told otherwise.
+    // Set the policy explicitly, because some kinds orphan their dependents by default.
     const options = { preconditions: { uid }, propagationPolicy: 'Background' } as const;
     await this.#context.client.delete(this.#resource, { namespace, name: name! }, options);
     this.#pending.deleted(keyOf(owner), keyOf(object), uid!);
@@ -111,7 +127,7 @@ export class Owned<T extends TypedObject> {
     return controllerOf(object)?.uid;
   }
 
-  /** Whom a change of the object concerns. */
+  /** Returns the owners to enqueue when the object changes. */
   ownersOf<O extends TypedObject>(
     object: T,
     owners: Informer<O>,

@@ -1,9 +1,9 @@
 /**
- * What a controller has written and its cache does not show yet. A key whose writes are not all visible must not be planned again:
- * a plan over a stale cache would create or delete twice.
+ * Tracks a controller's writes that its cache does not show yet. A key must not be planned again until all its writes
+ * are visible, because a plan based on a stale cache would create or delete twice.
  *
- * A creation is visible once the cache has passed the revision of the created object; a deletion once the object is gone from the
- * cache or marked there.
+ * A creation is visible once the cache has reached the revision of the created object. A deletion is visible once the
+ * object is gone from the cache or has a deletion timestamp there.
  */
 import type { TypedObject } from '../../api/types.ts';
 import type { Informer } from '../../client/informer.ts';
@@ -26,7 +26,7 @@ export class PendingWrites<T extends TypedObject> {
     pending.revision = Math.max(pending.revision, Number(object.metadata?.resourceVersion ?? 0));
   }
 
-  /** `objectKey` is where the informer has it. */
+  /** `objectKey` is the deleted object's key in the informer. */
   deleted(key: string, objectKey: string, uid: string): void {
     this.#of(key).deletions.set(objectKey, uid);
   }

@@ -1,4 +1,4 @@
-/** Every active namespace has a ServiceAccount `default` and a ConfigMap `kube-root-ca.crt`, from its first moment. */
+/** Ensures that every active namespace has the ServiceAccount `default` and the ConfigMap `kube-root-ca.crt`. */
 import type { ConfigMap, Namespace, ServiceAccount } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
@@ -40,7 +40,7 @@ export function serviceAccountController(context: ControllerContext, ca: Current
   );
 }
 
-/** Somebody else made it first, or the namespace is going: both are fine. */
+/** Ignores errors which mean that the object already exists or the namespace is being deleted. */
 function rethrow(error: unknown): void {
   if (!isReason(error, 'AlreadyExists') && !isReason(error, 'NotFound') && !isNamespaceTerminating(error)) throw error;
 }

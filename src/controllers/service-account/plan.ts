@@ -1,4 +1,4 @@
-/** What a namespace lacks. Pure. */
+/** Computes which default objects a namespace needs created or updated. Pure. */
 import type { ConfigMap, Namespace, ServiceAccount } from '../../api/generated/types/core-v1.ts';
 import { isDeleting } from '../shared/owners.ts';
 

@@ -1,4 +1,7 @@
-/** Says which ServiceCIDRs are ready, and lets go of one that is being deleted once no address depends on it. */
+/**
+ * Maintains the Ready condition of ServiceCIDRs, and removes the finalizer of a deleted one once no address depends on
+ * it.
+ */
 
 import type { IPAddress, ServiceCIDR } from '../../api/generated/types/networking-v1.ts';
 import type { ControllerContext } from '../runtime/context.ts';
@@ -14,7 +17,7 @@ const workers = 2;
 
 export function serviceCidrController(context: ControllerContext): Runnable {
   const loop = new ControlLoop<ServiceCIDR>(context, { resource: serviceCidrs, kind: 'ServiceCIDR' });
-  // Ranges are few, and each may cover what another one gives up.
+  // Requeue all ranges: they are few, and any of them may cover the addresses of one that is being deleted.
   loop.watches<ServiceCIDR>(serviceCidrs, () => loop.objects.list());
   const addresses = loop.watches<IPAddress>(ipAddresses, ({ isGone }) =>
     isGone ? loop.objects.list().filter(isDeleting) : [],

@@ -4,7 +4,7 @@ import { isInRange, usableRange } from '../../api/meta/address-range.ts';
 import { timestampOf } from '../../api/meta/timestamp.ts';
 
 export const finalizer = 'networking.k8s.io/service-cidr-finalizer';
-/** Masters that have not heard of the deletion yet may still give out addresses of it. */
+/** Masters that have not seen the deletion yet may still allocate addresses from the range. */
 const graceMs = 10_000;
 const readyMessage = 'Kubernetes Service CIDR is ready';
 const blockedMessage =
@@ -39,7 +39,7 @@ export function planServiceCidr(
   );
 }
 
-/** Some address lies in it and in no other range that stays. */
+/** Whether some address is in this range and in no other range that is staying. */
 function isNeeded(range: ServiceCIDR, all: readonly ServiceCIDR[], addresses: Iterable<IPAddress>): boolean {
   const rangesOf = ({ spec }: ServiceCIDR) => (spec?.cidrs ?? []).map(usableRange).filter((one) => one !== undefined);
   const own = rangesOf(range);

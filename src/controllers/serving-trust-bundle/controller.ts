@@ -13,7 +13,7 @@ export const clusterTrustBundles = {
   resource: 'clustertrustbundles',
 } as const;
 
-/** The first retry. A half-upgraded cluster refuses the kind until its last master is upgraded. */
+/** The first retry delay. A partly upgraded cluster rejects the kind until its last master is upgraded. */
 const baseDelayMs = 1_000;
 
 export function servingTrustBundleController(context: ControllerContext, ca: CurrentCa): Runnable {

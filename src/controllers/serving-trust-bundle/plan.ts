@@ -6,7 +6,7 @@ export const servingSigner = 'kubernetes.io/kube-apiserver-serving';
 /** Hexadecimal digits of the content's SHA-256 in the name, as in Kubernetes. */
 const hashLength = 24;
 
-/** In the order in which it has to be done, so that pods always find a bundle. */
+/** The fields are listed in the order in which they must be applied, so that pods always find a bundle. */
 export interface BundlePlan {
   readonly create: ClusterTrustBundle | undefined;
   readonly update: ClusterTrustBundle | undefined;

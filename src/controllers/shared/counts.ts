@@ -1,4 +1,4 @@
-/** A status without the counts that are zero: Kubernetes does not write these, and what the API keeps is compared with what is planned. */
+/** Omits counts that are zero, as Kubernetes does, so that a planned status compares equal to the stored one. */
 export function withoutZeros<T extends object>(counts: T): T {
   return Object.fromEntries(Object.entries(counts).filter(([, count]) => count !== 0)) as T;
 }

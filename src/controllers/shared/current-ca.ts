@@ -1,14 +1,16 @@
-/** The authorities that clients of the API trust, where they are written into objects: one may replace another while all runs. */
+/**
+ * Polls the CA bundle that API clients trust, for controllers that copy it into objects. It can be rotated at runtime.
+ */
 import type { ControllerContext } from '../runtime/context.ts';
 
 const lookMs = 2_000;
 
 export interface CurrentCa {
-  /** PEM, as of now. */
+  /** The current CA bundle, as PEM. */
   readonly caPem: string;
 }
 
-/** Calls back after every change, until the controller ends. */
+/** Calls `onChange` after every change of the CA bundle, until the controller stops. */
 export function followCa(ca: CurrentCa, { clock, signal }: ControllerContext, onChange: () => void): void {
   let known = ca.caPem;
   const look = () => {

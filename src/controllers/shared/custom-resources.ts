@@ -1,4 +1,6 @@
-/** The custom resources that are served, as their definitions come and go: for loops that look after objects of every kind. */
+/**
+ * Tracks the served custom resources as definitions are created and deleted, for controllers that handle every kind.
+ */
 import type { CustomResourceDefinition } from '../../api/generated/types/apiextensions-v1.ts';
 import type { TypedObject } from '../../api/types.ts';
 import type { ControllerContext } from '../runtime/context.ts';
@@ -12,11 +14,15 @@ export const customResourceDefinitions = {
 
 export interface CustomResourceHandler {
   add(resource: DeletableResource): void;
-  /** `deleted`: the definition is gone, and all of its objects before it; else they are only not served. */
+  /**
+   * `deleted` is true if the definition and all its objects are gone, and false if they are merely no longer served.
+   */
   remove(resource: DeletableResource, deleted: boolean): void;
 }
 
-/** In one version: the stored one if it is served. Undefined while nothing of it is served. */
+/**
+ * Returns the definition's resource, preferring the storage version if it is served. Undefined if no version is served.
+ */
 export function resourceOfDefinition({ spec, status }: CustomResourceDefinition): DeletableResource | undefined {
   const isTrue = status?.conditions?.some(({ type, status: state }) => type === 'Established' && state === 'True');
   const served = spec.versions.filter((one) => one.served);
@@ -32,7 +38,7 @@ export function resourceOfDefinition({ spec, status }: CustomResourceDefinition)
 }
 
 export class CustomResources {
-  /** By name of the definition. */
+  /** Keyed by the definition's name. */
   readonly #resources = new Map<string, DeletableResource>();
   readonly #handlers: CustomResourceHandler[] = [];
   readonly synced: Promise<boolean>;
@@ -51,7 +57,7 @@ export class CustomResources {
     return [...this.#resources.values()];
   }
 
-  /** What is there already is told at once. */
+  /** Immediately calls `handler.add` for each known resource. */
   addHandler(handler: CustomResourceHandler): void {
     this.#handlers.push(handler);
     for (const resource of this.#resources.values()) handler.add(resource);

@@ -1,6 +1,9 @@
 import type { GroupVersionResource } from '../../api/types.ts';
 
-/** A resource with list, watch and delete: what garbage and namespaces are made of. A kind's `ResourceDefinition` is one. */
+/**
+ * A resource that supports list, watch and delete, as garbage collection and namespace deletion require. A
+ * `ResourceDefinition` satisfies it.
+ */
 export interface DeletableResource extends GroupVersionResource {
   readonly kind: string;
   readonly namespaced: boolean;

@@ -1,4 +1,7 @@
-/** Says on a pod that is about to be deleted that this is nobody's failure: policies of Jobs and autoscalers heed it. */
+/**
+ * Sets the DisruptionTarget condition on a pod that is about to be deleted through no fault of its own. Job failure
+ * policies and autoscalers read it.
+ */
 import type { Pod, PodStatus } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
 import type { ApiClient } from '../../client/types.ts';
@@ -10,7 +13,9 @@ export interface Disruption {
   readonly message: string;
 }
 
-/** `more`: of the status, written with it. Fails with `NotFound` or `Conflict` where this very pod is gone. */
+/**
+ * `more` holds further status fields to write. Fails with `NotFound` or `Conflict` if the pod with this UID is gone.
+ */
 export async function noteDisruption(
   client: ApiClient,
   clock: Clock,

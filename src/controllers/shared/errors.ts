@@ -1,6 +1,6 @@
 import { ApiError } from '../../api/status.ts';
 
-/** In a namespace that is going away nothing can be created, and nothing is to be: no failure for a controller. */
+/** Whether a creation was rejected because the namespace is terminating, which is not an error for a controller. */
 export function isNamespaceTerminating(error: unknown): boolean {
   return (
     error instanceof ApiError && (error.details?.causes ?? []).some(({ reason }) => reason === 'NamespaceTerminating')

@@ -1,6 +1,7 @@
 /**
- * What the loops of a leader keep of objects that may be large and many. Of ConfigMaps and Secrets they need who they are and whom they
- * belong to, but the content of few only (the root CA, tokens), and who wrote which field of none: a cluster with a gigabyte of them must not cost its leader a second one.
+ * Reduces the ConfigMaps and Secrets in the leader's caches, which may be large and numerous. Controllers need their
+ * identity and owners, the data of only a few (the root CA, tokens), and never `managedFields`. A cluster with a
+ * gigabyte of them must not cost its leader a second gigabyte.
  */
 import type { ConfigMap, Secret } from '../../api/generated/types/core-v1.ts';
 import type { TypedObject } from '../../api/types.ts';
@@ -12,14 +13,14 @@ import { accountAnnotation } from '../token-secrets/plan.ts';
 const configMaps = '/v1/configmaps';
 const secrets = '/v1/secrets';
 
-/** For `InformerSet`: of whom the content is needed by nobody. */
+/** For `InformerSet`: whether no controller needs the object's data. */
 export const headSuffices: Readonly<Record<string, HeadSuffices>> = {
   [configMaps]: ({ metadata }) => metadata?.name !== rootCaName && metadata?.name !== clusterInfo.name,
-  // Without that annotation none has a ServiceAccount's token.
+  // A Secret without the account annotation cannot hold a ServiceAccount token.
   [secrets]: (secret) => secret.metadata?.annotations?.[accountAnnotation] === undefined && !isTokenName(secret),
 };
 
-/** For `InformerSet`. */
+/** For `InformerSet`: reduces an object to the parts that are cached. */
 export const keptParts: Readonly<Record<string, (object: TypedObject) => TypedObject>> = {
   [configMaps]: (object) => (headSuffices[configMaps]!(object) ? withoutData(object) : object),
   [secrets]: (object) => (headSuffices[secrets]!(object) ? withoutData(object) : object),

@@ -1,15 +1,17 @@
-/** Finds the objects that a selector may match without a pass over their namespace. */
+/** Finds the objects that a selector may match without scanning their namespace. */
 import type { TypedObject } from '../../api/types.ts';
 import type { Informer } from '../../client/informer.ts';
 
 type Labels = Readonly<Record<string, string>> | undefined;
 
-/** For an indexer, and for looking objects up in it. */
+/** Returns the index keys for the labels, used both to index objects and to look them up. */
 export function labelKeys({ metadata }: TypedObject, labels: Labels = metadata?.labels): string[] {
   return Object.entries(labels ?? {}).map(([key, value]) => `${metadata?.namespace} ${key}=${value}`);
 }
 
-/** The result returns a superset of the objects in `owner`'s namespace that have all the `required` labels. */
+/**
+ * Returns a function that finds a superset of the objects in `owner`'s namespace that have all the `required` labels.
+ */
 export function indexByLabels<T extends TypedObject>(
   informer: Informer<T>,
 ): (owner: TypedObject, required: Labels) => T[] {

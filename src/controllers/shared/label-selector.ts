@@ -1,11 +1,12 @@
 import type { LabelSelector } from '../../api/generated/types/meta-v1.ts';
 import { fromLabelSelector, type LabelRequirements, matchesLabels } from '../../api/meta/label-selector.ts';
 
-/** Of selectors in cached objects, which nobody changes: each is asked about thousands of pods. */
+/** Caches parsed selectors, each of which is matched against thousands of pods. Cached objects are never mutated. */
 const known = new WeakMap<LabelSelector, LabelRequirements>();
 
 /**
- * As `selectorMatches`, but an empty selector selects nothing: a workload that would claim every pod of its namespace is an error.
+ * Like `selectorMatches`, but an empty selector selects nothing, so that a workload never claims every pod in its
+ * namespace.
  */
 export function selects(
   selector: LabelSelector | undefined,

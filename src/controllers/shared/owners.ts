@@ -1,4 +1,4 @@
-/** Owner references: who controls what. */
+/** Helpers for owner references. */
 import type { OwnerReference } from '../../api/generated/types/meta-v1.ts';
 import type { TypedObject } from '../../api/types.ts';
 
@@ -33,15 +33,15 @@ export const ownerIndexers = {
 export interface Claim<T> {
   /** Owned already and still selected. */
   readonly owned: T[];
-  /** Selected and nobody's: to be adopted. */
+  /** Selected and without a controller: to be adopted. */
   readonly adopt: T[];
-  /** Owned but no longer selected: to be let go. */
+  /** Owned but no longer selected: to be released. */
   readonly release: T[];
 }
 
 /**
- * Splits candidates by whose they are and whose they should be. An owner that is being deleted, or an object that is, changes hands
- * no more.
+ * Classifies candidates as owned, to adopt or to release. Nothing is adopted or released while the owner or the object
+ * is being deleted.
  */
 export function claim<T extends TypedObject>(
   owner: TypedObject,

@@ -1,4 +1,4 @@
-/** What controllers ask of a pod. */
+/** Helpers that inspect a pod's state. */
 import type { Pod, PodCondition } from '../../api/generated/types/core-v1.ts';
 
 export function podCondition(pod: Pod, type: string): PodCondition | undefined {
@@ -18,7 +18,7 @@ export function isReady(pod: Pod): boolean {
   return podCondition(pod, 'Ready')?.status === 'True';
 }
 
-/** Milliseconds since 1970, or undefined when the pod is not ready. */
+/** Returns when the pod became ready, in milliseconds since 1970, or undefined if it is not ready. */
 export function readySinceMs(pod: Pod): number | undefined {
   const condition = podCondition(pod, 'Ready');
   if (condition?.status !== 'True') return undefined;

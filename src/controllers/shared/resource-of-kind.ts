@@ -1,9 +1,9 @@
 import type { DeletableResource } from './deletable-resource.ts';
 
 /**
- * What a reference to an object means; of its apiVersion only the group counts.
+ * Returns the resource for an object reference. Only the group of `apiVersion` is used.
  *
- * @throws Error in the words that clients know, when nothing of the kind is served
+ * @throws Error with the Kubernetes wording if the kind is not served
  */
 export function resourceOfKind(
   served: readonly DeletableResource[],

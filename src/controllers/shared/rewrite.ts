@@ -5,8 +5,9 @@ import type { ApiClient, ObjectKey } from '../../client/types.ts';
 const attempts = 5;
 
 /**
- * Changes an object that others write, too: what they wrote meanwhile stays. `change` gets it as it is now, and returns undefined when nothing is to be
- * done. Resolves with the object as it is then; undefined when there is none.
+ * Performs a read-modify-write that retries on conflicts, so concurrent writes are preserved. `change` receives the
+ * current object and returns undefined if no change is needed. Resolves with the resulting object, or undefined if it
+ * does not exist.
  */
 export async function rewrite<T extends TypedObject>(
   client: Pick<ApiClient, 'get' | 'update'>,
@@ -27,7 +28,7 @@ export async function rewrite<T extends TypedObject>(
   }
 }
 
-/** Like {@link rewrite}, but a later object of the same name is left alone, and counts as none. */
+/** Like {@link rewrite}, but treats an object with the same name and a different UID as missing. */
 export async function rewriteExactly<T extends TypedObject>(
   client: Pick<ApiClient, 'get' | 'update'>,
   resource: GroupVersionResource,

@@ -1,4 +1,4 @@
-/** Volume claims of a StatefulSet's pods: which are missing, and with whom each goes. Pure. */
+/** Decides which PersistentVolumeClaims of a StatefulSet's pods to create, and which owners they get. Pure. */
 import { isDeepStrictEqual } from 'node:util';
 import type { StatefulSet } from '../../api/generated/types/apps-v1.ts';
 import type { PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
@@ -6,17 +6,20 @@ import type { OwnerReference } from '../../api/generated/types/meta-v1.ts';
 import { controllerReference, isDeleting } from '../shared/owners.ts';
 import { claimsFor, mayClaim } from './identity.ts';
 
-/** By name, of the set's namespace. */
+/** Looks up a claim by name in the StatefulSet's namespace. */
 export type FindClaim = (name: string) => PersistentVolumeClaim | undefined;
 
 export interface ClaimPlan {
   readonly create: readonly PersistentVolumeClaim[];
   readonly update: readonly PersistentVolumeClaim[];
-  /** One of them is about to go with the pod before: the next pod has to wait for a new one. */
+  /** Whether a claim is terminating or still owned by the previous pod. The next pod must then wait for a new claim. */
   readonly isStale: boolean;
 }
 
-/** `pod`: the one that has the ordinal; undefined: it is yet to be made. `isSurplus`: the pod goes because the set shrinks. */
+/**
+ * `pod` is the pod with this ordinal, or undefined if it does not exist yet. `isSurplus` means that a scale-down
+ * removes it.
+ */
 export function planClaims(
   set: StatefulSet,
   ordinal: number,
@@ -38,7 +41,10 @@ export function planClaims(
   return { create, update, isStale };
 }
 
-/** `owned`: claims that name the set as an owner. Those of ordinals without a pod are released too under `Retain`. */
+/**
+ * Under `whenDeleted: Retain`, removes the set's owner reference from the `owned` claims, including those of ordinals
+ * without a pod.
+ */
 export function releasedClaims(set: StatefulSet, owned: readonly PersistentVolumeClaim[]): PersistentVolumeClaim[] {
   if (set.spec?.persistentVolumeClaimRetentionPolicy?.whenDeleted === 'Delete') return [];
   return owned
@@ -54,7 +60,10 @@ function belongsToPod({ metadata }: PersistentVolumeClaim, ordinal: number, set:
   return (metadata?.ownerReferences ?? []).some((owner) => owner.kind === 'Pod' && owner.name === name);
 }
 
-/** Whose end is the claim's end, by the retention policy. A claim that somebody else controls is left to them. */
+/**
+ * Returns the owners whose deletion should delete the claim, per the retention policy. A claim with a foreign
+ * controller keeps only its foreign owners.
+ */
 function ownersOf(
   set: StatefulSet,
   ordinal: number,

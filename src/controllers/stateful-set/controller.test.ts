@@ -1,4 +1,4 @@
-/** The controller on the fake API: claims and their owners, and the same end after any storm. */
+/** Tests the controller on the fake API: claims and their owners, and convergence under random faults. */
 import { expect, it } from 'vitest';
 import type { StatefulSet, StatefulSetSpec } from '../../api/generated/types/apps-v1.ts';
 import type { PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';

@@ -1,4 +1,4 @@
-/** Keeps the pods of each StatefulSet: numbered, with a name, a host and volumes that outlive them. */
+/** Maintains the numbered pods of each StatefulSet, whose names, host names and volumes outlive any single pod. */
 
 import { isDeepStrictEqual } from 'node:util';
 import type { StatefulSet } from '../../api/generated/types/apps-v1.ts';
@@ -33,7 +33,7 @@ export function statefulSetController(context: ControllerContext): Runnable {
   const pods = loop.owns<Pod>(resources.pods, isMember);
   const claims = loop.watches<PersistentVolumeClaim>(
     resources.persistentVolumeClaims,
-    // A pass over a stale claim may have left it with an owner that takes it along.
+    // Recheck on owner changes: a pass that saw a stale claim may have left an owner whose deletion would delete it.
     ({ object: { metadata }, old, isGone }) =>
       isGone || (old && !isDeepStrictEqual(old.metadata?.ownerReferences, metadata?.ownerReferences))
         ? loop.objects.byNamespace(metadata!.namespace!).filter((set) => mayClaim(set, metadata!.name!))
@@ -64,12 +64,13 @@ export function statefulSetController(context: ControllerContext): Runnable {
 
     const podAt = new Map(own.map((pod) => [ordinalOf(set, pod)!, pod]));
     const newPod = ({ ordinal, revision }: (typeof plan.create)[number]) => podFor(set, ordinal, revision);
-    // No claims for pods that are not created yet. One pod stays, so that its refusal is reported.
+    // Limit the pods to what may be created now, so that no claims are created for the rest. Keep at least one, so that
+    // its rejection is reported.
     const wanted = plan.create.slice(0, plan.create[0] ? Math.max(1, control.room(set, newPod(plan.create[0]))) : 0);
     const ordinals = [...podAt.keys(), ...wanted.map(({ ordinal }) => ordinal)];
     const needed = new Map(ordinals.map((ordinal) => [ordinal, claimsOf(set, ordinal, podAt.get(ordinal))]));
     await loop.writeStatus(set, plan.status);
-    // The newer version of the set wakes it.
+    // If the cached set is stale, stop. The watch event for the newer version requeues it.
     if (endangersClaims(set, plan.delete, [...needed.values()]) && !(await isCurrent(set))) return undefined;
     await inBursts([...needed.values()], (one) => settleClaims(set, one));
     await inBursts(releasedWithoutPod(set, ordinals), (one) =>
@@ -116,7 +117,7 @@ export function statefulSetController(context: ControllerContext): Runnable {
       await client.create(resources.persistentVolumeClaims, wanted);
       loop.recorder.record(set, 'Normal', 'SuccessfulCreate', `Created claim: ${wanted.metadata?.name}`);
     } catch (error) {
-      // Ours of an earlier pass, which the cache does not show yet.
+      // An earlier pass created the claim, and the cache does not show it yet.
       if (isReason(error, 'AlreadyExists')) return;
       const message = `Error creating claim ${wanted.metadata?.name}: ${String((error as Error).message)}`;
       loop.recorder.record(set, 'Warning', 'FailedCreate', message);
@@ -124,7 +125,7 @@ export function statefulSetController(context: ControllerContext): Runnable {
     }
   }
 
-  /** Services that stand for one pod select it by this label. */
+  /** Restores the pod-name label, which per-pod Services select on. */
   async function keepName({ metadata }: Pod): Promise<void> {
     const { namespace, name = '', labels } = metadata!;
     if (labels?.[podNameLabel] === name) return;
@@ -133,7 +134,7 @@ export function statefulSetController(context: ControllerContext): Runnable {
   }
 }
 
-/** Whether the pass gives an existing claim an owner, or deletes a pod that takes its claims along. */
+/** Whether the pass gives an existing claim an owner, or deletes a pod whose claims are deleted with it. */
 function endangersClaims(set: StatefulSet, deleted: readonly Pod[], plans: readonly ClaimPlan[]): boolean {
   if (plans.some(({ update }) => update.some(({ metadata }) => metadata?.ownerReferences?.length))) return true;
   const { whenScaled } = set.spec?.persistentVolumeClaimRetentionPolicy ?? {};

@@ -1,4 +1,4 @@
-/** Names, labels, hosts and claims that the pods of a StatefulSet keep for ever, by ordinal. Pure. */
+/** Builds the stable identity of a StatefulSet's pods from their ordinal: name, labels, host name and claims. Pure. */
 import type { ControllerRevision, StatefulSet } from '../../api/generated/types/apps-v1.ts';
 import type { PersistentVolumeClaim, Pod, Volume } from '../../api/generated/types/core-v1.ts';
 import { podOfTemplate } from '../workloads/pod-of-template.ts';
@@ -7,7 +7,7 @@ import { revisionHashLabel, templateOf } from '../workloads/revisions.ts';
 export const podNameLabel = 'statefulset.kubernetes.io/pod-name';
 const podIndexLabel = 'apps.kubernetes.io/pod-index';
 
-/** Undefined when the name is none that this set gives. */
+/** Returns undefined if the pod's name is not `SET-ORDINAL`. */
 export function ordinalOf(set: StatefulSet, { metadata }: Pod): number | undefined {
   const prefix = `${set.metadata?.name}-`;
   const name = metadata?.name ?? '';
@@ -15,7 +15,7 @@ export function ordinalOf(set: StatefulSet, { metadata }: Pod): number | undefin
   return /^(0|[1-9]\d*)$/.test(ordinal) ? Number(ordinal) : undefined;
 }
 
-/** A revision's name, as the pods of a StatefulSet carry it. */
+/** Returns the name of the pod's ControllerRevision, from its label. */
 export function revisionOf({ metadata }: Pod): string | undefined {
   return metadata?.labels?.[revisionHashLabel];
 }
@@ -69,7 +69,7 @@ export function claimsFor(set: StatefulSet, ordinal: number): PersistentVolumeCl
   }));
 }
 
-/** Of which StatefulSet a claim may be, by its name. */
+/** Whether the claim's name suggests that it belongs to this StatefulSet. */
 export function mayClaim(set: StatefulSet, claimName: string): boolean {
   return claimNames(set, 0).some(([volume]) => claimName.startsWith(`${volume}-${set.metadata?.name}-`));
 }

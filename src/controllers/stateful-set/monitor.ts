@@ -1,11 +1,14 @@
-/** How many pods each StatefulSet may lack during a rollout, and does lack; under the names of kube-controller-manager. */
+/**
+ * Metrics for the allowed and actual unavailable pods of each StatefulSet, with the same names as in
+ * kube-controller-manager.
+ */
 import type { StatefulSet } from '../../api/generated/types/apps-v1.ts';
 import { metrics } from '../../lib/metrics/registry.ts';
 import { mostUnavailable } from './plan.ts';
 
 const labels = ['statefulset_namespace', 'statefulset_name', 'pod_management_policy'];
 
-/** `list` is asked at each collection. */
+/** Registers the gauges. `list` is called on every scrape. */
 export function tellStatefulSets(list: () => readonly StatefulSet[], signal?: AbortSignal): void {
   const gauge = (name: string, help: string, read: (set: StatefulSet, replicas: number) => number) =>
     metrics.sampled(

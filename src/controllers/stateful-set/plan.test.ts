@@ -128,7 +128,7 @@ describe('planStatefulSet', () => {
     const stuck = [pod(0, { of: current }), pod(1, { of: current }), pod(2, { of: old, ready: false })];
     expect(step(stuck)).toEqual([]);
     expect(step(stuck, setOf({}, { [replaceBrokenAnnotation]: 'true' }))).toEqual(['-2']);
-    // One of the right template is given its time.
+    // An unready pod with the desired template is not replaced.
     const starting = [pod(0, { of: current }), pod(1, { of: current }), pod(2, { ready: false })];
     expect(step(starting, setOf({}, { [replaceBrokenAnnotation]: 'true' }))).toEqual([]);
   });

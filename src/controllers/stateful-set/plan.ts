@@ -1,8 +1,8 @@
 /**
- * From a StatefulSet and its pods to the next step and the status. Pure; a rollout is many such steps.
+ * Computes the next step and the status of a StatefulSet from its pods. A rollout takes many steps. Pure.
  *
- * Ordered sets do one thing at a time: no pod is made, replaced or taken away while one before it is not available. Parallel ones fill and
- * shrink at once. Both roll from the highest ordinal down.
+ * An ordered set creates, replaces or deletes no pod while a pod with a lower ordinal is unavailable. A parallel set
+ * scales all at once. Both update from the highest ordinal down.
  */
 
 import type { ControllerRevision, StatefulSet, StatefulSetStatus } from '../../api/generated/types/apps-v1.ts';
@@ -15,19 +15,19 @@ import { shortest } from '../shared/time.ts';
 import { burstReplicas } from '../workloads/burst.ts';
 import { ordinalOf, revisionOf } from './identity.ts';
 
-/** On a StatefulSet: pods of an old template that do not get ready are replaced, instead of being waited for. */
+/** If `true` on a StatefulSet, unready pods of an old template are replaced instead of waited for. */
 export const replaceBrokenAnnotation = 'trimast.io/replace-broken-pods';
 
 export interface StatefulSetObservation {
   readonly statefulSet: StatefulSet;
-  /** Those that it owns. */
+  /** The pods that the StatefulSet owns. */
   readonly pods: readonly Pod[];
-  /** Which all pods had when the last rollout was complete. */
+  /** The revision that all pods had when the last rollout completed. */
   readonly current: ControllerRevision;
-  /** Of the template that is asked for. */
+  /** The revision of the desired template. */
   readonly update: ControllerRevision;
   readonly nowMs: number;
-  /** Milliseconds until a pod that has ended may be replaced. Absent: at once. */
+  /** Returns the milliseconds until a finished pod may be replaced. Defaults to 0. */
   readonly retryInMs?: ((pod: Pod) => number) | undefined;
 }
 
@@ -44,14 +44,17 @@ const wait: Step = { create: [], delete: [] };
 interface View {
   readonly set: StatefulSet;
   readonly isOrdered: boolean;
-  /** From the first ordinal on; undefined where there is no pod. Cut off once it has a full burst of missing pods. */
+  /**
+   * The pods from the first ordinal on, with undefined for missing ones. Truncated once it includes a full burst of
+   * missing pods.
+   */
   readonly replicas: readonly (Pod | undefined)[];
-  /** Beyond the size that is asked for, highest first. */
+  /** Pods outside the desired range of ordinals, highest first. */
   readonly surplus: readonly Pod[];
   readonly isHealthy: (pod: Pod) => boolean;
   readonly isUpToDate: (pod: Pod) => boolean;
   readonly retryInMs: (pod: Pod) => number;
-  /** Which revision a new pod at this place of `replicas` gets. */
+  /** Returns the revision for a new pod at this index of `replicas`. */
   readonly revisionAt: (index: number) => ControllerRevision;
 }
 
@@ -82,7 +85,7 @@ function viewOf(observation: StatefulSetObservation): View {
   const start = ordinals?.start ?? 0;
   const byOrdinal = new Map(pods.map((pod) => [ordinalOf(set, pod) ?? -1, pod]));
   const { type, rollingUpdate } = updateStrategy ?? {};
-  // Without settings of its own, a rollout that is under way keeps what it has not reached yet.
+  // Without `rollingUpdate` settings, ordinals that the rollout has not reached yet keep the current revision.
   const kept = rollingUpdate ? (rollingUpdate.partition ?? 0) : (set.status?.currentReplicas ?? 0);
   return {
     set,
@@ -108,7 +111,10 @@ function nextStep(view: View): Step {
   return view.set.spec?.updateStrategy?.type === 'OnDelete' ? wait : roll(view);
 }
 
-/** Undefined when all are there, and, of an ordered set, available. */
+/**
+ * Creates missing pods and deletes finished or broken ones. Returns undefined if there are none and, for an ordered
+ * set, all pods are available.
+ */
 function fill({ set, isOrdered, replicas, isHealthy, revisionAt, retryInMs }: View): Step | undefined {
   const start = set.spec?.ordinals?.start ?? 0;
   const replacesBroken = set.metadata?.annotations?.[replaceBrokenAnnotation] === 'true';
@@ -138,7 +144,10 @@ export function mostUnavailable({ spec }: StatefulSet, replicas: number): number
   return Math.max(1, scaledValue(spec?.updateStrategy?.rollingUpdate?.maxUnavailable ?? 1, replicas, false) ?? 1);
 }
 
-/** One by one, or as many at a time as `maxUnavailable` says; then pods that are not available cost nothing. */
+/**
+ * Replaces outdated pods one at a time, or up to `maxUnavailable` if that is set. In that case unavailable pods are
+ * replaced regardless of the limit.
+ */
 function roll({ set, replicas, isHealthy, isUpToDate }: View): Step {
   const { partition = 0, maxUnavailable } = set.spec?.updateStrategy?.rollingUpdate ?? {};
   const atOnce = mostUnavailable(set, replicas.length);

@@ -1,4 +1,4 @@
-/** Who owns the claims of a StatefulSet's pods, which decides when their data is deleted. */
+/** Tests the owners of a StatefulSet's claims, which determine when their data is deleted. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { StatefulSet, StatefulSetSpec } from '../../api/generated/types/apps-v1.ts';
 import type { PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';

@@ -1,4 +1,4 @@
-/** Whole rollouts: which pods are replaced together, and where a rollout stops. */
+/** Tests complete rollouts: which pods are replaced together, and where a rollout stops. */
 import { expect, it } from 'vitest';
 import type { ControllerRevision, StatefulSet, StatefulSetSpec } from '../../api/generated/types/apps-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';

@@ -1,6 +1,6 @@
 /**
- * Lets claims, volumes and classes of volume attributes go once nothing uses them any more: admission has given each a finalizer (Kubernetes, "Storage
- * Object in Use Protection").
+ * Removes the protection finalizer, which admission adds, from claims, volumes and VolumeAttributesClasses once they
+ * are deleted and no longer in use (Kubernetes, "Storage Object in Use Protection").
  */
 
 import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
@@ -34,7 +34,7 @@ export function storageProtectionController(context: ControllerContext): Runnabl
   const claimsGo = released(claimLoop, 'kubernetes.io/pvc-protection', 'pvc-protection-controller', async (claim) => {
     const key = keyOf(claim);
     if (isClaimUsed(claim, pods.byIndex('claim', key))) return false;
-    // The cache of pods may be behind: the API decides.
+    // The pod cache may be stale, so confirm with the API server.
     const { items } = await client.list<Pod>(resources.pods, { namespace: claim.metadata?.namespace });
     return !isClaimUsed(
       claim,
@@ -101,7 +101,7 @@ function released<T extends TypedObject>(
       try {
         await client.update(resource, { ...object, metadata: { ...object.metadata, finalizers } });
       } catch (error) {
-        // Gone, or changed: then the change comes by itself.
+        // The object was deleted or changed. A change requeues it through the watch.
         if (!isReason(error, 'NotFound') && !isReason(error, 'Conflict')) throw error;
       }
       return undefined;

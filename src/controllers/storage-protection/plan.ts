@@ -15,7 +15,10 @@ export function claimsOf(pod: Pod): string[] {
   return claimNames(pod).map((name) => `${pod.metadata?.namespace}/${name}`);
 }
 
-/** `pods`: those that name the claim. One without a node will not get one with a claim that is being deleted. */
+/**
+ * `pods` are the pods that name the claim. Unbound pods do not count, because they cannot be scheduled with a
+ * terminating claim.
+ */
 export function isClaimUsed(claim: PersistentVolumeClaim, pods: readonly Pod[]): boolean {
   return pods.some((pod) => {
     const { metadata, spec } = pod;
@@ -33,7 +36,10 @@ export function unusedCondition({ status }: PersistentVolumeClaim): PersistentVo
   return status?.conditions?.find(({ type }) => type === 'Unused');
 }
 
-/** The claim's conditions if `Unused` has to change. `pods`: those that name the claim; one without a node counts too. */
+/**
+ * Returns the claim's new conditions if `Unused` must change. `pods` are the pods that name the claim, including
+ * unbound ones.
+ */
 export function planUnused(
   claim: PersistentVolumeClaim,
   pods: readonly Pod[],
@@ -60,7 +66,7 @@ export function isVolumeUsed({ status }: PersistentVolume): boolean {
   return status?.phase === 'Bound';
 }
 
-/** Names of the VolumeAttributesClasses that a claim or volume has, had or is to have. */
+/** Returns the names of the current, desired and in-progress VolumeAttributesClasses of a claim or volume. */
 export function attributesClassesOf({ spec, status }: PersistentVolumeClaim & PersistentVolume): string[] {
   const names = [
     spec?.volumeAttributesClassName,

@@ -9,7 +9,7 @@ import { isFinished } from '../shared/pods.ts';
 import { claimsOf, planUnused, tracksUse, unusedCondition } from './plan.ts';
 
 const workers = 4;
-/** After an upgrade no claim has the condition. They get it this far apart. */
+/** After an upgrade no claim has the condition. This is the interval between the backfill writes. */
 const backfillIntervalMs = 50;
 /** The controller's role in an older Kubernetes does not allow the write. */
 const forbiddenRetryMs = 30 * 60_000;
@@ -22,7 +22,7 @@ export function unusedClaimsController(context: ControllerContext): Runnable {
     old && isFinished(old) === isFinished(object) ? [] : claimsOf(object),
   );
   pods.addIndexer('claim', claimsOf);
-  /** By claim: the earliest time of its next write. */
+  /** The earliest time of the next write, by claim key. */
   const notBeforeMs = new Map<string, number>();
 
   const whenSynced = () => {

@@ -1,4 +1,4 @@
-/** Against the real API server, looking at the bytes in its store. */
+/** Tests against the real API server, and inspects the bytes in its store. */
 import { expect, it, onTestFinished } from 'vitest';
 import { definitionOf, specOf, versionOf } from '../../api/custom-resources/testing.ts';
 import type { CustomResourceDefinition } from '../../api/generated/types/apiextensions-v1.ts';
@@ -20,13 +20,13 @@ const patiently = { timeout: 20_000 };
 const keyAt = (index: number) => ({ namespace: 'default', name: `thing-${String(index).padStart(3, '0')}` });
 
 interface Hooks {
-  /** Before the controller rewrites an object. */
+  /** Called before the controller rewrites an object. */
   readonly rewrite?: (key: ObjectKey) => unknown;
   readonly list?: (options: ListOptions) => unknown;
   readonly clock?: Clock;
 }
 
-/** `count` objects are stored as v1, and the storage version is v2. */
+/** Stores `count` objects as v1, then makes v2 the storage version. */
 async function setUp(count: number) {
   const { client, store } = await createTestApi();
   const { spec } = await client.create(customResourceDefinitions, definitionOf(schema));

@@ -40,12 +40,12 @@ export const storageVersionMigrations = {
 } as const;
 
 const workers = 2;
-/** Between two pages, so that a migration makes at most 500 writes a second. */
+/** The pause between pages, which limits a migration to 500 writes per second. */
 const pauseMs = 100;
 const reportMs = 10_000;
-/** A migration may be applied together with its definition. */
+/** How long to wait for an unknown resource, because a migration may be applied together with its definition. */
 const waitForResourceMs = 60_000;
-/** Served names whose objects are stored under another. */
+/** Maps served resource names to the name under which their objects are stored. */
 const aliases: ReadonlyMap<string, string> = new Map([['events.events.k8s.io', 'events']]);
 
 type Definition = CustomResourceDefinition;
@@ -71,7 +71,7 @@ export function storageVersionMigrationController(
     isGone || !isOpen(object) ? [object, ...openFor(targetOf(object))] : [],
   );
   const definitions = loop.watches<Definition>(customResourceDefinitions, ({ object }) => openFor(keyOf(object)));
-  /** By name of the migration. A new leader lists from the beginning. */
+  /** The progress of each migration, by name. A new leader lists from the beginning. */
   const cursors = new Map<string, Cursor>();
 
   return loop.runs(workers, reconcile, { bury, concerns: isOpen, restMs: () => pauseMs });
@@ -79,10 +79,10 @@ export function storageVersionMigrationController(
   async function reconcile(migration: Migration): Promise<ReconcileResult | undefined> {
     const target = targetOf(migration);
     if (nextToRun(openFor(target)) !== migration) return undefined;
-    // Someone else has set the outcome.
+    // Another client has set the outcome.
     if (hasEnded(migration)) return finish(migration, undefined);
     const known = builtIn.find((one) => qualifiedResource(one) === (aliases.get(target) ?? target));
-    // Not from the cache: a rewrite through a former storage version would drop the fields of the current one.
+    // Bypass the cache: a rewrite through a former storage version would drop the fields of the current one.
     const definition = known ? undefined : await readDefinition(target);
     const resource = known ?? (definition && resourceOfDefinition(definition));
     if (!resource) {
@@ -130,7 +130,7 @@ export function storageVersionMigrationController(
     return undefined;
   }
 
-  /** A migration that is deleted while it runs leaves its definition marked. */
+  /** Unmarks the definition of a migration that was deleted while running. */
   async function bury(name: string): Promise<void> {
     cursors.delete(name);
     const marked = definitions.list().find((definition) => startOf(definition, name));

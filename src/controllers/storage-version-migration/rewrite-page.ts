@@ -10,7 +10,7 @@ import type { ApiClient } from '../../client/types.ts';
 export const pageSize = 50;
 /** Patches in flight. Objects may have more than a megabyte each. */
 const batchSize = 10;
-/** Below 500, the status codes that a later attempt may not get. */
+/** Status codes below 500 for which a retry may succeed. */
 const transientCodes: ReadonlySet<number> = new Set([401, 404, 408, 409, 429]);
 
 export interface Progress {
@@ -19,7 +19,7 @@ export interface Progress {
   readonly objects: number;
 }
 
-/** The API server refuses the rewrite of an object, and will do so again. */
+/** Thrown if the API server permanently rejects the rewrite of an object. */
 export class RewriteRefused extends Error {
   override readonly name = 'RewriteRefused';
 }

@@ -18,7 +18,7 @@ export function harness(clock: Clock = systemClock): Harness {
   return { client, ...contextFor(client, clock) };
 }
 
-/** One stretch of leadership with any client. */
+/** Creates the controller context of one leader term for any client. */
 export function contextFor(client: ApiClient, clock: Clock = systemClock): Omit<Harness, 'client'> {
   const controller = new AbortController();
   const { signal } = controller;

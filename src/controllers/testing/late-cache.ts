@@ -1,7 +1,7 @@
 import type { GroupVersionResource } from '../../api/types.ts';
 import type { Harness } from './harness.ts';
 
-/** The cache gets what is stored now, and no later change. */
+/** Fills the cache with the current state, and withholds all later changes. */
 export async function freezeCache({ client, context }: Harness, resource: GroupVersionResource): Promise<void> {
   await context.informers.of(resource).synced;
   // A watch that starts on an empty store would first report all that was added meanwhile.

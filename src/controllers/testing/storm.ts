@@ -1,6 +1,7 @@
 /**
- * A cluster from a seed for property tests of controllers: pods start, fail and are deleted at any time, and leaders end between any two
- * writes. Then it is calm, and everything has to come to the same end as without the storm.
+ * Runs a controller under seeded random faults (a storm): pods start, fail and are deleted at any time, and the leader
+ * changes between any two writes. The faults then stop, and the cluster must converge to the same state as without
+ * them.
  */
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { ApiError, isReason } from '../../api/status.ts';
@@ -19,20 +20,23 @@ import { timestamp } from '../shared/time.ts';
 
 export interface StormOptions {
   readonly seed: number;
-  /** With what is there already; default empty. */
+  /** A client with pre-seeded objects. Defaults to an empty one. */
   readonly client?: FakeApiClient;
   readonly controller: (context: ControllerContext) => Runnable;
-  /** Moves on with every event, so that nobody waits for what takes its time. The client should have the same. Default: the real time. */
+  /**
+   * Advanced on every event, so that the test never waits in real time. The client should use the same clock. Defaults
+   * to the system clock.
+   */
   readonly clock?: ManualClock;
-  /** What users do, one after the other, with weather between. */
+  /** User actions, run in order with random events in between. */
   readonly acts: readonly ((client: FakeApiClient) => unknown)[];
-  /** Turns of the event loop and random events after each act; default 25. */
+  /** The number of random events after each action. Default 25. */
   readonly eventsPerAct?: number;
   /** Called after every event. */
   readonly invariant?: (client: FakeApiClient) => void;
-  /** How a pod that runs ends while it is calm; absent: it runs for ever. */
+  /** The final phase of a running pod after the storm. If absent, pods run forever. */
   readonly ending?: (pod: Pod) => 'Succeeded' | 'Failed' | undefined;
-  /** In the storm; default 'Failed'. */
+  /** The final phase of a running pod during the storm. Default 'Failed'. */
   readonly stormyEnding?: (pod: Pod, random: Prng) => 'Succeeded' | 'Failed' | undefined;
   readonly isSettled: (client: FakeApiClient) => boolean;
 }
@@ -56,7 +60,7 @@ export async function storm(options: StormOptions): Promise<FakeApiClient> {
   let isStormy = true;
   let leader = lead();
 
-  /** A new leader with caches of its own; what the one before still writes is refused. */
+  /** Starts a new leader with its own caches. Later writes of the previous leader are rejected. */
   function lead(): AbortController {
     const end = new AbortController();
     const fenced = new Proxy(client, {
@@ -67,11 +71,11 @@ export async function storm(options: StormOptions): Promise<FakeApiClient> {
         return async (...args: unknown[]) => {
           if (end.signal.aborted) throw new ApiError('Conflict', 'deposed');
           if (!isStormy || !random.chance(chanceOfCrash)) return method.apply(target, args);
-          // Half of the time the write arrives although nobody hears of it.
+          // Half of the time the write is applied although the controller sees an error.
           if (random.chance(0.5)) await method.apply(target, args);
           if (!end.signal.aborted) {
             end.abort();
-            // What was accepted before is applied before the next one reads.
+            // Let accepted writes be applied before the next leader reads.
             setImmediate(() => {
               leader = lead();
             });
@@ -130,7 +134,7 @@ async function befall(
   if (phase && !isFinished(pod)) setPhase(client, pod, phase);
 }
 
-/** The next step in a pod's life: bound, then ready, then ended; and gone when it is to go. */
+/** Advances a pod one step: bound, then ready, then finished. A terminating pod is removed. */
 async function goOn(client: FakeApiClient, pod: Pod, ending: StormOptions['ending']): Promise<void> {
   if (pod.metadata?.deletionTimestamp) {
     if (pod.metadata.deletionGracePeriodSeconds !== 0)

@@ -9,7 +9,7 @@ import { accountAnnotation, filled, planTokenSecret, tokenSecretType } from './p
 
 const workers = 2;
 
-/** A token that is good as long as the Secret and the account are there. */
+/** Issues a token that is valid as long as the Secret and the account exist. */
 export type IssueSecretToken = (secret: Secret, account: ServiceAccount) => Promise<string>;
 
 export interface TokenSecretsOptions extends CurrentCa {
@@ -24,7 +24,7 @@ export function tokenSecretsController(context: ControllerContext, options: Toke
   const concerns = ({ type }: Secret) => type === tokenSecretType;
   const tokens = () => loop.objects.list().filter(concerns);
   loop.watches<ServiceAccount>(resources.serviceAccounts, ({ object: { metadata }, old }) =>
-    // Only one that appears or goes. What is there at first is looked at with its Secrets.
+    // Only the creation or deletion of an account matters. Accounts in the initial list are checked with their Secrets.
     old || !loop.objects.hasSynced ? [] : tokens().filter((secret) => isOf(secret, metadata)),
   );
   const whenSynced = () => followCa(options, context, () => loop.wake(tokens()));
@@ -33,7 +33,7 @@ export function tokenSecretsController(context: ControllerContext, options: Toke
     workers,
     async (secret) => {
       const { namespace, name, uid, resourceVersion, annotations } = secret.metadata!;
-      // What decides about a deletion is not a cache that may be behind.
+      // Read the account from the API server, because a stale cache must not cause a deletion.
       const owner = { namespace, name: annotations?.[accountAnnotation] ?? '' };
       const account = await gone(client.get<ServiceAccount>(resources.serviceAccounts, owner));
       const step = planTokenSecret(secret, account, options.caPem);

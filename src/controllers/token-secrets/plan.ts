@@ -1,4 +1,4 @@
-/** Secrets of type `kubernetes.io/service-account-token`: what is missing in one. Pure. */
+/** Decides whether to fill or delete a Secret of type `kubernetes.io/service-account-token`. Pure. */
 import type { Secret, ServiceAccount } from '../../api/generated/types/core-v1.ts';
 
 export const tokenSecretType = 'kubernetes.io/service-account-token';
@@ -10,7 +10,7 @@ export type TokenSecretStep =
   | { readonly kind: 'delete' }
   | { readonly kind: 'fill'; readonly needsToken: boolean };
 
-/** `caPem` as it should be. The account is undefined when it does not exist (any more). */
+/** `caPem` is the desired CA bundle. `account` is undefined if it does not exist. */
 export function planTokenSecret(secret: Secret, account: ServiceAccount | undefined, caPem: string): TokenSecretStep {
   if (secret.type !== tokenSecretType || secret.metadata?.deletionTimestamp) return { kind: 'none' };
   const uid = secret.metadata?.annotations?.[uidAnnotation] ?? '';
@@ -22,7 +22,7 @@ export function planTokenSecret(secret: Secret, account: ServiceAccount | undefi
   return needsToken || !right ? { kind: 'fill', needsToken } : { kind: 'none' };
 }
 
-/** `token`: undefined to keep what is there. */
+/** If `token` is undefined, the existing token is kept. */
 export function filled(secret: Secret, account: ServiceAccount, caPem: string, token: string | undefined): Secret {
   const { metadata = {}, data = {} } = secret;
   return {

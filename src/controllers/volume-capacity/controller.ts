@@ -1,6 +1,7 @@
 /**
- * Asks CSI drivers how much room they have, for the scheduler: for each class whose volumes wait for a node, in each place. Only drivers whose CSIDriver says
- * `storageCapacity`, and only where the cluster makes their volumes itself.
+ * Publishes the free capacity of CSI drivers for the scheduler, per topology segment and StorageClass with
+ * `WaitForFirstConsumer`. Covers only drivers whose CSIDriver sets `storageCapacity` and whose volumes the built-in
+ * provisioner creates.
  */
 import type { PersistentVolume } from '../../api/generated/types/core-v1.ts';
 import type { CSIStorageCapacity, StorageClass } from '../../api/generated/types/storage-v1.ts';
@@ -16,7 +17,7 @@ import { ControllerCan, type DriverPlace, Drivers } from '../volumes/drivers/dri
 import { capacityOf, isOurs, isSame } from './plan.ts';
 
 const lookAgainMs = 60_000;
-/** Volumes that come and go have it asked anew, but not more often than this for each place. */
+/** Creating or deleting a volume triggers a refresh. The pause between refreshes is this long per driver location. */
 const restForPlaceMs = 50;
 const minRestMs = 1_000;
 const questionsAtOnce = 16;
@@ -71,7 +72,10 @@ export function volumeCapacityController(context: ControllerContext, call: CallD
     return (await drivers.abilities(driver))?.controller.has(ControllerCan.GET_CAPACITY) === true;
   }
 
-  /** `places`: which reach the same volumes. Resolves to the name of the object; where nobody answers, it stays as it is. */
+  /**
+   * Publishes the capacity of one topology segment, which all `places` share. Resolves with the object's name. If the
+   * query fails, the object is left unchanged.
+   */
   async function tell(
     storageClass: StorageClass,
     places: readonly DriverPlace[],
@@ -102,7 +106,7 @@ function parametersOf({ parameters = {} }: StorageClass): Record<string, string>
   return Object.fromEntries(Object.entries(parameters).filter(([name]) => !name.startsWith('csi.storage.k8s.io/')));
 }
 
-/** Grouped by what they reach. */
+/** Groups driver locations by their topology segments. */
 function alike(places: readonly DriverPlace[]): DriverPlace[][] {
   return [...Map.groupBy(places, ({ segments }) => JSON.stringify(segments)).values()];
 }

@@ -1,4 +1,7 @@
-/** CSIStorageCapacity objects: what the scheduler knows of the room that drivers have, for each class and place. Pure but for the hash. */
+/**
+ * Builds the CSIStorageCapacity objects that give the scheduler a driver's free capacity per class and topology
+ * segment. Pure.
+ */
 import { createHash } from 'node:crypto';
 import type { CSIStorageCapacity, StorageClass } from '../../api/generated/types/storage-v1.ts';
 import type { GetCapacityResponse } from '../../gen/csi/v1/csi_pb.ts';
@@ -10,7 +13,7 @@ const driverLabel = 'csi.storage.k8s.io/drivername';
 const makerLabel = 'csi.storage.k8s.io/managed-by';
 const maker = 'trimast';
 
-/** So many leading bits are told: what is written to disks all the time would else be a write to the cluster each time. */
+/** Only this many significant bits are published. Otherwise every change in disk usage would cause an API write. */
 const toldBits = 7;
 
 export function capacityOf(
@@ -35,13 +38,13 @@ export function capacityOf(
   };
 }
 
-/** Down: what does not fit is not promised. */
+/** Rounds down, so that the published capacity never exceeds the real one. */
 export function rounded(bytes: bigint): bigint {
   const dropped = BigInt(Math.max(0, bytes.toString(2).length - toldBits));
   return (bytes >> dropped) << dropped;
 }
 
-/** Those of others, such as a driver's own provisioner, are left alone. */
+/** Whether this controller manages the object. Others, such as those of a driver's own provisioner, are left alone. */
 export function isOurs({ metadata }: CSIStorageCapacity): boolean {
   return metadata?.labels?.[makerLabel] === maker;
 }

@@ -1,6 +1,6 @@
 /**
- * Claims come and go while leaders end at any moment, nodes come and go, and the driver answers late, twice or not at all: nothing is left, neither objects nor
- * volumes. As with disks of nodes, a node's driver knows only its own volumes.
+ * Creates and deletes claims while leaders change, nodes come and go, and the driver responds late, twice or never. No
+ * objects or volumes may leak. As with local disks, each node's driver knows only its own volumes.
  */
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { expect, it } from 'vitest';
@@ -23,7 +23,7 @@ import { driverName, FakeStorage, rackLabel as nodeLabel, seedNodes } from './te
 
 const claims = 100;
 const seed = Number(process.env.TRIMAST_SEED ?? 1);
-/** Drivers are asked again after seconds. */
+/** Speeds up the clock, because driver retries take seconds. */
 const faster = 100;
 const clock: Clock = {
   nowMs: () => systemClock.nowMs(),
@@ -35,16 +35,16 @@ const [deadlineExceeded, resourceExhausted, aborted, unavailable] = [4, 8, 10, 1
 const prng = new Prng(seed);
 const pause = (mostMs: number) => new Promise((resolve) => setTimeout(resolve, prng.float() * mostMs));
 
-/** By node and name. */
+/** The existing volumes, as `NODE NAME`. */
 const made = new Set<string>();
-/** The same, while the driver is at it. */
+/** The volumes with an operation in progress, as `NODE NAME`. */
 const pending = new Set<string>();
 const abilities = new FakeStorage();
 const call: CallDriver = async (to, method, request) => {
   if (method.name.includes('Capabilities')) return abilities.call(to, method, request);
   const { name, volumeId } = request as { readonly name?: string; readonly volumeId?: string };
   const volume = `${to.node} ${volumeId ?? name}`;
-  // As CSI has it: a leader that has ended may still have a call on its way, and the next one is told to come again.
+  // As CSI specifies, reject a call while another is pending, such as one from a deposed leader.
   if (pending.has(volume)) throw new RpcError(aborted, 'an operation on this volume is pending');
   pending.add(volume);
   return carryOut(to, method, request).finally(() => pending.delete(volume));
@@ -65,7 +65,7 @@ const carryOut: CallDriver = async (to, method, request) => {
   return answer({ volume: { volumeId: name, accessibleTopology: [{ segments: { [nodeLabel]: to.node } }] } });
 };
 
-/** Returns what ends it. What it writes afterwards is refused. */
+/** Starts a leader and returns a function that deposes it. Its later writes are rejected. */
 function lead(client: FakeApiClient): () => void {
   const term = new AbortController();
   const { signal } = term;

@@ -1,4 +1,7 @@
-/** Tells nodes which volumes are attached to them, in their status: kubelet mounts no volume before it stands there. Agents of this cluster read VolumeAttachments. */
+/**
+ * Lists attached volumes in each node's status, because a kubelet mounts no volume that is missing there. Trimast
+ * agents read VolumeAttachments instead.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import type { AttachedVolume, Node, PersistentVolume } from '../../../api/generated/types/core-v1.ts';
 import type { VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';

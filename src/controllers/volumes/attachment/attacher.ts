@@ -1,4 +1,7 @@
-/** Attaches and detaches volumes by asking their driver: what external-attacher does elsewhere. The VolumeAttachment outlives the attachment. */
+/**
+ * Attaches and detaches volumes by calling their CSI driver, in place of the external-attacher sidecar. A
+ * VolumeAttachment is removed only after its volume is detached.
+ */
 
 import type { PersistentVolume, Pod } from '../../../api/generated/types/core-v1.ts';
 import type { VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';
@@ -21,9 +24,9 @@ import { Errands } from '../drivers/errands.ts';
 import { capability } from '../provisioner/request.ts';
 
 const workers = 8;
-/** Whose work it is may change. */
+/** The recheck interval for a driver that this controller does not serve, since its sidecar may be removed. */
 const lookAgainMs = 60_000;
-/** The driver's name for the node, for when the node has gone. */
+/** Records the driver's ID for the node, so that the volume can be detached after the node is deleted. */
 const nodeIdAnnotation = 'csi.alpha.kubernetes.io/node-id';
 
 export function volumeAttacherController(context: ControllerContext, call: CallDriver): Runnable {
@@ -81,7 +84,7 @@ class Attacher {
     });
   }
 
-  /** False: the cache is late, and nothing was done. */
+  /** Returns false, without calling the driver, if the cached VolumeAttachment turns out to be stale. */
   async #attach(attachment: VolumeAttachment, volume: PersistentVolume): Promise<boolean> {
     const { attacher: driver, nodeName } = attachment.spec;
     const { csi, accessModes, volumeMode, mountOptions } = volume.spec!;
@@ -90,7 +93,7 @@ class Attacher {
     if (controller.has(ControllerCan.PUBLISH_UNPUBLISH_VOLUME)) {
       const nodeId = this.#drivers.nodeId(driver, nodeName);
       if (nodeId === undefined) throw new Error(`driver "${driver}" is not on node "${nodeName}"`);
-      // Before the driver is asked: what may be attached has to be detached.
+      // Add the finalizer before calling the driver, so that a possibly attached volume is always detached later.
       if (!(await this.#mark(attachment, nodeId))) return false;
       const { name, namespace } = csi!.controllerPublishSecretRef ?? {};
       const answer = await this.#drivers.ask(
@@ -118,7 +121,7 @@ class Attacher {
     return true;
   }
 
-  /** False: the cache is late, and nothing was done. */
+  /** Returns false, without calling the driver, if the cached VolumeAttachment turns out to be stale. */
   async #detach(attachment: VolumeAttachment, cached: PersistentVolume | undefined): Promise<boolean> {
     const { attacher: driver, nodeName, source } = attachment.spec;
     const name = source.persistentVolumeName;
@@ -143,7 +146,9 @@ class Attacher {
     return true;
   }
 
-  /** The node itself first; one that is away is asked last. */
+  /**
+   * Returns the nodes through which to call the driver: the target node first if it is ready, and unready nodes last.
+   */
   #places(driver: string, nodeName: string, volume: PersistentVolume): DriverPlace[] {
     const able = this.#drivers.placesOf(volume);
     const all = able.length > 0 ? able : this.#drivers.places(driver);
@@ -151,7 +156,10 @@ class Attacher {
     return [...own, ...all.filter((place) => !own.includes(place))];
   }
 
-  /** False: the VolumeAttachment is gone or being deleted, so nothing would detach the volume again. */
+  /**
+   * Adds the finalizer and the node ID. Returns false if the VolumeAttachment is gone or being deleted, because nothing
+   * would then detach the volume.
+   */
   async #mark(attachment: VolumeAttachment, nodeId: string): Promise<boolean> {
     const marked = await this.#change(attachment, (current) => {
       if (isOurs(current) || isDeleting(current)) return undefined;
@@ -187,7 +195,7 @@ class Attacher {
     await this.#change(attachment, (current) => ({ ...current, status: next(current.status) }), 'status');
   }
 
-  /** The next pass waits until the cache shows it. */
+  /** Updates the VolumeAttachment. The next pass waits until the cache shows the write. */
   async #change(
     attachment: VolumeAttachment,
     next: (current: VolumeAttachment) => VolumeAttachment | undefined,
@@ -204,7 +212,7 @@ class Attacher {
   }
 }
 
-/** That of external-attacher: each can go on where the other ended. */
+/** Uses the same finalizer as external-attacher, so that either can take over from the other. */
 function finalizerOf({ spec }: VolumeAttachment): string {
   return `external-attacher/${spec.attacher.replace(/[^a-zA-Z0-9-]/g, '-')}`;
 }

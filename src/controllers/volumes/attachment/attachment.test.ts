@@ -1,4 +1,4 @@
-/** Both loops on an API in memory. */
+/** Runs the attachment controllers on the in-memory API. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { Event, Node, PersistentVolume, Pod } from '../../../api/generated/types/core-v1.ts';
 import type { VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';

@@ -1,6 +1,6 @@
 /**
- * Says to which nodes volumes of CSI drivers are to be attached, by a VolumeAttachment for each. Whoever attaches for the driver does it then: a sidecar of
- * its own, or this cluster (`attacher.ts`).
+ * Creates a VolumeAttachment for each node that needs a CSI volume, and deletes it afterwards. The driver's own sidecar
+ * or the built-in attacher (`attacher.ts`) then performs the attachment.
  */
 
 import type { Node, PersistentVolume, Pod } from '../../../api/generated/types/core-v1.ts';
@@ -51,7 +51,7 @@ export function volumeAttachmentController(context: ControllerContext): Runnable
   );
   const writes = new PendingWrites(attachments);
   loop.awaits(writes);
-  /** By volume and node: since when no pod wants it there. */
+  /** By volume and node: the time since which no pod on that node has needed the volume. */
   const unwanted = new Map<string, Map<string, number>>();
 
   return loop.runs(workers, reconcile, { bury: async (key) => void unwanted.delete(key) });
@@ -94,7 +94,10 @@ export function volumeAttachmentController(context: ControllerContext): Runnable
       : [];
   }
 
-  /** The cache may be late: a node that has just begun to mount the volume has told the API server. */
+  /**
+   * Re-reads the nodes before a detach. A node reports a volume in use before mounting it, and the cache may not show
+   * that yet.
+   */
   async function confirmedPlan(volume: PersistentVolume, world: AttachmentWorld): Promise<AttachmentPlan> {
     const plan = planAttachments(volume, world);
     if (plan.detach.length === 0) return plan;
@@ -115,7 +118,7 @@ export function volumeAttachmentController(context: ControllerContext): Runnable
         await client.patch<VolumeAttachment>(resources.volumeAttachments, { name }, 'merge', patch),
       );
     } catch (error) {
-      // Kubernetes' own role for this controller may not patch. The next leader then waits the whole time again.
+      // The stock Kubernetes role for this controller does not allow patching. The next leader then restarts the wait.
       if (!isReason(error, 'NotFound') && !isReason(error, 'Forbidden')) throw error;
     }
   }

@@ -1,32 +1,34 @@
-/** Which attachments a volume needs: to each node with a pod that mounts it, and no more than its access modes allow. Pure. */
+/**
+ * Plans a volume's attachments: one for each node with a pod that mounts it, as far as its access modes allow. Pure.
+ */
 import type { Node, PersistentVolume, Pod } from '../../../api/generated/types/core-v1.ts';
 import type { VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';
 import { attachmentName, volumeInUse } from '../../../api/volume-binding/attachment.ts';
 import { isFinished } from '../../shared/pods.ts';
 
-/** As in Kubernetes: so long a node that does not answer keeps a volume that no pod wants there. */
+/** How long an unready node may keep a volume that none of its pods needs, as in Kubernetes. */
 export const forceAfterMs = 6 * 60_000;
 const outOfService = 'node.kubernetes.io/out-of-service';
 
 export interface AttachmentWorld {
-  /** That name the volume's claim. */
+  /** The pods that name the volume's claim. */
   readonly pods: readonly Pod[];
-  /** Of this volume. */
+  /** The VolumeAttachments of this volume. */
   readonly attachments: readonly VolumeAttachment[];
   readonly node: (name: string) => Node | undefined;
   readonly nowMs: number;
-  /** Since when no pod wants it on that node; undefined: until just now one did. */
+  /** Returns since when no pod on the node has needed the volume. Undefined means since now. */
   readonly unwantedSinceMs: (node: string) => number | undefined;
 }
 
 export interface AttachmentPlan {
   readonly attach: readonly VolumeAttachment[];
   readonly detach: readonly VolumeAttachment[];
-  /** They wait until another node lets go. */
+  /** Pods that must wait until another node releases the volume. */
   readonly blocked: readonly Pod[];
-  /** Nodes with the volume on which no pod wants it. */
+  /** Nodes to which the volume is attached although no pod there needs it. */
   readonly unwanted: readonly string[];
-  /** When to look again, if nothing happens. */
+  /** The delay until the next check, if no event arrives first. */
   readonly lookAgainMs: number | undefined;
 }
 
@@ -51,18 +53,18 @@ export function planAttachments(volume: PersistentVolume, world: AttachmentWorld
   };
 }
 
-/** 0: it may be detached now. */
+/** Returns how long to wait before detaching, or 0 if it is safe now. */
 function detachWaitMs(volume: PersistentVolume, { spec }: VolumeAttachment, world: AttachmentWorld): number {
   const node = world.node(spec.nodeName);
   if (!node || node.spec?.taints?.some(({ key }) => key === outOfService)) return 0;
   const { nowMs } = world;
   if (node.status?.volumesInUse?.includes(volumeInUse(volume.spec!.csi!))) {
     const isReady = node.status.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True');
-    // A node that answers lets go by itself.
+    // A ready node releases the volume itself, so the timeout runs only for an unready node.
     const sinceMs = isReady ? nowMs : (world.unwantedSinceMs(spec.nodeName) ?? nowMs);
     return Math.max(0, sinceMs + forceAfterMs - nowMs);
   }
-  // A node says that it needs a volume before it mounts it.
+  // A node reports a volume in use before mounting it, so this one is not mounted.
   return 0;
 }
 

@@ -1,6 +1,6 @@
 /**
- * How long an attachment that no pod wants has waited for a silent node. The wait is saved in an annotation of the
- * VolumeAttachment, so that the next leader goes on from there. Time without a leader does not count. Pure.
+ * Tracks how long an unneeded attachment has waited for a silent node. The wait is saved in an annotation of the
+ * VolumeAttachment, so that the next leader continues from it. Time without a leader does not count. Pure.
  */
 import type { VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';
 import { forceAfterMs } from './plan.ts';
@@ -14,7 +14,10 @@ export function savedWaitMs({ metadata }: VolumeAttachment): number {
   return waitedMs > 0 && waitedMs <= forceAfterMs ? waitedMs : 0;
 }
 
-/** The annotation that it should get: null removes it, and undefined leaves it. `waitedMs` is undefined unless it waits. */
+/**
+ * Returns the annotation's new value: null removes it, and undefined leaves it unchanged. `waitedMs` is undefined
+ * unless the attachment is waiting.
+ */
 export function waitToSave(attachment: VolumeAttachment, waitedMs: number | undefined): string | null | undefined {
   if (waitedMs === undefined)
     return attachment.metadata?.annotations?.[waitAnnotation] === undefined ? undefined : null;

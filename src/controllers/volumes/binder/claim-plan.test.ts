@@ -39,7 +39,7 @@ const storageClass = (name: string, parts: Partial<StorageClass> = {}): StorageC
   ...parts,
 });
 
-/** The volume that is bound, or what is done and said. */
+/** Returns the name of the bound volume, or else the planned action and event. */
 function outcome(one: PersistentVolumeClaim, volumes: PersistentVolume[], world: Partial<ClaimWorld> = {}): string {
   const plan = planClaim(one, {
     volumes,

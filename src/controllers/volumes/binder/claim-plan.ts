@@ -1,4 +1,4 @@
-/** What becomes of a claim: it gets a volume, waits for one, or has lost its own. Events are in Kubernetes' words. Pure. */
+/** Decides whether a claim is bound, waits for a volume, or has lost its volume. Event texts match Kubernetes. Pure. */
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import type { StorageClass } from '../../../api/generated/types/storage-v1.ts';
 import type { SelectableNode } from '../../../api/meta/node-selector.ts';
@@ -14,9 +14,9 @@ export interface Told {
 
 export type ClaimPlan =
   | { readonly do: 'bind'; readonly volume: PersistentVolume }
-  /** It names no class, and there is a default one. */
+  /** Assign the default class, because the claim names none. */
   | { readonly do: 'take-class'; readonly name: string }
-  /** `provisioner`: who is to make a volume. `node`: for a pod that is there already. */
+  /** `provisioner` is the provisioner that should create a volume. `node` is the node selected for the claim's pod. */
   | {
       readonly do: 'wait';
       readonly event?: Told | undefined;
@@ -32,9 +32,9 @@ export interface ClaimWorld {
   readonly defaultClass: string | undefined;
   /** Names of pods that mount the claim and have no node yet. */
   readonly waitingPods: readonly string[];
-  /** Where a pod is that mounts it and has named its node itself: no scheduler will look for its volumes. */
+  /** The node of an already bound pod that mounts the claim. No scheduler will select volumes for that pod. */
   readonly consumerNode: SelectableNode | undefined;
-  /** Given to another claim just now. */
+  /** Whether the volume was just assigned to another claim. */
   readonly isTaken: (volume: PersistentVolume) => boolean;
 }
 
@@ -67,7 +67,7 @@ export function planClaim(claim: PersistentVolumeClaim, world: ClaimWorld): Clai
   return { ...waitForVolume(claim, storageClass), ...(isDelayed && { node: selected }) };
 }
 
-/** It asks for one volume and no other. */
+/** Plans a claim that names a specific volume. */
 function planNamed(claim: PersistentVolumeClaim, name: string, { volumes, isTaken }: ClaimWorld): ClaimPlan {
   const volume = volumes.find(({ metadata }) => metadata?.name === name);
   if (!volume) return wait('Warning', 'FailedBinding', `volume "${name}" does not exist yet`);

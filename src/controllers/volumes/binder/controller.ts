@@ -1,6 +1,7 @@
 /**
- * Gives each PersistentVolumeClaim a volume, and treats volumes as their reclaim policy says once their claim is gone. The volume names its claim first:
- * a pass that ends anywhere is completed by the next one, and two claims never get the same volume.
+ * Binds each PersistentVolumeClaim to a volume, and applies a volume's reclaim policy once its claim is gone. The
+ * volume's `claimRef` is written first, so the next pass can complete an interrupted one, and two claims never get the
+ * same volume.
  */
 import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../../api/generated/types/core-v1.ts';
 import type { StorageClass } from '../../../api/generated/types/storage-v1.ts';
@@ -26,9 +27,9 @@ import { GivenVolumes } from './given-volumes.ts';
 import { planVolume } from './volume-plan.ts';
 
 const workers = 8;
-/** As the events of a stock cluster have it. */
+/** The event source, as in a stock cluster. */
 const component = 'persistentvolume-controller';
-/** A claim that waits says again why: events are kept for an hour. */
+/** A pending claim's event is repeated at this interval, because events expire after an hour. */
 const repeatMs = 15 * 60_000;
 
 export function volumeBinderController(context: ControllerContext): Runnable {
@@ -125,7 +126,7 @@ class Binder {
       await this.#writeClaim(claim, { ...claim, spec: { ...claim.spec, storageClassName: plan.name } });
       return undefined;
     }
-    // A volume that has just been made may not be in the cache yet.
+    // A newly created volume may not be in the cache yet.
     if (plan.do === 'lose' && (await this.#hasItsVolume(claim))) return { requeueAfterMs: 1_000 };
     if (plan.do === 'lose') {
       if (claim.status?.phase !== 'Lost') tell(this.#claimLoop, claim, plan.event);
@@ -168,7 +169,10 @@ class Binder {
     if (written) await this.#claimLoop.writeStatus(written, boundStatus(volume, written));
   }
 
-  /** Its class says what becomes of it when its node is lost; whoever has made the volume may not know of that. */
+  /**
+   * Copies the node-loss annotation from the StorageClass to the volume, because its provisioner may not know that
+   * annotation.
+   */
   #withNodeLoss(volume: PersistentVolume, claim: PersistentVolumeClaim): PersistentVolume {
     const word = this.#classes.get(volumeClass(volume))?.metadata?.annotations?.[nodeLossAnnotation];
     const { annotations } = volume.metadata!;
@@ -206,7 +210,10 @@ class Binder {
     return (await gone(this.#client.get(resources.persistentVolumes, { name }))) !== undefined;
   }
 
-  /** The one that the volume names by its uid. The cache of claims may be behind: before a volume is released, the API decides. */
+  /**
+   * Returns the claim whose UID is in the volume's `claimRef`. The cache may be stale, so the API server is consulted
+   * before a volume is released.
+   */
   async #claimOf({ spec, status }: PersistentVolume): Promise<PersistentVolumeClaim | undefined> {
     const { namespace, name = '', uid } = spec?.claimRef ?? {};
     if (!uid) return undefined;

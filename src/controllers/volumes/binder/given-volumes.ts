@@ -1,10 +1,12 @@
-/** Volumes that were given to a claim, as long as the cache does not show it: nobody else may get them meanwhile. */
+/**
+ * Tracks volumes that were assigned to a claim until the cache shows it, so that no other claim gets them meanwhile.
+ */
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import type { Informer } from '../../../client/informer.ts';
 
 interface Given {
   readonly claimUid: string | undefined;
-  /** Of the write; infinite while it is on its way. */
+  /** The revision of the write, or Infinity while it is in flight. */
   revision: number;
 }
 
@@ -23,7 +25,7 @@ export class GivenVolumes {
     return false;
   }
 
-  /** `write` sends it. If that fails, the volume is free again. */
+  /** Reserves the volume and calls `write`. If the write fails, the reservation is dropped. */
   async give(
     volume: PersistentVolume,
     claim: PersistentVolumeClaim,

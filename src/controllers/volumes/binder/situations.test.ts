@@ -1,4 +1,4 @@
-/** Where claims and volumes end up from states that users, restores and interrupted leaders leave behind. */
+/** Tests how claims and volumes converge from states left by users, restores and interrupted leaders. */
 import { expect, it, onTestFinished } from 'vitest';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import { resources } from '../../../api/types.ts';

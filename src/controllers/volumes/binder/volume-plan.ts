@@ -1,19 +1,23 @@
-/** What becomes of a volume: it is free, bound, or released and treated as its reclaim policy says. Events are in Kubernetes' words. Pure. */
+/**
+ * Decides whether a volume is available, bound, or released and subject to its reclaim policy. Event texts match
+ * Kubernetes. Pure.
+ */
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import { volumeAnnotations } from '../../../api/volume-binding/facts.ts';
 import type { Told } from './claim-plan.ts';
 
 export interface VolumePlan {
-  /** Absent: as it is. */
+  /** Absent if the phase is unchanged. */
   readonly phase?: 'Available' | 'Bound' | 'Released' | 'Failed' | undefined;
   readonly event?: Told | undefined;
-  /** The claim has got another one: this is the volume free for others. */
+  /** The volume without its binding, to be written if its claim was bound to another volume. */
   readonly unbound?: PersistentVolume | undefined;
 }
 
 /**
- * `claim`: the one that the volume names by its uid; undefined: there is none any more. `isMounted`: a node that answers still has it, for a pod that the API
- * has forgotten already. Whoever deletes volumes begins when they are released, so it stays as it is until the node lets go.
+ * `claim` is the claim whose UID the volume names, or undefined if it no longer exists. `isMounted` means that a ready
+ * node still uses the volume for a deleted pod. Deletion of the data starts once a volume is Released, so the phase
+ * stays unchanged until the node stops using it.
  */
 export function planVolume(
   volume: PersistentVolume,
@@ -21,18 +25,18 @@ export function planVolume(
   isMounted = false,
 ): VolumePlan {
   const claimRef = volume.spec?.claimRef;
-  // Without a uid it is kept for a claim that is yet to come.
+  // A `claimRef` without a UID only reserves the volume for a future claim.
   if (!claimRef?.uid) return { phase: 'Available' };
   if (!claim) return isMounted ? {} : reclaim(volume);
   if (claim.spec?.volumeName === volume.metadata?.name) return { phase: 'Bound' };
-  // The claim's own pass completes what has begun.
+  // Binding is in progress, and the claim's reconcile completes it.
   if (!claim.spec?.volumeName) return {};
   const isMadeForIt = provisionerOf(volume) !== undefined && volume.spec?.persistentVolumeReclaimPolicy === 'Delete';
   return isMadeForIt ? reclaim(volume) : { unbound: unbound(volume) };
 }
 
 function reclaim(volume: PersistentVolume): VolumePlan {
-  // What has failed stays so until a person has seen to it.
+  // A failed volume stays Failed until an operator intervenes.
   if (volume.status?.phase === 'Failed') return {};
   const failed = (reason: string, message: string): VolumePlan => ({
     phase: 'Failed',
@@ -42,7 +46,7 @@ function reclaim(volume: PersistentVolume): VolumePlan {
     case 'Recycle':
       return failed('VolumeFailedRecycle', 'No recycler plugin found for the volume!');
     case 'Delete': {
-      // Whoever made it deletes it.
+      // The provisioner deletes the volume once it is Released.
       if (provisionerOf(volume) !== undefined || volume.spec.csi) return { phase: 'Released' };
       const name = volume.metadata?.name;
       const why = `error getting deleter volume plugin for volume "${name}": no deletable volume plugin matched`;
@@ -57,7 +61,7 @@ function provisionerOf({ metadata }: PersistentVolume): string | undefined {
   return metadata?.annotations?.[volumeAnnotations.provisionedBy] || undefined;
 }
 
-/** A reservation by its user stays. */
+/** Removes the binding, but keeps a reservation that a user made. */
 function unbound(volume: PersistentVolume): PersistentVolume {
   const { claimRef, ...spec } = volume.spec!;
   const { [volumeAnnotations.boundByController]: isOurs, ...annotations } = volume.metadata?.annotations ?? {};

@@ -7,7 +7,11 @@ export const attributesClasses = {
   resource: 'volumeattributesclasses',
 } as const;
 
-/** `found`: the class of that name. @throws Error when it does not exist, or is for another driver */
+/**
+ * `found` is the class called `name`, if it exists.
+ *
+ * @throws Error if the class does not exist or is for another driver
+ */
 export function mutableParameters(
   name: string,
   found: VolumeAttributesClass | undefined,

@@ -1,4 +1,7 @@
-/** The drivers of the cluster: where each is registered, what it can, and whether this cluster does the work of its sidecars. */
+/**
+ * Tracks the cluster's CSI drivers: where each is registered, its capabilities, and whether Trimast does the work of
+ * its sidecars.
+ */
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
 import type { Lease } from '../../../api/generated/types/coordination-v1.ts';
 import type { Node, PersistentVolume, Secret } from '../../../api/generated/types/core-v1.ts';
@@ -24,19 +27,19 @@ import { isReady } from './volumes-in-use.ts';
 
 export { ControllerCan, PluginCan };
 
-/** What a driver can may change with a new version of it. */
+/** How long capabilities are cached. A driver upgrade may change them. */
 const cacheMs = 30_000;
 
 export interface Abilities {
   readonly plugin: ReadonlySet<PluginCan>;
   readonly controller: ReadonlySet<ControllerCan>;
-  /** Its volumes can grow, by their nodes alone if not by the controller. */
+  /** Whether the driver can expand volumes, through its controller or only on the nodes. */
   readonly canGrow: boolean;
 }
 
 export interface DriverPlace {
   readonly node: string;
-  /** From where the node can reach volumes. */
+  /** The node's topology segments, which determine the volumes that it can reach. */
   readonly segments: Readonly<Record<string, string>>;
   readonly isReady: boolean;
 }
@@ -50,7 +53,7 @@ export class Drivers {
   readonly #known = new Map<string, { readonly untilMs: number; readonly answer: Promise<Abilities | undefined> }>();
   readonly #ours = new Map<string, { readonly untilMs: number; readonly answer: Promise<boolean> }>();
 
-  /** `usersOf`: what to wake when a driver has come, by its name. */
+  /** `usersOf` returns the objects to requeue when the named driver registers on a node. */
   constructor(
     loop: Pick<ControlLoop<TypedObject>, 'context' | 'watches'>,
     call: CallDriver,
@@ -71,7 +74,7 @@ export class Drivers {
     return this.#about.get(driver);
   }
 
-  /** Nodes on which it is registered; those that are ready come first. */
+  /** Returns the nodes on which the driver is registered, ready ones first. */
   places(driver: string): DriverPlace[] {
     const found = this.#csiNodes.list().flatMap(({ metadata, spec }) => {
       const entry = spec.drivers?.find(({ name }) => name === driver);
@@ -88,12 +91,12 @@ export class Drivers {
     return this.#nodes.get(name) !== undefined;
   }
 
-  /** The driver's own name for the node. */
+  /** Returns the driver's own ID for the node. */
   nodeId(driver: string, node: string): string | undefined {
     return this.#csiNodes.get(node)?.spec.drivers?.find(({ name }) => name === driver)?.nodeID;
   }
 
-  /** That can reach the volume. */
+  /** Returns the driver's nodes that can reach the volume. */
   placesOf(volume: PersistentVolume): DriverPlace[] {
     return this.places(volume.spec?.csi?.driver ?? '').filter(({ node }) => {
       const labels = this.#nodes.get(node)?.metadata?.labels ?? {};
@@ -101,7 +104,11 @@ export class Drivers {
     });
   }
 
-  /** Asks the first of the places that answers. @throws RpcError what the driver says */
+  /**
+   * Calls the driver on each of `places` in turn, until one responds.
+   *
+   * @throws RpcError the driver's error
+   */
   async ask<I extends DescMessage, O extends DescMessage>(
     driver: string,
     places: readonly DriverPlace[],
@@ -110,7 +117,7 @@ export class Drivers {
   ): Promise<MessageShape<O>> {
     let failure: unknown = new Error(`driver "${driver}" is on no node that could be asked`);
     for (const { node } of places) {
-      // What another leader has cleaned up must not be made again.
+      // A deposed leader must not recreate what its successor has cleaned up.
       this.#context.signal.throwIfAborted();
       try {
         return await this.#call({ node, driver }, method, request);
@@ -122,22 +129,22 @@ export class Drivers {
     throw failure;
   }
 
-  /** Undefined: on its nodes it does not make volumes. */
+  /** Returns undefined if the driver has no controller service on its nodes. */
   abilities(driver: string): Promise<Abilities | undefined> {
     return this.#remembered(this.#known, driver, () => this.#askAbilities(driver));
   }
 
-  /** Whether this cluster does that for the driver, and nobody else. */
+  /** Whether Trimast, rather than a sidecar, does this work for the driver. */
   isOurs(driver: string, work: SidecarWork): Promise<boolean> {
     return this.#remembered(this.#ours, `${work} ${driver}`, async () => {
       if (this.places(driver).length === 0 || hasOwnSidecars(this.about(driver))) return false;
-      // Also when it has expired: the sidecar may be away for a moment, and its options are not known here.
+      // An expired Lease counts too: the sidecar may be down only briefly, and its options are unknown here.
       if ((await this.#sidecarLeases(driver, work)).length > 0) return false;
       return (await this.abilities(driver)) !== undefined;
     });
   }
 
-  /** Why nobody does the work although the driver has a sidecar for it. Undefined: nothing is known to be wrong. */
+  /** Returns a message if the driver has a sidecar for this work that is not running, otherwise undefined. */
   async sidecarProblem(driver: string, work: SidecarWork): Promise<string | undefined> {
     const leases = await this.#sidecarLeases(driver, work);
     if (leases.length === 0 || leases.some((lease) => isHeld(lease, this.#context.clock.nowMs()))) return undefined;
@@ -150,7 +157,7 @@ export class Drivers {
     return driver === localDriver ? [] : leasesNamed(this.#context, leaseNameOf(driver, work));
   }
 
-  /** The Secret's texts; none without a name. */
+  /** Returns the Secret's decoded data, or an empty object if there is no name. */
   async secret(name: string | undefined, namespace: string | undefined): Promise<Record<string, string>> {
     if (!name) return {};
     const { data = {} } = await this.#context.client.get<Secret>(resources.secrets, { namespace, name });
@@ -165,7 +172,7 @@ export class Drivers {
     const plugin = new Set(capabilities.flatMap(({ type }) => (type.case === 'service' ? type.value.type : [])));
     if (!plugin.has(PluginCan.CONTROLLER_SERVICE)) return undefined;
     const answer = await this.ask(driver, places, Controller.method.controllerGetCapabilities, {}).catch((error) => {
-      // Its nodes have only a part of it.
+      // The driver's node plugin does not implement the controller service.
       if (codeOf(error) === unimplemented) return undefined;
       throw error;
     });
@@ -187,32 +194,38 @@ export class Drivers {
     if (before && before.untilMs > nowMs) return before.answer;
     const answer = ask();
     known.set(key, { untilMs: nowMs + cacheMs, answer });
-    // Neither a failure nor a driver that is still coming is worth remembering.
+    // Do not cache failures or negative results, because the driver may still be starting.
     const forget = () => known.get(key)?.answer === answer && known.delete(key);
     answer.then((value) => value || forget(), forget);
     return answer;
   }
 }
 
-/** The node on whose own disk something lies that only these places reach: then the driver's topology names single nodes. */
+/**
+ * Returns the node if `places` is a single node named by its own topology, which means that the storage is on that
+ * node's disk.
+ */
 export function nodeOfDisk([only, ...others]: readonly DriverPlace[]): string | undefined {
   const isAlone = only !== undefined && others.length === 0;
   return isAlone && Object.values(only.segments).includes(only.node) ? only.node : undefined;
 }
 
-/** Of gRPC: the time is over, or the driver is busy with it or away; all others say that nothing has been made. */
+/**
+ * The gRPC codes that leave the outcome unknown: CANCELLED, DEADLINE_EXCEEDED, ABORTED and UNAVAILABLE. Any other code
+ * means that nothing was created.
+ */
 const openEnds: ReadonlySet<unknown> = new Set([1, 4, 10, 14]);
 
 export function isRefusal(error: unknown): boolean {
   return error instanceof RpcError && !openEnds.has(codeOf(error));
 }
 
-/** Neither the driver nor its node has heard of it. */
+/** Whether the driver or its node's agent was unreachable. */
 export function isAway(error: unknown): boolean {
   return isReason(error, 'ServiceUnavailable') || codeOf(error) === unavailable;
 }
 
-/** Of gRPC. */
+/** gRPC status codes. */
 const unimplemented = 12;
 const unavailable = 14;
 

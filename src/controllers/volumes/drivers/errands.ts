@@ -1,6 +1,7 @@
 /**
- * Work for which a driver is asked. Only the object that it is for waits: a pass begins it, and the object is looked at again when it has ended. So a driver
- * that hangs holds up no other one, and one that hangs on one node is still asked on the others.
+ * Runs errands: CSI driver calls made in the background for one object. A pass starts the errand, and the object is
+ * requeued when it finishes. A hanging driver therefore blocks no other driver, and a driver that hangs on one node is
+ * still called on the others.
  */
 import type { TypedObject } from '../../../api/types.ts';
 import type { ReconcileResult } from '../../../client/work-queue.ts';
@@ -9,34 +10,34 @@ import type { ControlLoop } from '../../runtime/control-loop.ts';
 import { type DriverPlace, isAway } from './drivers.ts';
 import { Retries } from './retries.ts';
 
-/** As many are with one driver on one node. */
+/** The maximum number of concurrent errands per driver and node. */
 const atOnce = 8;
-/** Nobody tells when an agent answers again, and to ask one that does not costs little. */
+/** The maximum backoff for an unreachable agent. Nothing signals its return, and retrying is cheap. */
 const awayMs = 10_000;
-/** A cache that still shows the same version after two errands is late, and the work must not spin meanwhile. */
+/** The pause after a second errand for the same cached version, so that a stale cache does not cause a busy loop. */
 const repeatPauseMs = 1_000;
 
 export interface Errand {
-  /** On which node it is asked, if that cannot be chosen. */
+  /** The node on which the driver is called, if only one node is possible. */
   readonly node?: string | undefined;
   readonly driver: string;
   /**
-   * Resolves to when the object is to be looked at again if nothing happens; undefined: at once; `not yet`: the driver is at it, and is asked again, later and
-   * later.
+   * Resolves with when to requeue the object. Undefined means immediately. `not yet` means that the work is unfinished
+   * and is retried with backoff.
    *
-   * @throws Error what `failed` gets
+   * @throws Error which is passed to `failed`
    */
   readonly work: () => Promise<ReconcileResult | 'not yet' | undefined>;
-  /** The next try comes later and later. */
+  /** Reports a failure of `work`, which is then retried with backoff. */
   readonly failed: (error: Error) => Promise<void>;
 }
 
 export class Errands {
   readonly #loop: Pick<ControlLoop<TypedObject>, 'context' | 'wake'>;
   readonly #turns = new KeyedSemaphore(atOnce);
-  /** By uid: whether the object has changed since. */
+  /** The running errands by object UID. The value says whether the object has changed since the errand started. */
   readonly #underWay = new Map<string, boolean>();
-  /** The cached versions for which an errand has ended. */
+  /** The cached object versions for which an errand has finished. */
   readonly #worked = new WeakSet<TypedObject>();
   readonly #retries: Retries;
 
@@ -45,7 +46,9 @@ export class Errands {
     this.#retries = new Retries(loop.context.clock);
   }
 
-  /** For the end of a pass: begins it, unless one is under way for the object, or it is too early for the next. */
+  /**
+   * Starts the errand, unless one is running for the object or the object is backing off. Call it at the end of a pass.
+   */
   begin(object: TypedObject, errand: Errand): ReconcileResult | undefined {
     const { uid = '' } = object.metadata!;
     if (this.#underWay.has(uid)) {
@@ -85,7 +88,7 @@ export class Errands {
   }
 }
 
-/** Where a volume can only be reached from there. */
+/** Returns the node if there is exactly one, otherwise undefined. */
 export function onlyNodeOf([first, ...others]: readonly DriverPlace[]): string | undefined {
   return others.length === 0 ? first?.node : undefined;
 }

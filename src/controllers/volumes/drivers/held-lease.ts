@@ -1,4 +1,4 @@
-/** Programs that do the same work as this cluster hold a Lease while they do. */
+/** Finds the Leases of external controllers, such as CSI sidecars, that do the same work as Trimast. */
 import type { Lease } from '../../../api/generated/types/coordination-v1.ts';
 import { resources } from '../../../api/types.ts';
 import type { ControllerContext } from '../../runtime/context.ts';
@@ -6,7 +6,7 @@ import { isHeld } from './sidecars.ts';
 
 type Reader = Pick<ControllerContext, 'client' | 'clock'>;
 
-/** In whatever namespace. */
+/** Lists the Leases with this name in all namespaces. */
 export async function leasesNamed({ client }: Reader, name: string): Promise<readonly Lease[]> {
   const { items } = await client.list<Lease>(resources.leases, {
     fieldSelector: `metadata.name=${name}`,

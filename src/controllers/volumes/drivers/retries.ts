@@ -1,9 +1,9 @@
-/** When a driver may be asked again for the same thing after it has failed: it and its events are spared. */
+/** Per-key exponential backoff for failed driver calls, which limits driver load and repeated events. */
 import type { Clock } from '../../../lib/clock.ts';
 
 const firstMs = 1_000;
 const maxMs = 5 * 60_000;
-/** With more of them, those that nobody has tried again are forgotten: mostly their objects are gone. */
+/** Above this many keys, entries that have not been retried for long are dropped. Their objects are usually gone. */
 const manyKeys = 1_000;
 
 export class Retries {
@@ -14,12 +14,12 @@ export class Retries {
     this.#clock = clock;
   }
 
-  /** 0: it may be tried now. */
+  /** Returns the remaining backoff, or 0 if the key may be tried now. */
   leftMs(key: string): number {
     return Math.max(0, (this.#failed.get(key)?.atMs ?? 0) - this.#clock.monotonicMs());
   }
 
-  /** Returns how long to wait: twice as long each time, but no longer than `mostMs`. */
+  /** Records a failure and returns the backoff, which doubles each time up to `mostMs`. */
   failed(key: string, mostMs = maxMs): number {
     const failures = (this.#failed.get(key)?.failures ?? 0) + 1;
     const waitMs = Math.min(firstMs * 2 ** Math.min(failures - 1, 16), mostMs);

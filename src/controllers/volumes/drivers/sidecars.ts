@@ -1,13 +1,13 @@
 /**
- * A driver's own manifests may bring programs that do this cluster's part: the sidecars of the Kubernetes project. They show themselves by a Lease,
- * held or not, or the driver's object says so. Pure.
+ * Detects the Kubernetes CSI sidecars that a driver's manifests may include, which replace Trimast's built-in
+ * controllers. A sidecar is recognized by its Lease, held or not, or by an annotation on the CSIDriver. Pure.
  */
 import type { Lease } from '../../../api/generated/types/coordination-v1.ts';
 import type { CSIDriver } from '../../../api/generated/types/storage-v1.ts';
 
 export type SidecarWork = 'provision' | 'attach' | 'resize' | 'snapshot';
 
-/** With the value `own`: the driver has sidecars, though they hold no Lease. */
+/** The value `own` declares that the driver has sidecars, even if they hold no Lease. */
 export const sidecarsAnnotation = 'trimast.io/sidecars';
 
 const leasePrefixes: Readonly<Record<SidecarWork, string>> = {

@@ -1,4 +1,7 @@
-/** What nodes say of drivers' volumes: a node names each that it needs, from before it mounts it until it has let go. Pure. */
+/**
+ * Reads `status.volumesInUse`, in which a node lists each CSI volume from before it mounts it until it has unmounted
+ * it. Pure.
+ */
 import type { Node } from '../../../api/generated/types/core-v1.ts';
 import type { Change } from '../../runtime/control-loop.ts';
 
@@ -6,7 +9,7 @@ export function volumesInUse(node: Node | undefined): readonly string[] {
   return node?.status?.volumesInUse ?? [];
 }
 
-/** Those of which the node does not say any more that it needs them, or that cannot be asked any more. */
+/** Returns the volumes that the node has stopped listing, or all its volumes if it was deleted or became unready. */
 export function releasedBy({ object, old, isGone }: Change<Node>): readonly string[] {
   if (isGone || (old && isReady(old) && !isReady(object))) return volumesInUse(object);
   const now = new Set(volumesInUse(object));

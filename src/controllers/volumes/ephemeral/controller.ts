@@ -1,4 +1,4 @@
-/** Makes the claims of pods with ephemeral volumes. They go with their pod. */
+/** Creates the claims for pods' ephemeral volumes. Each claim is deleted with its pod. */
 import type { PersistentVolumeClaim, Pod } from '../../../api/generated/types/core-v1.ts';
 import { isReason } from '../../../api/status.ts';
 import { resources } from '../../../api/types.ts';
@@ -11,7 +11,7 @@ import { claimsOf } from '../../storage-protection/plan.ts';
 import { planEphemeral } from './plan.ts';
 
 const workers = 8;
-/** Somebody else's claim has the name: it may go. */
+/** The retry interval while an unrelated claim has the needed name. */
 const conflictRetryMs = 60_000;
 
 export function ephemeralVolumeController(context: ControllerContext): Runnable {
@@ -41,7 +41,7 @@ export function ephemeralVolumeController(context: ControllerContext): Runnable 
     try {
       await client.create(resources.persistentVolumeClaims, claim);
     } catch (error) {
-      // Ours of an earlier pass; if it is not, the next pass says so.
+      // An earlier pass probably created the claim. If not, the next pass reports the conflict.
       if (isReason(error, 'AlreadyExists')) return loop.wake([pod], 1_000);
       const why = `create PVC ${claim.metadata?.name}: ${(error as Error).message}`;
       loop.recorder.record(pod, 'Warning', 'FailedBinding', why);

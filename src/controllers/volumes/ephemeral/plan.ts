@@ -1,15 +1,15 @@
-/** The claims that the ephemeral volumes of a pod need: each has the pod's life. Pure. */
+/** Computes the claims that a pod's ephemeral volumes need. The pod owns each of them. Pure. */
 import type { PersistentVolumeClaim, Pod } from '../../../api/generated/types/core-v1.ts';
 import { claimNameOf } from '../../../api/meta/pod-claims.ts';
 import { controllerOf, controllerReference } from '../../shared/owners.ts';
 
 export interface EphemeralPlan {
   readonly create: readonly PersistentVolumeClaim[];
-  /** Why a volume cannot have its claim, in Kubernetes' words. */
+  /** Messages for volumes whose claim name is taken, with the Kubernetes wording. */
   readonly conflicts: readonly string[];
 }
 
-/** `find`: by name, of the pod's namespace. */
+/** `find` looks up a claim by name in the pod's namespace. */
 export function planEphemeral(pod: Pod, find: (name: string) => PersistentVolumeClaim | undefined): EphemeralPlan {
   const create: PersistentVolumeClaim[] = [];
   const conflicts: string[] = [];

@@ -1,4 +1,4 @@
-/** Reports that a claim asks for more space and that no resizer has taken up the request yet. */
+/** Records an event when a claim requests more space and no resizer has started on the request yet. */
 import type { PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import { compareQuantities, formatQuantity, parseQuantity } from '../../../api/meta/quantity.ts';
 import { resources } from '../../../api/types.ts';
@@ -18,7 +18,7 @@ export function volumeExpanderController({ informers, recorderFor }: ControllerC
   return { run: async () => claims.addHandler({ add: report, update: report }) };
 }
 
-/** The requested size, unless the claim has it or a resizer works on it. */
+/** Returns the requested size, or undefined if the claim already has it or a resizer is working on it. */
 function waitingFor(claim: PersistentVolumeClaim): string | undefined {
   if (!isToGrow(claim)) return undefined;
   const size = claimSize(claim);

@@ -1,7 +1,7 @@
 /**
  * Compares each node's disks with the PersistentVolumes of the local driver, and reports the differences: orphaned
- * volumes on the CSINode, missing data on the PersistentVolume. It deletes nothing, and where a node does not answer it
- * changes nothing.
+ * volumes on the CSINode, missing data on the PersistentVolume. It deletes nothing, and changes nothing for a node that
+ * does not respond.
  */
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import type { CSINode } from '../../../api/generated/types/storage-v1.ts';
@@ -33,7 +33,7 @@ import { Errands } from '../drivers/errands.ts';
 import { type DiskVolume, planInventory } from './plan.ts';
 
 const workers = 2;
-/** Nothing reports that a file was removed from a disk. */
+/** The polling interval. No event signals that a file was removed from a disk. */
 const lookAgainMs = 60_000;
 const restMs = 1_000;
 const pageSize = 1_000;
@@ -136,7 +136,11 @@ class Inventory {
     throw new Error(`the list of volumes has more than ${maxPages} pages`);
   }
 
-  /** Absence from a list is no proof: the driver has to say so of this volume. @throws Error when it does not answer */
+  /**
+   * Queries the driver for this volume, because absence from a list is not proof.
+   *
+   * @throws Error if the driver does not respond
+   */
   async #problemOf({ spec }: PersistentVolume, node: string): Promise<DataProblem | undefined> {
     try {
       const request = { volumeId: spec!.csi!.volumeHandle };

@@ -3,7 +3,10 @@ import type { PersistentVolume } from '../../../api/generated/types/core-v1.ts';
 import { isObjectName, localNodeOf, type OrphanedVolume, refersTo } from '../../../api/volume-binding/inventory.ts';
 import type { Volume } from '../../../gen/csi/v1/csi_pb.ts';
 
-/** Keeps the annotation below the 256 KiB of an object. The rest is listed once these are adopted or deleted. */
+/**
+ * Keeps the annotation below the 256 KiB limit per object. Further orphans are listed once these are adopted or
+ * deleted.
+ */
 export const maxOrphans = 200;
 
 const keys = {
@@ -17,10 +20,13 @@ export type DiskVolume = Pick<Volume, 'volumeId' | 'capacityBytes' | 'volumeCont
 export interface Inventory {
   readonly node: string;
   readonly onDisk: readonly DiskVolume[];
-  /** The PersistentVolumes from before and after the listing. One that is in only one of them came or went meanwhile. */
+  /**
+   * The PersistentVolumes before and after the disks were listed. A volume in only one list was created or deleted
+   * meanwhile.
+   */
   readonly before: readonly PersistentVolume[];
   readonly after: readonly PersistentVolume[];
-  /** A claim is about to get the volume of this name. */
+  /** Whether a volume of this name is being provisioned for a claim. */
   readonly isProvisioning: (name: string) => boolean;
 }
 
@@ -39,7 +45,8 @@ export function planInventory({ node, onDisk, before, after, isProvisioning }: I
   const own = after.filter((one) => localNodeOf(one) === node && existed.has(one.metadata?.uid) && !isEnding(one));
   const present = own.filter((one) => found.has(handleOf(one)));
   const orphans = onDisk
-    // An agent of an earlier version tells no names, so a new volume cannot be told from an orphan.
+    // Older agents report no PersistentVolume names, so their new volumes are indistinguishable from orphans and are
+    // skipped.
     .filter(({ volumeId, volumeContext }) => !known.has(volumeId) && keys.name in volumeContext)
     .filter(({ volumeContext }) => !isProvisioning(volumeContext[keys.name]!));
   return {
@@ -54,7 +61,10 @@ function handleOf({ spec }: PersistentVolume): string {
   return spec?.csi?.volumeHandle ?? '';
 }
 
-/** The driver deletes the data before the object goes. */
+/**
+ * Whether the volume is being deleted. Its data may then be absent, because the driver deletes the data before the
+ * object.
+ */
 function isEnding({ metadata, spec, status }: PersistentVolume): boolean {
   if (status?.phase === 'Bound') return false;
   return metadata?.deletionTimestamp !== undefined || spec?.persistentVolumeReclaimPolicy === 'Delete';

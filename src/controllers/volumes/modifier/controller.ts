@@ -1,4 +1,6 @@
-/** Applies the VolumeAttributesClass that a bound claim names to its volume: what external-resizer does elsewhere. */
+/**
+ * Applies the VolumeAttributesClass that a bound claim names to its volume, in place of the external-resizer sidecar.
+ */
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import type { VolumeAttributesClass } from '../../../api/generated/types/storage-v1.ts';
 import { resources } from '../../../api/types.ts';
@@ -17,7 +19,7 @@ import { Errands, onlyNodeOf } from '../drivers/errands.ts';
 import { isToModify, type ModifyState, modified, modifying } from './plan.ts';
 
 const workers = 4;
-/** Whose work it is may change. */
+/** The recheck interval for a driver that this controller does not serve, since its sidecar may be removed. */
 const lookAgainMs = 60_000;
 
 type Status = NonNullable<PersistentVolumeClaim['status']>;

@@ -8,14 +8,14 @@ export type ModifyState = 'Pending' | 'InProgress' | 'Infeasible';
 
 const ownConditions: ReadonlySet<string> = new Set(['ModifyingVolume', 'ModifyVolumeError']);
 
-/** It names another class than its volume has, or a change is unfinished. */
+/** Whether the claim names a different class than its volume has, or a modification is unfinished. */
 export function isToModify({ spec, status }: PersistentVolumeClaim): boolean {
   if (status?.phase !== 'Bound') return false;
   const wanted = spec?.volumeAttributesClassName;
   return status.modifyVolumeStatus !== undefined || (!!wanted && wanted !== status.currentVolumeAttributesClassName);
 }
 
-/** `error`: why the last attempt failed. */
+/** `error` is the reason why the last attempt failed. */
 export function modifying(status: Status, target: string, state: ModifyState, nowMs: number, error?: string): Status {
   const type = error === undefined ? 'ModifyingVolume' : 'ModifyVolumeError';
   const since = status.conditions?.find((one) => one.type === type)?.lastTransitionTime;
@@ -27,7 +27,7 @@ export function modifying(status: Status, target: string, state: ModifyState, no
   };
 }
 
-/** `target`: absent if the change was withdrawn. */
+/** Returns the status after a modification. `target` is empty if the change was withdrawn. */
 export function modified(status: Status, target: string | undefined): Status {
   const { modifyVolumeStatus: _, conditions: __, ...rest } = status;
   const conditions = others(status);

@@ -1,4 +1,4 @@
-/** What a new volume is to begin with: the data of another claim's volume, or of a snapshot. */
+/** Resolves the initial content of a new volume: another claim's volume or a snapshot. */
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type {
   PersistentVolume,
@@ -24,13 +24,15 @@ import { isBoundTo, isReady } from '../snapshots/plan.ts';
 
 export interface VolumeContent {
   readonly source: MessageInitShape<typeof VolumeContentSourceSchema>;
-  /** What a driver has to be able to. */
+  /** The capability that the driver needs for this source. */
   readonly ability: ControllerCan;
-  /** On whose disk it lies: only there can the new volume be made. Undefined: wherever the driver is. */
+  /**
+   * The node whose disk holds the source, which is the only node that can create the volume. Undefined means any node.
+   */
   readonly node: string | undefined;
 }
 
-/** It is still being made; when it is there, that is told. */
+/** Thrown while the source snapshot is not ready. The claim is requeued when it becomes ready. */
 export class ContentNotReady extends Error {}
 
 export interface ContentSources {
@@ -46,7 +48,11 @@ export function sourceOf({ spec }: PersistentVolumeClaim): TypedObjectReference 
   return spec?.dataSourceRef ?? spec?.dataSource;
 }
 
-/** Undefined: the volume begins empty. @throws Error when there is no such data, ContentNotReady when there is none yet */
+/**
+ * Returns undefined if the volume starts empty.
+ *
+ * @throws ContentNotReady if the source is not ready yet, or Error if it is missing or unsuitable
+ */
 export async function contentOf(
   claim: PersistentVolumeClaim,
   driver: string,
@@ -120,7 +126,10 @@ function misfitOf(
   return undefined;
 }
 
-/** Tells when a snapshot can be used, once somebody waits for one: its kind may not be served before. */
+/**
+ * Reports snapshots that become ready. It starts watching only when a claim waits for one, because the kind may not be
+ * served earlier.
+ */
 export class SnapshotsToCome {
   readonly #informer: () => Informer<VolumeSnapshot>;
   readonly #isThere: (snapshot: string) => void;

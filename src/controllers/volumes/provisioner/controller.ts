@@ -1,6 +1,7 @@
 /**
- * Makes volumes for claims whose class names a CSI driver, and deletes them when they are released: what external-provisioner does elsewhere. A volume is named
- * after its claim, so a pass that ended anywhere is completed by the next one, and nobody makes two.
+ * Provisions volumes for claims whose class names a CSI driver, and deletes them when they are released, in place of
+ * the external-provisioner sidecar. A volume is named after its claim's UID, so the next pass can complete an
+ * interrupted one without creating a duplicate.
  */
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import type { StorageClass, VolumeAttributesClass } from '../../../api/generated/types/storage-v1.ts';
@@ -31,19 +32,29 @@ import { planPlaces } from './places.ts';
 import { createRequest, secretRef, volumeNameOf, volumeOf, withDefaultFsType } from './request.ts';
 
 const workers = 8;
-/** Whose work it is may change. */
+/**
+ * The recheck interval for a claim that cannot be provisioned here yet, for example because a sidecar serves its
+ * driver.
+ */
 const lookAgainMs = 60_000;
 const giveUpMs = 2 * 60_000;
 
-/** A volume as a driver is asked for it. */
+/** A prepared CreateVolume request for one location. */
 interface Order {
-  /** On whose own disk it is to lie: the claim says so before the driver is asked, for no other node would know of it. */
+  /**
+   * The node whose local disk will hold the volume. It is recorded on the claim before the driver is called, because no
+   * other node would know the volume.
+   */
   readonly node: string | undefined;
-  /** It is to have the data of another one. */
+  /** Whether the volume is created from a snapshot or another volume. */
   readonly hasContent: boolean;
-  /** With the defaults for its driver. */
+  /** The StorageClass with the defaults for its driver applied. */
   readonly storageClass: StorageClass;
-  /** Asked again, the driver answers with the same one. @throws RpcError */
+  /**
+   * Idempotent: a repeated call returns the same volume.
+   *
+   * @throws RpcError
+   */
   create(): Promise<Volume | undefined>;
   /** @throws RpcError */
   delete(volume: Volume): Promise<void>;
@@ -161,11 +172,12 @@ class Provisioner {
   }
 
   async #provision(claim: PersistentVolumeClaim, storageClass: StorageClass): Promise<void> {
-    // Before anything is made: a word that is not known is refused.
+    // Reject an invalid node-loss annotation before anything is created.
     nodeLossOf(storageClass);
     const orders = await this.#ordersFor(claim, storageClass);
     for (const order of orders) {
-      // What is made must not be forgotten if this leader ends before there is an object for it.
+      // Add the finalizer first, so that the volume is not leaked if this leader stops before creating its
+      // PersistentVolume.
       if (!(await this.#mark(claim, order.node))) return;
       try {
         await this.#make(claim, storageClass, order);
@@ -194,14 +206,19 @@ class Provisioner {
     try {
       this.#writes.created(keyOf(claim), await this.#client.create(resources.persistentVolumes, made));
     } catch (error) {
-      // By an earlier pass.
+      // An earlier pass has created the PersistentVolume.
       if (!isReason(error, 'AlreadyExists')) throw error;
     }
     const message = `Successfully provisioned volume ${made.metadata?.name}`;
     this.#loop.recorder.record(claim, 'Normal', 'ProvisioningSucceeded', message);
   }
 
-  /** One for each disk that will do, or for all nodes that reach the same. None: the scheduler has been told of another node. @throws Error when there can be no such volume */
+  /**
+   * Returns one request per suitable local disk, or a single request for shared storage. Returns none if the scheduler
+   * was asked to choose another node.
+   *
+   * @throws Error if the volume cannot be provisioned
+   */
   async #ordersFor(claim: PersistentVolumeClaim, storageClass: StorageClass): Promise<Order[]> {
     const { provisioner: driver, parameters = {} } = storageClass;
     const { plugin, controller } = (await this.#drivers.abilities(driver))!;
@@ -252,14 +269,17 @@ class Provisioner {
     );
   }
 
-  /** Whose volume it is, if the driver has given it to somebody else before. */
+  /** Returns the other claim that already has this driver volume, if any. */
   #otherOwnerOf({ volumeId }: Volume, claim: PersistentVolumeClaim, driver: string): string | undefined {
     const known = this.#volumes.byIndex('inUseAs', volumeInUse({ driver, volumeHandle: volumeId }));
     const { claimRef } = known.find(({ metadata }) => metadata?.name !== volumeNameOf(claim))?.spec ?? {};
     return claimRef && `${claimRef.namespace}/${claimRef.name}`;
   }
 
-  /** False: the claim is gone, is being deleted, or has got a volume. */
+  /**
+   * Adds the provisioning finalizer and the selected node. Returns false if the claim is gone, terminating or already
+   * bound.
+   */
   async #mark(asked: PersistentVolumeClaim, node: string | undefined): Promise<boolean> {
     const { selectedNode } = volumeAnnotations;
     const needsVolume = ({ metadata, spec }: PersistentVolumeClaim) =>
@@ -276,13 +296,17 @@ class Provisioner {
     return written !== undefined && needsVolume(written);
   }
 
-  /** The claim goes, or has its volume. What was made for it and has no object is asked for once more, so that the driver says which one that is. */
+  /**
+   * Removes the provisioning finalizer from a terminating or bound claim. If there is no PersistentVolume, it first
+   * repeats CreateVolume to learn the ID of a possibly leaked volume, and deletes that volume.
+   */
   async #clear(claim: PersistentVolumeClaim, storageClass: StorageClass | undefined): Promise<undefined> {
     const name = volumeNameOf(claim);
     const hasVolume = claim.spec?.volumeName || (await gone(this.#client.get(resources.persistentVolumes, { name })));
     if (!hasVolume && storageClass) {
       const [order] = await this.#ordersFor(claim, storageClass);
-      // The claim names a disk before it is asked. Where it names none, to ask one would make a volume there.
+      // The node is recorded on the claim before its driver is called. If none is recorded, a call would only create a
+      // new volume.
       const isSelected = claim.metadata?.annotations?.[volumeAnnotations.selectedNode] !== undefined;
       if (order && (order.node === undefined || isSelected)) await this.#deleteLeftover(claim, storageClass, order);
     }
@@ -297,7 +321,10 @@ class Provisioner {
     if (left && !this.#otherOwnerOf(left, claim, storageClass.provisioner)) await order.delete(left);
   }
 
-  /** A driver that does not come back does not keep the claim for ever. */
+  /**
+   * Reports a failed cleanup, and gives up after `giveUpMs`, so that a missing driver does not block the claim's
+   * deletion forever.
+   */
   async #tellLeftover(claim: PersistentVolumeClaim, { message }: Error): Promise<void> {
     const sinceMs = Date.parse(claim.metadata?.deletionTimestamp ?? '');
     const why = `a volume that may have been made for the claim cannot be deleted: ${message}`;
@@ -325,7 +352,10 @@ class Provisioner {
     return written;
   }
 
-  /** Asks the scheduler for another node, unless it has chosen one. `content`: the only node that will do. */
+  /**
+   * Clears the selected node so that the scheduler chooses again, unless the selection has already changed. `content`
+   * is the only suitable node, if there is one.
+   */
   async #chooseAnotherNode(asked: PersistentVolumeClaim, content?: string): Promise<void> {
     const { selectedNode, contentNode } = volumeAnnotations;
     await rewriteExactly(this.#client, resources.persistentVolumeClaims, asked, (claim) => {
@@ -336,11 +366,14 @@ class Provisioner {
     });
   }
 
-  /** The scheduler knows where the data lies before it looks for a node, if that is known so early. */
+  /**
+   * Records the node that holds the source data on the claim, if it is already known, so that the scheduler can choose
+   * that node.
+   */
   async #tellContentNode(claim: PersistentVolumeClaim, driver: string): Promise<void> {
     const content = await contentOf(claim, driver, this.#sources).catch((error: unknown) => {
       if (error instanceof ContentNotReady) this.#snapshotsToCome.follow();
-      // Whatever else is wrong is told when the volume is to be made.
+      // Other errors are reported when the volume is provisioned.
       return undefined;
     });
     if (content?.node !== undefined) await this.#chooseAnotherNode(claim, content.node);
@@ -355,13 +388,13 @@ function isInTheMaking({ metadata }: PersistentVolumeClaim): boolean {
   return metadata?.finalizers?.includes(makingFinalizer) === true;
 }
 
-/** For a volume that a driver is to make. */
+/** Whether the claim is waiting for a provisioner to create its volume. */
 function isWaiting(claim: PersistentVolumeClaim): boolean {
   const isAsked = Boolean(provisionerOf(claim)) && !claim.spec?.volumeName;
   return isAsked && claim.metadata?.deletionTimestamp === undefined;
 }
 
-/** It may matter on which node its data lies, and nobody has looked. */
+/** Whether the claim has a data source whose node has not been recorded yet. */
 function isToBeSent(claim: PersistentVolumeClaim): boolean {
   const { metadata, spec } = claim;
   const isKnown = metadata?.annotations?.[volumeAnnotations.contentNode] !== undefined;

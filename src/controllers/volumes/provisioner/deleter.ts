@@ -1,4 +1,7 @@
-/** Has drivers delete the volumes that were made for claims which are no more. The volume's object stays until its driver has done so. */
+/**
+ * Deletes dynamically provisioned volumes through their driver once their claim is gone. The PersistentVolume remains
+ * until the driver has deleted the data.
+ */
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import type { VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';
 import { resources } from '../../../api/types.ts';
@@ -16,9 +19,9 @@ import { Errands, onlyNodeOf } from '../drivers/errands.ts';
 import { volumeFinalizer } from './request.ts';
 
 const workers = 8;
-/** Whose work it is may change. */
+/** The recheck interval for a driver that this controller does not serve, since its sidecar may be removed. */
 const lookAgainMs = 60_000;
-/** Until the cache or the binder has caught up with a volume that is to be kept after all. */
+/** The retry delay after an unconfirmed deletion, which lets the cache or the binder catch up. */
 const unconfirmedRetryMs = 1_000;
 
 export function volumeDeleter(context: ControllerContext, call: CallDriver): Runnable {
@@ -44,7 +47,7 @@ export function volumeDeleter(context: ControllerContext, call: CallDriver): Run
       const { csi, persistentVolumeReclaimPolicy: policy } = volume.spec ?? {};
       if (!isEnding(volume) || !csi) return undefined;
       if (policy !== 'Delete') return letGo(volume);
-      // It is asked for again when it has been detached everywhere.
+      // The removal of its last attachment requeues the volume.
       if (attachments.byIndex('volume', volume.metadata!.name!).length > 0) return undefined;
       return errands.begin(volume, {
         driver: csi.driver,
@@ -59,7 +62,7 @@ export function volumeDeleter(context: ControllerContext, call: CallDriver): Run
     { concerns: isEnding },
   );
 
-  /** False: the API server no longer agrees that its data should go. */
+  /** Deletes the volume. Returns false if the API server does not confirm that its data should be deleted. */
   async function remove(volume: PersistentVolume): Promise<boolean> {
     const { csi } = volume.spec!;
     const { annotations = {} } = volume.metadata!;
@@ -72,12 +75,15 @@ export function volumeDeleter(context: ControllerContext, call: CallDriver): Run
     const { name = '', uid = '', deletionTimestamp } = volume.metadata!;
     if (!deletionTimestamp)
       await gone(client.delete(resources.persistentVolumes, { name }, { preconditions: { uid } }));
-    // Until the cache shows it: the driver is asked once.
+    // Hold further passes until the cache shows the deletion, so that the driver is called only once.
     deletions.deleted(name, name, uid);
     return true;
   }
 
-  /** The cache may be late, and the errand may have waited minutes for a slow driver, while somebody saved the volume. */
+  /**
+   * Confirms the deletion with the API server. The cache may be stale, or a user may have rescued the volume while the
+   * errand waited for a slow driver.
+   */
   async function isSurelyUnwanted(volume: PersistentVolume): Promise<boolean> {
     await awaitCaches([attachments], volume);
     if (attachments.countByIndex('volume', volume.metadata!.name!) > 0) return false;
@@ -97,7 +103,7 @@ export function volumeDeleter(context: ControllerContext, call: CallDriver): Run
     );
   }
 
-  /** Nothing is left that its object stands for. */
+  /** Removes the provisioner's finalizer from the PersistentVolume. */
   async function letGo({ metadata }: PersistentVolume): Promise<undefined> {
     await rewrite<PersistentVolume>(client, resources.persistentVolumes, { name: metadata!.name! }, (volume) => {
       const { finalizers = [] } = volume.metadata!;
@@ -108,7 +114,10 @@ export function volumeDeleter(context: ControllerContext, call: CallDriver): Run
   }
 }
 
-/** A volume that was made for a claim which is no more, or that somebody has deleted. */
+/**
+ * Whether this is a dynamically provisioned volume that was released under the Delete policy, or whose object is being
+ * deleted.
+ */
 function isEnding({ metadata, spec, status }: PersistentVolume): boolean {
   const isMade =
     spec?.csi !== undefined && metadata?.annotations?.[volumeAnnotations.provisionedBy] === spec.csi.driver;

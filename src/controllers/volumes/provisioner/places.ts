@@ -1,10 +1,14 @@
-/** Where a new volume may be, the best place first. Pure. */
+/** Lists the locations for a new volume, in order of preference. Pure. */
 import type { PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import type { StorageClass } from '../../../api/generated/types/storage-v1.ts';
 import { volumeAnnotations } from '../../../api/volume-binding/facts.ts';
 import type { DriverPlace } from '../drivers/drivers.ts';
 
-/** `places`: where the driver is. @throws Error when none of them will do */
+/**
+ * `places` are the nodes on which the driver is registered.
+ *
+ * @throws Error if none is suitable
+ */
 export function planPlaces(
   { metadata }: PersistentVolumeClaim,
   { allowedTopologies = [] }: StorageClass,
@@ -14,7 +18,7 @@ export function planPlaces(
   if (selected !== undefined) {
     const own = places.find(({ node }) => node === selected);
     if (!own) throw new Error(`the driver is not on node "${selected}", where the pod is to run`);
-    // Others that reach the same volumes can be asked, too.
+    // Other nodes with the same topology can serve the request too.
     const isAlike = ({ segments }: DriverPlace) => JSON.stringify(segments) === JSON.stringify(own.segments);
     return [own, ...places.filter((place) => place !== own && isAlike(place))];
   }
@@ -25,7 +29,7 @@ export function planPlaces(
     );
   const allowed = places.filter(isAllowed);
   if (allowed.length === 0) throw new Error('the driver is in none of the allowed topologies');
-  // Claims that come together are spread.
+  // Rotate the list by the claim's UID, to spread concurrent claims.
   const first = [...(metadata?.uid ?? '')].reduce((sum, char) => sum + char.charCodeAt(0), 0) % allowed.length;
   return [...allowed.slice(first), ...allowed.slice(0, first)];
 }

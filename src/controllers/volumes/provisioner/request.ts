@@ -1,4 +1,7 @@
-/** What a driver is asked for when a claim needs a volume, and the PersistentVolume that comes of its answer. As external-provisioner has it. Pure. */
+/**
+ * Builds the CreateVolume request for a claim, and the PersistentVolume from the response, as external-provisioner
+ * does. Pure.
+ */
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import type { StorageClass } from '../../../api/generated/types/storage-v1.ts';
@@ -17,7 +20,7 @@ import type { VolumeContent } from './content.ts';
 /** Keeps a volume's object until the driver has deleted the volume. */
 export const volumeFinalizer = 'external-provisioner.volume.kubernetes.io/finalizer';
 
-/** Parameters of a class that are not for the driver. */
+/** The prefix of StorageClass parameters that are not passed to the driver. */
 const ownPrefix = 'csi.storage.k8s.io/';
 const defaultMode = 'Filesystem';
 
@@ -30,7 +33,7 @@ export function volumeNameOf({ metadata }: PersistentVolumeClaim): string {
   return `pvc-${metadata?.uid}`;
 }
 
-/** `where`: from where the volume has to be reachable; empty for drivers whose volumes are everywhere. */
+/** `where` lists the topologies from which the volume must be reachable. It is empty for drivers without topology. */
 export function createRequest(
   claim: PersistentVolumeClaim,
   { parameters = {}, mountOptions = [] }: StorageClass,
@@ -59,7 +62,7 @@ export function createRequest(
   };
 }
 
-/** For the controller's calls: none of them knows of pods. */
+/** Builds the capability for calls to the controller service, which do not distinguish per-pod access modes. */
 export function capability(
   accessMode: string | undefined,
   volumeMode: string | undefined,
@@ -140,8 +143,8 @@ function fsTypeOf(parameters: Readonly<Record<string, string>>): string {
 }
 
 /**
- * The class as with `--default-fstype=ext4`, which the manifests of drivers for attachable disks set. Without a file
- * system type, `fsGroup` would not be applied. Volumes that several nodes share are no such disks.
+ * Defaults the file system to ext4, like the `--default-fstype=ext4` that drivers for attachable disks set. Without a
+ * file system type, `fsGroup` would not be applied. Multi-node volumes get no default.
  */
 export function withDefaultFsType(storageClass: StorageClass, { spec }: PersistentVolumeClaim): StorageClass {
   const { parameters = {} } = storageClass;
@@ -149,7 +152,11 @@ export function withDefaultFsType(storageClass: StorageClass, { spec }: Persiste
   return { ...storageClass, parameters: { ...parameters, [`${ownPrefix}fstype`]: 'ext4' } };
 }
 
-/** `of`: whose. Its name and namespace may depend on the claim. @throws Error for a place in them that is not known */
+/**
+ * Returns the class's Secret reference for the operation `of`, with placeholders filled from the claim.
+ *
+ * @throws Error for an unknown placeholder
+ */
 export function secretRef(
   parameters: Readonly<Record<string, string>>,
   of: string,
@@ -167,7 +174,11 @@ export function secretRef(
   });
 }
 
-/** `find`: what stands for `${place}` in its name and namespace. @throws Error for a place that is not known */
+/**
+ * `find` resolves each `${placeholder}` in the Secret's name and namespace.
+ *
+ * @throws Error for an unknown placeholder
+ */
 export function filledSecretRef(
   parameters: Readonly<Record<string, string>>,
   of: string,
@@ -184,7 +195,7 @@ export function filledSecretRef(
   return { name: fill(name), namespace: fill(namespace) };
 }
 
-/** Of a class: what its driver is told. */
+/** Returns the class parameters that are passed to the driver. */
 export function driverParameters(parameters: Readonly<Record<string, string>>): Record<string, string> {
   return Object.fromEntries(Object.entries(parameters).filter(([key]) => !key.startsWith(ownPrefix)));
 }

@@ -1,6 +1,6 @@
 /**
- * Lets volumes of CSI drivers grow when their claim asks for more: what external-resizer does elsewhere. Where a file system has to grow, too, the claim says
- * so, and the node on which it is mounted does that.
+ * Expands CSI volumes when their claim requests more space, in place of the external-resizer sidecar. If the file
+ * system must grow too, the claim's status says so, and the node that mounts the volume does it.
  */
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import {
@@ -25,9 +25,9 @@ import { Errands, onlyNodeOf } from '../drivers/errands.ts';
 import { capability, sizeText } from '../provisioner/request.ts';
 
 const workers = 4;
-/** Whose work it is may change. */
+/** The recheck interval for a driver that this controller does not serve, since its sidecar may be removed. */
 const lookAgainMs = 60_000;
-/** Of gRPC: what another try will not change. */
+/** The gRPC codes that a retry will not change: INVALID_ARGUMENT, NOT_FOUND and OUT_OF_RANGE. */
 const infeasible: ReadonlySet<unknown> = new Set([3, 5, 11]);
 
 type Status = PersistentVolumeClaim['status'];
@@ -55,7 +55,7 @@ export function volumeResizerController(context: ControllerContext, call: CallDr
       const volume = volumes.get(claim.spec?.volumeName ?? '');
       const size = claimSize(claim);
       if (!isToGrow(claim) || !volume?.spec?.csi) return undefined;
-      // The node's turn, or what cannot be: until the claim asks for something else.
+      // If the node must expand next or the size is infeasible, do nothing until the requested size changes.
       const isSame = formatQuantity(size) === String(claim.status?.allocatedResources?.storage);
       if (isSame && (isNodeToGrow(claim) || growthState(claim) === 'ControllerResizeInfeasible')) return undefined;
       const { driver } = volume.spec.csi;

@@ -1,6 +1,7 @@
 /**
- * Brings VolumeSnapshots and their contents together: what the snapshot controller of external-snapshotter does elsewhere. It makes a content for each snapshot
- * that is to be taken, tells the user what has become of it, and holds claims, snapshots and contents back from going while another one needs them.
+ * Binds VolumeSnapshots to VolumeSnapshotContents, in place of external-snapshotter's snapshot controller. It creates a
+ * content for each new snapshot, copies the content's status to the snapshot, and uses finalizers to keep claims,
+ * snapshots and contents while they are needed.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
@@ -40,7 +41,7 @@ import {
 } from './plan.ts';
 
 const workers = 4;
-/** Held by external-snapshotter's controller while it works: then it does all of this. */
+/** The Lease of external-snapshotter's controller. While it is held, this controller does nothing. */
 const othersLease = 'snapshot-controller-leader';
 const lookAgainMs = 60_000;
 
@@ -108,7 +109,7 @@ class SnapshotController {
         ? this.#take(snapshot)
         : this.#adopt(snapshot));
     } catch (error) {
-      // Whatever puts it right wakes the snapshot.
+      // A SnapshotProblem needs no retry: the change that resolves it requeues the snapshot.
       if (!(error instanceof SnapshotProblem)) throw error;
       const status = withError(snapshot.status, error.message, this.#context.clock.nowMs());
       if (status === snapshot.status) return undefined;
@@ -138,7 +139,7 @@ class SnapshotController {
       snapshotClass,
     );
     if (!prepared) return;
-    // From now on the snapshot does not go without releasing it.
+    // The snapshot has its finalizers now, so it cannot be removed without releasing the claim.
     await this.#protectClaim(prepared);
     const made = newContent(prepared, snapshotClass, volume, nodeOfDisk(this.#drivers.placesOf(volume)));
     this.#madeContents.created(keyOf(snapshot), await this.#client.create(snapshotResources.contents, made));
@@ -147,7 +148,7 @@ class SnapshotController {
     await this.#loop.writeStatus(prepared, statusOf(prepared, made));
   }
 
-  /** A snapshot that exists, and that somebody has made a content for. */
+  /** Binds a snapshot to a pre-provisioned content. */
   async #adopt(snapshot: VolumeSnapshot): Promise<void> {
     const name = contentNameOf(snapshot);
     const content = this.#contents.get(name);
@@ -176,7 +177,7 @@ class SnapshotController {
     if (ref.uid) return this.#follow(prepared, content);
     const bound = await rewriteExactly(this.#client, snapshotResources.contents, content, (current) => {
       const { metadata, spec } = current;
-      // The content was given to a snapshot since the cache saw it.
+      // The content was bound to a snapshot after the cached version.
       if (!isDeepStrictEqual(spec.volumeSnapshotRef, ref)) return undefined;
       const { volumeSnapshotClassName = spec.volumeSnapshotClassName } = snapshot.spec;
       return {
@@ -210,7 +211,7 @@ class SnapshotController {
     await this.#loop.writeStatus(snapshot, status);
   }
 
-  /** Finalizers and class in one write. Undefined: it is gone. */
+  /** Sets the finalizers and the class in one write. Returns undefined if the snapshot is gone. */
   async #prepare(
     snapshot: VolumeSnapshot,
     wanted: readonly string[],
@@ -284,7 +285,7 @@ class SnapshotController {
       if (marked && marked.metadata?.uid === uid && marked.spec.deletionPolicy === 'Delete') {
         if (!isDeleting(marked))
           await gone(this.#client.delete(snapshotResources.contents, { name }, { preconditions: { uid } }));
-        // Once that is gone, this is looked at again.
+        // The removal of the content requeues the snapshot.
         return;
       }
     }
@@ -307,7 +308,7 @@ class SnapshotController {
     return items.some((claim) => restoredBy(claim).includes(key));
   }
 
-  /** Its volume stays until the snapshot is there. */
+  /** Adds a finalizer that keeps the source claim until the snapshot is ready. */
   async #protectClaim(snapshot: VolumeSnapshot): Promise<void> {
     const { metadata, spec } = snapshot;
     const key = { namespace: metadata?.namespace, name: spec.source.persistentVolumeClaimName! };

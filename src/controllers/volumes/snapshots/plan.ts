@@ -1,4 +1,7 @@
-/** What VolumeSnapshots and their contents are to say; names and sentences are those of external-snapshotter, which others go by. Pure. */
+/**
+ * Builds VolumeSnapshotContents and snapshot statuses. Names and messages match external-snapshotter, because other
+ * tools rely on them. Pure.
+ */
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import { timestampOf } from '../../../api/meta/timestamp.ts';
 import {
@@ -13,7 +16,7 @@ import {
 } from '../../../api/volume-snapshots/types.ts';
 import { filledSecretRef, sizeText } from '../provisioner/request.ts';
 
-/** Something that a person has to put right, or that comes by itself. */
+/** A problem that is reported in the snapshot's status. It needs a user's action or a change to another object. */
 export class SnapshotProblem extends Error {
   readonly reason: string;
 
@@ -23,7 +26,7 @@ export class SnapshotProblem extends Error {
   }
 }
 
-/** The content of a snapshot: made for it and named after it, or named by it. */
+/** Returns the name of the snapshot's content: the pre-provisioned one that it names, or one derived from its UID. */
 export function contentNameOf({ metadata, spec }: VolumeSnapshot): string {
   return spec.source.volumeSnapshotContentName ?? `snapcontent-${metadata?.uid}`;
 }
@@ -32,13 +35,13 @@ export function isReady({ status }: VolumeSnapshot | VolumeSnapshotContent): boo
   return status?.readyToUse === true;
 }
 
-/** Both name each other. */
+/** Whether the content refers to this snapshot by namespace, name and UID. */
 export function isBoundTo({ spec }: VolumeSnapshotContent, { metadata }: VolumeSnapshot): boolean {
   const { name, namespace, uid } = spec.volumeSnapshotRef;
   return name === metadata?.name && namespace === metadata?.namespace && uid === metadata?.uid;
 }
 
-/** @throws SnapshotProblem when there is none, or more than one */
+/** @throws SnapshotProblem unless the driver has exactly one default class */
 export function defaultClass(classes: readonly VolumeSnapshotClass[], driver: string): VolumeSnapshotClass {
   const found = classes.filter(
     (one) => one.driver === driver && one.metadata?.annotations?.[snapshotAnnotations.isDefaultClass] === 'true',
@@ -49,7 +52,7 @@ export function defaultClass(classes: readonly VolumeSnapshotClass[], driver: st
   throw new SnapshotProblem('SetDefaultSnapshotClassFailed', `Failed to set default snapshot class with error ${why}`);
 }
 
-/** `node`: on whose disk the volume lies, if it lies on one. */
+/** `node` is the node whose local disk holds the volume, if any. */
 export function newContent(
   snapshot: VolumeSnapshot,
   { metadata, driver, deletionPolicy, parameters = {} }: VolumeSnapshotClass,
@@ -70,7 +73,7 @@ export function newContent(
       name: contentName,
       finalizers: [snapshotFinalizers.content],
       annotations: {
-        // From now on the driver may have been asked for it.
+        // Marks that CreateSnapshot may have been called from this point on.
         [snapshotAnnotations.beingCreated]: 'yes',
         ...(secret && {
           [snapshotAnnotations.deletionSecretName]: secret.name,
@@ -97,7 +100,7 @@ export function newContent(
   };
 }
 
-/** The user's object says what the driver's one does. */
+/** Derives the snapshot's status from that of its content. */
 export function statusOf(
   { status: before }: VolumeSnapshot,
   { metadata, status }: VolumeSnapshotContent,
@@ -114,7 +117,7 @@ export function statusOf(
   };
 }
 
-/** The same while it is the same problem, so that it is written once. */
+/** Returns `status` itself if the message is unchanged, so that each problem is written only once. */
 export function withError<S extends { error?: { message?: string; time?: string }; readyToUse?: boolean }>(
   status: S | undefined,
   message: string,
@@ -124,14 +127,14 @@ export function withError<S extends { error?: { message?: string; time?: string 
   return { ...(status as S), readyToUse: false, error: { message, time: timestampOf(nowMs) } };
 }
 
-/** A volume is being made of the snapshot. */
+/** Returns the key of the snapshot from which the claim is still being restored, if any. */
 export function restoredBy({ metadata, spec, status }: PersistentVolumeClaim): string[] {
   const source = spec?.dataSourceRef ?? spec?.dataSource;
   if (source?.kind !== 'VolumeSnapshot' || source.apiGroup !== snapshotGroup) return [];
   return status?.phase === 'Bound' || status?.phase === 'Lost' ? [] : [`${metadata?.namespace}/${source.name}`];
 }
 
-/** Snapshots are taken of it, and are not there yet. */
+/** Returns the key of the source claim while the snapshot is not ready. */
 export function takenOf({ metadata, spec, status }: VolumeSnapshot): string[] {
   const claim = spec.source.persistentVolumeClaimName;
   return claim === undefined || status?.readyToUse === true ? [] : [`${metadata?.namespace}/${claim}`];
