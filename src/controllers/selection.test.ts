@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { controllerNames } from './index.ts';
 import { selectControllers } from './selection.ts';
 
-test('all, all but some, or some: by our names and those of Kubernetes', () => {
+test('selects all, all but some, or only some controllers, by Trimast or Kubernetes names', () => {
   const all = ['*', 'bootstrapsigner', 'tokencleaner'];
   expect(selectControllers(all)).toEqual({ disabled: [], missing: [] });
   expect(selectControllers([...all, '-cronjob', '-replicaset-controller']).disabled).toEqual(['replicaset', 'cronjob']);
@@ -12,21 +12,21 @@ test('all, all but some, or some: by our names and those of Kubernetes', () => {
   expect(disabled).toContain('job');
 });
 
-test('what is not here is told if it was asked for by name', () => {
+test('reports an explicitly named controller that is not implemented, and rejects unknown names', () => {
   expect(selectControllers(['*', 'storage-version-gc', 'svm', '-ttl']).missing).toEqual(['storage-version-gc']);
   expect(() => selectControllers(['*', '-cronjobs'])).toThrow('there is no controller "cronjobs"');
 });
 
-test('what Kubernetes runs only when it is named has to be named here, too', () => {
+test('controllers that Kubernetes disables by default must be named explicitly', () => {
   expect(selectControllers(['*']).disabled).toEqual(['bootstrap-signer', 'token-cleaner']);
 });
 
-test('half of a loop cannot be switched off', () => {
+test('rejects disabling only part of a combined controller', () => {
   expect(() => selectControllers(['*', '-csrsigning'])).toThrow('one loop, "certificates", does the work of');
   expect(selectControllers(['*', '-csrsigning', '-csrapproving', '-csrcleaner']).disabled).toContain('certificates');
 });
 
-test('every loop can be switched off, but what an API server does by itself, and sidecars of drivers', () => {
+test('every controller can be disabled, except those that replace API server tasks or CSI sidecars', () => {
   const { disabled } = selectControllers([]);
   expect(controllerNames.filter((name) => !disabled.includes(name))).toEqual([
     'custom-resource-definitions',

@@ -13,7 +13,7 @@ const pod = (requests: object, rest: object = {}, spec: object = {}): Kubernetes
   ...rest,
 });
 
-test('only what a quota names is looked at', () => {
+test('measures only the resources that a quota names', () => {
   const all = [pods, claims, deployments];
   const measured = (hard: Record<string, string>) =>
     measuredResources(quota({ hard }), all).map(({ resource }) => resource);
@@ -34,7 +34,7 @@ test('custom resources are counted in a version that is served', () => {
   expect(found('count/others.ex.com')).toEqual([]);
 });
 
-test('what has ended uses nothing but its place; what nothing uses is 0', () => {
+test('a finished pod counts only for count/pods, and unused resources report 0', () => {
   const hard = {
     pods: '9',
     'count/pods': '9',
@@ -53,7 +53,7 @@ test('what has ended uses nothing but its place; what nothing uses is 0', () => 
   });
 });
 
-test('a pod that should be gone by now counts no more', () => {
+test('a terminating pod stops counting after its grace period', () => {
   const metadata = { deletionTimestamp: '2026-01-01T00:00:00Z', deletionGracePeriodSeconds: 30 };
   const used = (nowMs: number) =>
     planStatus(quota({ hard: { pods: '1' } }), [{ resource: pods, objects: [pod({}, { metadata })] }], nowMs).used;
@@ -61,7 +61,7 @@ test('a pod that should be gone by now counts no more', () => {
   expect([used(end), used(end + 30_001)]).toEqual([{ pods: '1' }, { pods: '0' }]);
 });
 
-test('scopes leave out what they do not take; amounts are the same in any notation', () => {
+test('scopes exclude other pods, and quantities compare equal in any notation', () => {
   const hard = { pods: '5' };
   const objects = [pod({}), pod({ cpu: '1' })];
   const planned = planStatus(quota({ hard, scopes: ['BestEffort'] }), [{ resource: pods, objects }], 0);

@@ -5,7 +5,7 @@ import { ManualClock } from '../../lib/clock.ts';
 import { harness } from '../testing/harness.ts';
 import { ControlLoop } from './control-loop.ts';
 
-it('lets an object rest between two passes, and then sees its last state', async () => {
+it('pauses between two passes over an object, and then sees its latest state', async () => {
   const clock = new ManualClock();
   const { client, context, stop } = harness(clock);
   const loop = new ControlLoop<ConfigMap>(context, { resource: resources.configMaps, kind: 'ConfigMap' });
@@ -34,7 +34,7 @@ it('lets an object rest between two passes, and then sees its last state', async
   stop();
 });
 
-it('asks once for a status of which the server keeps only a part, as an older one does', async () => {
+it('writes a status only once when an older server drops some of its fields', async () => {
   const { client, context, stop } = harness();
   const update: typeof client.update = (resource, object, subresource) => {
     const { phase } = (object as Namespace).status ?? {};

@@ -14,7 +14,7 @@ import type { Runnable } from './control-loop.ts';
 const folder = mkdtempSync(join(tmpdir(), 'trimast-documentation-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-it('runs, and has less than 60 lines', async () => {
+it('the example controller runs and has fewer than 60 lines', async () => {
   const page = readFileSync(resolve(import.meta.dirname, '../../../docs/internals/controllers.md'), 'utf8');
   const code = /```ts\n(.*?)```/s.exec(page)![1]!;
   expect(code.split('\n').length).toBeLessThan(60);

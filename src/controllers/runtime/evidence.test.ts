@@ -40,7 +40,7 @@ async function setUp() {
   };
 }
 
-it('a namespace takes along the objects of a definition that the cache shows late', async () => {
+it('namespace deletion includes the objects of a definition that the cache shows late', async () => {
   const { client, context, direct, whileLate } = await setUp();
   const things = { group: 'example.com', version: 'v1', resource: 'things' };
   void customResourceDefinitionController(direct).run();

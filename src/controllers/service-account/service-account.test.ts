@@ -16,7 +16,7 @@ const account = { namespace: 'team', name: 'default' };
 const rootCa = { namespace: 'team', name: 'kube-root-ca.crt' };
 const data = () => h.client.find<ConfigMap>(resources.configMaps, rootCa)?.data?.['ca.crt'];
 
-it('makes both for a new namespace, again when they are deleted, and right when changed', async () => {
+it('creates the default ServiceAccount and root CA ConfigMap, and restores them after deletion or edits', async () => {
   await h.client.create(resources.namespaces, namespace);
   const complete = () => h.client.find(resources.serviceAccounts, account) !== undefined && data() === 'PEM';
   await h.client.until(complete);

@@ -33,7 +33,7 @@ it('restores the bundle after an edit and after a deletion', async () => {
   expect(await contents()).toEqual(['unrelated', 'abc']);
 });
 
-it('follows a new authority, and keeps the old bundle until the new one is accepted', async () => {
+it('publishes a new CA, and keeps the old bundle until the new one is accepted', async () => {
   const { client, ca, contents } = await start();
   client.intercept = ({ verb }) => {
     if (verb === 'create') throw new ApiError('ServiceUnavailable', 'not all masters are upgraded');

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { headSuffices, keptParts } from './kept-parts.ts';
 
-test('of ConfigMaps and Secrets everything but the content and who wrote it is kept, and of the root CA that, too', () => {
+test('drops the data and managedFields of ConfigMaps and Secrets, except for the root CA', () => {
   const metadata = { name: 'a', namespace: 'default', uid: 'u', resourceVersion: '5', ownerReferences: [] };
   const large = {
     apiVersion: 'v1',
@@ -18,7 +18,7 @@ test('of ConfigMaps and Secrets everything but the content and who wrote it is k
   expect(keptParts['/v1/configmaps']!(rootCa)).toBe(rootCa);
 });
 
-test('nobody needs the content, but for root CAs, what new machines read, and tokens', () => {
+test('the data is needed only for the root CA, cluster-info and tokens', () => {
   const [configMap, secret] = [headSuffices['/v1/configmaps']!, headSuffices['/v1/secrets']!];
   expect(configMap({ metadata: { name: 'settings' } })).toBe(true);
   expect(configMap({ metadata: { name: 'kube-root-ca.crt' } })).toBe(false);

@@ -40,33 +40,36 @@ const isSettled = (client: FakeApiClient) => {
   );
 };
 
-it.each([1, 2, 3, 4, 5, 6, 7, 8])('has its pods, in order and of the last template, after storm %i', async (seed) => {
-  const client = await storm({
-    seed,
-    controller: statefulSetController,
-    acts: [
-      create({ podManagementPolicy: seed % 2 === 0 ? 'Parallel' : 'OrderedReady' }),
-      patch({ replicas: 5 }),
-      image('v2'),
-      patch({ replicas: 2 }),
-      image('v3'),
-    ],
-    isSettled,
-  });
-  const pods = client.all<Pod>(resources.pods);
-  expect(pods.map(({ metadata, spec }) => `${metadata?.name} ${spec?.containers[0]?.image}`).sort()).toEqual([
-    'db-0 v3',
-    'db-1 v3',
-  ]);
-  expect(pods[0]?.spec).toMatchObject({ hostname: pods[0]?.metadata?.name, subdomain: 'db' });
-  expect(
-    client
-      .all<PersistentVolumeClaim>(resources.persistentVolumeClaims)
-      .map(({ metadata }) => metadata?.ownerReferences),
-  ).not.toContainEqual(expect.arrayContaining([expect.anything()]));
-});
+it.each([1, 2, 3, 4, 5, 6, 7, 8])(
+  'ends with the desired pods of the latest template under random faults (seed %i)',
+  async (seed) => {
+    const client = await storm({
+      seed,
+      controller: statefulSetController,
+      acts: [
+        create({ podManagementPolicy: seed % 2 === 0 ? 'Parallel' : 'OrderedReady' }),
+        patch({ replicas: 5 }),
+        image('v2'),
+        patch({ replicas: 2 }),
+        image('v3'),
+      ],
+      isSettled,
+    });
+    const pods = client.all<Pod>(resources.pods);
+    expect(pods.map(({ metadata, spec }) => `${metadata?.name} ${spec?.containers[0]?.image}`).sort()).toEqual([
+      'db-0 v3',
+      'db-1 v3',
+    ]);
+    expect(pods[0]?.spec).toMatchObject({ hostname: pods[0]?.metadata?.name, subdomain: 'db' });
+    expect(
+      client
+        .all<PersistentVolumeClaim>(resources.persistentVolumeClaims)
+        .map(({ metadata }) => metadata?.ownerReferences),
+    ).not.toContainEqual(expect.arrayContaining([expect.anything()]));
+  },
+);
 
-it('gives claims to whose end is theirs: the set, or the pod that goes when the set shrinks', async () => {
+it('makes the set own its claims, and on scale-down the pod that is removed', async () => {
   const persistentVolumeClaimRetentionPolicy = { whenDeleted: 'Delete', whenScaled: 'Delete' };
   const owners = (client: FakeApiClient) =>
     client

@@ -62,7 +62,7 @@ it('claims keep the metadata of their template', () => {
 });
 
 describe('planStatefulSet', () => {
-  it('fills one by one, each after the one before is available; parallel ones at once', () => {
+  it('creates ordered pods one at a time as each becomes available, and parallel pods at once', () => {
     expect(step([])).toEqual(['+0 v2']);
     expect(step([pod(0, { ready: false })])).toEqual([]);
     expect(step([pod(0)])).toEqual(['+1 v2']);
@@ -70,11 +70,11 @@ describe('planStatefulSet', () => {
     expect(step([], setOf({ replicas: 1, ordinals: { start: 7 } }))).toEqual(['+7 v2']);
   });
 
-  it('replaces pods that have ended, whatever their exit code', () => {
+  it('replaces a pod that has exited, even successfully', () => {
     expect(step([pod(0), pod(1, { phase: 'Succeeded', ready: false }), pod(2)])).toEqual(['-1']);
   });
 
-  it('gives a pod that ends again and again more and more time, but not one of an outdated template', () => {
+  it('backs off before replacing a failed pod, unless its template is outdated', () => {
     const failed = pod(1, { phase: 'Failed', ready: false });
     const plan = (pods: Pod[]) =>
       planStatefulSet({ statefulSet: setOf(), pods, current, update, nowMs, retryInMs: () => 4_000 });
@@ -83,7 +83,7 @@ describe('planStatefulSet', () => {
     expect(plan([pod(0), outdated, pod(2)]).delete).toEqual([outdated]);
   });
 
-  it('shrinks from the top, and waits while a lower one is in trouble', () => {
+  it('scales down from the highest ordinal, and waits while several surplus pods are unhealthy', () => {
     const one = setOf({ replicas: 1 });
     expect(step([pod(0), pod(1), pod(2)], one)).toEqual(['-2']);
     expect(step([pod(0), pod(1), pod(2, { deleting: true })], one)).toEqual([]);
@@ -92,7 +92,7 @@ describe('planStatefulSet', () => {
     expect(step([pod(0), pod(1), pod(2)], setOf({ replicas: 1, ...parallel }))).toEqual(['-2', '-1']);
   });
 
-  it('rolls from the top down to the partition, below which new pods get the old template', () => {
+  it('updates from the highest ordinal down to the partition, below which new pods get the old template', () => {
     const outdated = [0, 1, 2].map((ordinal) => pod(ordinal, { of: current }));
     expect(step(outdated)).toEqual(['-2']);
     expect(step([...outdated.slice(0, 2), pod(2)])).toEqual(['-1']);
@@ -117,14 +117,14 @@ describe('planStatefulSet', () => {
     expect(step(pods, set)).toEqual(['-1', '-0']);
   });
 
-  it('takes as many at a time as maxUnavailable says, and broken ones for free', () => {
+  it('replaces up to maxUnavailable pods at once, and unavailable pods regardless of that limit', () => {
     const outdated = [0, 1, 2].map((ordinal) => pod(ordinal, { of: current }));
     expect(step(outdated, setOf(rolling({ maxUnavailable: 2 })))).toEqual(['-2', '-1']);
     const broken = [...outdated.slice(0, 2), pod(2, { of: current, ready: false })];
     expect(step(broken, setOf({ ...parallel, ...rolling({ maxUnavailable: 1 }) }))).toEqual(['-2']);
   });
 
-  it('leaves a rollout stuck that never gets ready, as upstream does, unless told to replace broken pods', () => {
+  it('waits for a pod that never becomes ready, like Kubernetes, unless replace-broken-pods is set', () => {
     const stuck = [pod(0, { of: current }), pod(1, { of: current }), pod(2, { of: old, ready: false })];
     expect(step(stuck)).toEqual([]);
     expect(step(stuck, setOf({}, { [replaceBrokenAnnotation]: 'true' }))).toEqual(['-2']);
@@ -133,7 +133,7 @@ describe('planStatefulSet', () => {
     expect(step(starting, setOf({}, { [replaceBrokenAnnotation]: 'true' }))).toEqual([]);
   });
 
-  it('names the update as current once all pods have it', () => {
+  it('makes the update revision current once all pods have it', () => {
     const plan = (pods: Pod[]) => planStatefulSet({ statefulSet: setOf(), pods, current, update, nowMs }).status;
     expect(plan([pod(0, { of: current }), pod(1), pod(2)])).toMatchObject({
       currentRevision: 'v1',

@@ -69,7 +69,7 @@ it.each([
   expect(owners()).toEqual(['', '']);
 });
 
-it('keeps the claim when a scale-down is undone in time, although the cache of claims is late', async () => {
+it('keeps the claim when a scale-down is undone in time, even with a stale claim cache', async () => {
   await create(policy('Retain', 'Delete'));
   h.client.holdWatches(claims);
   await change({ replicas: 1 });
@@ -85,14 +85,14 @@ it('treats ordinals below a new start as scaled down', async () => {
   expect(owners()).toEqual(['db-0', '', '']);
 });
 
-it('gives the claims of an adopted pod their owner', async () => {
+it('sets the owner on the claims of an adopted pod', async () => {
   addClaim('data-db-0', {});
   h.client.seed(resources.pods, podOf({ name: 'db-0', labels, node: 'n1' }));
   await create({ replicas: 1, ...policy('Delete', 'Retain') });
   expect(owners()).toEqual(['db']);
 });
 
-it('withdraws from a claim that another controller has', async () => {
+it('removes its owner reference from a claim that has another controller', async () => {
   const operator: OwnerReference = {
     apiVersion: 'example.com/v1',
     kind: 'Db',
@@ -137,7 +137,7 @@ it('keeps the claims of scaled-down ordinals too when the policy becomes Retain'
   expect(owners()).toEqual(['', '']);
 });
 
-it('does not take a claim from a pod whose name merely begins like its own', async () => {
+it('does not take a claim from an unrelated pod with a similar name', async () => {
   const owner = { apiVersion: 'v1', kind: 'Pod', name: 'db-restore', uid: 'restore', controller: true };
   addClaim('data-db-0', { ownerReferences: [owner] });
   await create({ replicas: 1, ...policy('Delete', 'Delete') });
@@ -153,7 +153,7 @@ it('does not take back the claims that an orphaning deletion has released', asyn
   expect(owners()).toEqual(['']);
 });
 
-it('removes no pod with its claim for a scale-down that was undone before the cache shows it', async () => {
+it('deletes neither pod nor claim for a scale-down that was undone while the cache is stale', async () => {
   await create(policy('Retain', 'Delete'));
   // The user scales up again just after the controller has written the status.
   h.client.intercept = ({ subresource, resource }) => {

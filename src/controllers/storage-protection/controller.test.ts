@@ -52,7 +52,7 @@ it.each<[string, Pod, boolean]>([
   ['the pod whose ephemeral volume it is', user(ephemeral), true],
   ['the stopped pod whose ephemeral volume it is', user(ephemeral, { node: 'a' }, stopped), false],
   ['a later pod with an ephemeral volume of that name', user(ephemeral, { node: 'a' }, { uid: 'later' }), false],
-])('a deleted claim and %s that the cache lacks', async (_, pod, isKept) => {
+])('decides whether to keep a deleted claim given %s missing from the cache', async (_, pod, isKept) => {
   await freezeCache(h, pods);
   h.client.seed(pods, pod);
   seedDeletedClaim();
@@ -111,7 +111,7 @@ it.each([
   ['Released', undefined, false],
   ['Available', 'claim', true],
   ['Available', 'another', false],
-])('a deleted volume in phase %s that a claim with the UID %s names', async (phase, uid, isKept) => {
+])('decides whether to keep a deleted volume in phase %s, named by a claim with UID %s', async (phase, uid, isKept) => {
   if (uid) h.client.seed<PersistentVolumeClaim>(claims, { metadata: { ...key, uid }, spec: { volumeName: 'disk' } });
   seedDeletedVolume(phase);
   await run();
@@ -134,7 +134,7 @@ it.each<[string, Pod, string | undefined, string[]]>([
   ['a deleted pod', user(ephemeral, { deleting: true }), undefined, []],
   ['a pod whose name another owner has used', user(ephemeral), 'earlier', ['earlier']],
   ['a pod of another namespace', user(ephemeral, {}, { namespace: 'other' }), 'earlier', ['earlier', 'uid-web']],
-])('the ephemeral claim of %s', async (_, pod, otherOwner, owners) => {
+])('creates an ephemeral claim only where needed: %s', async (_, pod, otherOwner, owners) => {
   if (otherOwner) seedDeletedClaim(otherOwner);
   h.client.seed(pods, pod);
   await run(ephemeralVolumeController);

@@ -25,7 +25,7 @@ function start(phases: readonly string[]) {
   return { client, after };
 }
 
-it('a bound claim is unused from the time when its last pod has ended', async () => {
+it('a bound claim becomes Unused when its last pod finishes', async () => {
   const { client, after } = start(['Bound', 'Pending']);
   expect(await after(5_000)).toMatchObject([{ status: 'True', lastTransitionTime: timestamp(0) }, undefined]);
   const metadata = { namespace: 'default', name: 'waiting' };
@@ -46,7 +46,7 @@ it('an ephemeral volume uses only the claim that its pod owns', async () => {
   expect((await after(0))[0]?.status).toBe('False');
 });
 
-it('existing claims get the condition twenty a second', async () => {
+it('backfills the condition on existing claims at 20 per second', async () => {
   const { after } = start(Array(50).fill('Bound'));
   expect((await after(999)).filter(Boolean)).toHaveLength(20);
   expect((await after(2_000)).filter(Boolean)).toHaveLength(50);

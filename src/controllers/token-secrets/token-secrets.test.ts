@@ -27,7 +27,7 @@ const secret = (name: string, uid?: string): Secret => ({
 });
 const decoded = (value: string | undefined) => Buffer.from(value ?? '', 'base64').toString();
 
-test('a Secret gets its token; one of an account that is gone goes too', async () => {
+test('fills a Secret with its token, and deletes a Secret whose account is gone', async () => {
   h = harness();
   const { client, context } = h;
   client.seed(resources.serviceAccounts, account);

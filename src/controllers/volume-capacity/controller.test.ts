@@ -35,7 +35,7 @@ const start = (storageCapacity: boolean) => {
   void volumeCapacityController(h.context, storage.call).run();
 };
 
-it('tells for each place how much room is there, and takes it back with the class', async () => {
+it('publishes the capacity of each topology segment, and deletes it with the class', async () => {
   storage.answers.GetCapacity = () => ({ availableCapacity: 30n * gib, maximumVolumeSize: 20n * gib });
   start(true);
   await h.client.until(() => capacities().length === 2);
@@ -51,7 +51,7 @@ it('tells for each place how much room is there, and takes it back with the clas
   await h.client.until(() => capacities().length === 0);
 });
 
-it('removes what it has told of a driver that tells no more, and leaves that of others alone', async () => {
+it('deletes its own objects for a driver without storageCapacity, and keeps those of other provisioners', async () => {
   const made = (name: string, labels: Record<string, string>): CSIStorageCapacity => ({
     metadata: { namespace: 'kube-system', name, labels },
     storageClassName: 'disks',
@@ -67,7 +67,7 @@ it('removes what it has told of a driver that tells no more, and leaves that of 
   expect(storage.methods).toEqual([]);
 });
 
-it('a few bytes more or less are no news, and never more is told than there is', () => {
+it('rounds capacity down, so that small changes cause no update', () => {
   expect(rounded(100n * gib + 12_345n)).toBe(100n * gib);
   expect(rounded(100n * gib - 1n)).toBe(99n * gib);
   expect([rounded(0n), rounded(77n)]).toEqual([0n, 77n]);

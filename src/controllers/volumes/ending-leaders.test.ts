@@ -96,7 +96,7 @@ function lead(client: FakeApiClient): () => void {
   return () => term.abort();
 }
 
-it(`${claims} claims (seed ${seed})`, async () => {
+it(`leaks nothing after ${claims} claims under leader changes (seed ${seed})`, async () => {
   const client = new FakeApiClient(clock);
   seedNodes(client, 'a', 'b');
   for (const node of ['a', 'b'])

@@ -92,20 +92,20 @@ describe('the provisioner', () => {
   });
   beforeEach(() => void seed(resources.storageClasses, { metadata: { name: 'disks' }, provisioner: driverName }));
 
-  it('makes no volume for a claim that was bound meanwhile', async () => {
+  it('creates no volume for a claim that was bound meanwhile', async () => {
     await replace(claims, claim({}), claim({}, { volumeName: 'static' }));
     await run(volumeProvisionerController);
     expect(storage.methods).toEqual([]);
   });
 
-  it('leaves the finalizer of the next claim of that name', async () => {
+  it('keeps the finalizer of a new claim with the same name', async () => {
     const finalizers = [makingFinalizer];
     const next = await replace(claims, claim({ finalizers, deletionTimestamp }), claim({ finalizers, uid: 'new' }));
     await run(volumeProvisionerController);
     expect(h.client.all(claims)).toEqual([next]);
   });
 
-  it('leaves the selected node of the next claim of that name', async () => {
+  it('keeps the selected node of a new claim with the same name', async () => {
     const annotations = { ...asked, [volumeAnnotations.selectedNode]: 'missing' };
     const next = await replace(claims, claim({ annotations }), claim({ annotations, uid: 'new' }));
     await run(volumeProvisionerController);
@@ -162,13 +162,13 @@ describe('snapshots', () => {
   });
   const stored = () => h.client.find<VolumeSnapshotContent>(contents, { name: 'content' });
 
-  it('the next snapshot of that name keeps its finalizers', async () => {
+  it('a new snapshot with the same name keeps its finalizers', async () => {
     const next = await replace(snapshots, snapshot({ deletionTimestamp }), snapshot({ uid: 'new' }));
     await run(volumeSnapshotController);
     expect(h.client.all(snapshots)).toEqual([next]);
   });
 
-  it('a deleted snapshot takes along a content that the cache lacks', async () => {
+  it('deleting a snapshot also deletes a content that the cache lacks', async () => {
     await freezeCache(h, contents);
     seed(contents, content({ ...key, uid: 'old' }));
     seed(snapshots, snapshot({ deletionTimestamp }));
@@ -193,7 +193,7 @@ describe('snapshots', () => {
     ]);
   });
 
-  it('the next content of that name does not get the handle of the old one', async () => {
+  it('a new content with the same name does not get the handle of the old one', async () => {
     storage.answers.ListSnapshots = () => ({ entries: [{ snapshot: { snapshotId: 'first', readyToUse: true } }] });
     const next = await replace(contents, content(key), content(key, 'new', 'second'));
     await run(snapshotterController);

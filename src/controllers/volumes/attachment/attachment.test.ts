@@ -39,7 +39,7 @@ afterEach(() => h.stop());
 const attachments = () => h.client.all<VolumeAttachment>(resources.volumeAttachments);
 const node = (name: string) => ({ name });
 
-it('the driver attaches a volume where its pod is, and detaches it when the node has let go', async () => {
+it("attaches a volume to its pod's node, and detaches it once the node has released it", async () => {
   storage.answers.ControllerPublishVolume = () => ({ publishContext: { device: '7' } });
   await h.client.until(() => attachments()[0]?.status?.attached === true);
   expect(attachments()[0]?.status?.attachmentMetadata).toEqual({ device: '7' });
@@ -62,7 +62,7 @@ it('the driver attaches a volume where its pod is, and detaches it when the node
   ]);
 });
 
-it('what the driver refuses is told by the attachment and the pod', async () => {
+it('reports a driver error on the VolumeAttachment and the pod', async () => {
   storage.answers.ControllerPublishVolume = FakeStorage.refuse(13, 'no cable');
   await h.client.until(() => attachments()[0]?.status?.attachError !== undefined);
   expect(attachments()[0]?.status).toMatchObject({

@@ -47,7 +47,7 @@ it('attaches a volume to the nodes of its pods, to one only unless it can be sha
   expect(outcome(volume('ReadWriteOnce'), { pods: [pod('a')], attachments: [attachment('a')] })).toBe('');
 });
 
-it('lets a node finish with the volume, unless the node is gone, or does not answer for long', () => {
+it('waits for a node to release the volume, unless the node is deleted or unready for too long', () => {
   const left = (world: Partial<AttachmentWorld>) => outcome(volume(), { attachments: [attachment('a')], ...world });
   expect(left({})).toBe('detach a');
   expect(left({ node: () => using(true), unwantedSinceMs: () => 0 })).toBe('again in 360 s');

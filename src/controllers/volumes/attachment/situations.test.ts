@@ -120,7 +120,7 @@ it('counts neither time without a leader nor the wait before a pod came back', a
   expect(nodes()).toEqual(['a']);
 });
 
-it('lists the attached volumes again in a Node that was registered anew', async () => {
+it('lists the attached volumes again in a re-registered Node', async () => {
   seedAttachment();
   await lead(attachedVolumesController);
   client.seed(resources.nodes, nodeOf('a'));
@@ -128,7 +128,7 @@ it('lists the attached volumes again in a Node that was registered anew', async 
   expect(client.all<Node>(resources.nodes)[0]?.status?.volumesAttached).toMatchObject([{ name: volumeInUse(csi) }]);
 });
 
-it('withdraws a volume that was detached while there was no leader', async () => {
+it('removes from the Node status a volume that was detached while there was no leader', async () => {
   const volumesAttached = [{ name: volumeInUse(csi), devicePath: '' }];
   client.seed(resources.nodes, { ...nodeOf('a'), status: { volumesAttached } });
   await lead(attachedVolumesController);

@@ -58,7 +58,7 @@ function outcome(one: PersistentVolumeClaim, volumes: PersistentVolume[], world:
 const nothing = 'wait: FailedBinding: no persistent volumes available for this claim and no storage class is set';
 
 describe('a claim without a volume', () => {
-  it('gets the smallest that is large enough, and rather one that can do no more than asked', () => {
+  it('gets the smallest sufficient volume, preferring one without extra access modes', () => {
     const all = [volume('huge', { size: '1Ti' }), volume('small', { size: '1Gi' }), volume('fits', { size: '6Gi' })];
     expect(outcome(claim(), all)).toBe('fits');
     const shared = volume('shared', { size: '5Gi', accessModes: ['ReadWriteOnce', 'ReadWriteMany'] });
@@ -75,13 +75,13 @@ describe('a claim without a volume', () => {
     ['is kept for another', volume('v', { claimRef: { namespace: 'default', name: 'other' } })],
     ['is kept for its predecessor', volume('v', { claimRef: { namespace: 'default', name: 'data', uid: 'u0' } })],
     ['is not free yet', { ...volume('v', { labels: { disk: 'ssd' } }), status: { phase: 'Released' } }],
-  ])('does not get one that %s', (_, one) => {
+  ])('does not get a volume that %s', (_, one) => {
     const wanted = claim({ selector: { matchLabels: { disk: 'ssd' } } });
     expect(outcome(wanted, [one])).toBe(nothing);
     expect(outcome(wanted, [volume('good', { labels: { disk: 'ssd' } }), one])).toBe('good');
   });
 
-  it('gets the one that is kept for it, though others are smaller, and is told if that cannot be', () => {
+  it('gets its reserved volume even if others are smaller, or an event if that does not match', () => {
     const claimRef = { namespace: 'default', name: 'data' };
     const small = volume('small', { size: '5Gi' });
     expect(outcome(claim(), [small, volume('kept', { claimRef, storageClassName: 'any' })])).toBe('kept');
@@ -90,7 +90,7 @@ describe('a claim without a volume', () => {
     );
   });
 
-  it('that names a volume gets that one, or is told why not', () => {
+  it('gets the volume that it names, or an event with the reason why not', () => {
     const named = claim({ volumeName: 'v' });
     expect(outcome(named, [volume('other'), volume('v', { size: '1Ti' })])).toBe('v');
     expect(outcome(named, [volume('other')])).toBe('wait: FailedBinding: volume "v" does not exist yet');
@@ -106,12 +106,12 @@ describe('a claim without a volume', () => {
 describe('the class of a claim', () => {
   const inClass = (name: string | undefined) => claim({ storageClassName: name });
 
-  it('is the default one if it names none; an empty name means none', () => {
+  it('is the default class if unset, and no class if empty', () => {
     expect(outcome(inClass(undefined), [], { defaultClass: 'standard' })).toBe('class standard');
     expect(outcome(inClass(''), [], { defaultClass: 'standard' })).toBe(nothing);
   });
 
-  it('that does not exist, or makes no volumes, is told', () => {
+  it('is named in an event if it does not exist or needs a provisioner', () => {
     expect(outcome(inClass('fast'), [])).toBe('wait: ProvisioningFailed: storageclass.storage.k8s.io "fast" not found');
     expect(outcome(inClass('fast'), [], { classes: [storageClass('fast')] })).toContain(
       'ProvisioningFailed: no volume plugin matched name: kubernetes.io/no-provisioner',
@@ -122,7 +122,7 @@ describe('the class of a claim', () => {
     );
   });
 
-  it('can let it wait for its first consumer, unless a volume is kept for it', () => {
+  it('can delay binding until the first consumer, unless a volume is reserved for the claim', () => {
     const classes = [storageClass('late', { volumeBindingMode: 'WaitForFirstConsumer' })];
     const free = volume('free', { storageClassName: 'late' });
     expect(outcome(inClass('late'), [free], { classes })).toBe(
@@ -138,7 +138,7 @@ describe('the class of a claim', () => {
   });
 });
 
-it('a claim that had a volume says that it has lost it', () => {
+it('a bound claim is reported as lost when its volume is gone or bound elsewhere', () => {
   const bound = claim({ volumeName: 'v' }, completed);
   const claimRef = { namespace: 'default', name: 'data', uid: 'u1' };
   expect(outcome(bound, [volume('v', { claimRef })])).toBe('v');

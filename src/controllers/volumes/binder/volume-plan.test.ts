@@ -16,7 +16,7 @@ function volume(
   return { metadata: { name: 'v', annotations }, spec, status: { phase } };
 }
 
-it('is free as long as no claim has it, bound while its claim names it', () => {
+it('is Available without a bound claim, and Bound while its claim names it', () => {
   expect(planVolume(volume(), undefined)).toEqual({ phase: 'Available' });
   expect(planVolume(volume({ claimRef: { namespace: 'default', name: 'data' } }), undefined).phase).toBe('Available');
   expect(planVolume(volume({ claimRef }), claimOn('v'))).toEqual({ phase: 'Bound' });
@@ -28,13 +28,16 @@ it.each([
   ['Recycle', {}, 'Failed', 'No recycler plugin found for the volume!'],
   ['Delete', {}, 'Failed', 'error getting deleter volume plugin for volume "v": no deletable volume plugin matched'],
   ['Delete', { 'pv.kubernetes.io/provisioned-by': 'disks.example.com' }, 'Released', undefined],
-])('%s, with annotations %o: its claim is gone', (persistentVolumeReclaimPolicy, annotations, phase, message) => {
-  const plan = planVolume(volume({ claimRef, persistentVolumeReclaimPolicy }, annotations), undefined);
-  expect(plan.phase).toBe(phase);
-  expect(plan.event?.message).toBe(message);
-});
+])(
+  'is reclaimed by policy %s with annotations %o when its claim is gone',
+  (persistentVolumeReclaimPolicy, annotations, phase, message) => {
+    const plan = planVolume(volume({ claimRef, persistentVolumeReclaimPolicy }, annotations), undefined);
+    expect(plan.phase).toBe(phase);
+    expect(plan.event?.message).toBe(message);
+  },
+);
 
-it('is not released while a node still has it for a pod that the API has forgotten', () => {
+it('is not released while a node still mounts it for a deleted pod', () => {
   expect(planVolume(volume({ claimRef }), undefined, true)).toEqual({});
   expect(planVolume(volume({ claimRef }), undefined, false)).toEqual({ phase: 'Released' });
 });
@@ -44,7 +47,7 @@ it('is not failed twice', () => {
   expect(planVolume(failed, undefined)).toEqual({});
 });
 
-it('whose claim has got another one is free again; a reservation by its user stays', () => {
+it("is unbound when its claim gets another volume, but keeps a user's reservation", () => {
   const given = volume({ claimRef }, { 'pv.kubernetes.io/bound-by-controller': 'yes', mine: 'kept' });
   const { unbound } = planVolume(given, claimOn('other'));
   expect(unbound?.spec?.claimRef).toBeUndefined();

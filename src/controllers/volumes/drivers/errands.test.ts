@@ -29,7 +29,7 @@ const errand = (driver: string, work: Errand['work'], node?: string): Errand => 
 const nothing = async () => undefined;
 const hang = () => new Promise<undefined>(() => undefined);
 
-it('those of a driver that hangs hold up no other driver, and no other node', async () => {
+it('a hanging driver blocks no other driver and no other node', async () => {
   for (let i = 0; i < 100; i++) errands.begin(object(`hangs-${i}`), errand('slow', hang, 'a'));
   errands.begin(object('other'), errand('quick', nothing));
   errands.begin(object('elsewhere'), errand('slow', nothing, 'b'));
@@ -38,7 +38,7 @@ it('those of a driver that hangs hold up no other driver, and no other node', as
   expect(woken).toHaveLength(2);
 });
 
-it('what can wait is looked at again at once if it has changed meanwhile', async () => {
+it('an object that changed during its errand is requeued immediately', async () => {
   const work = async () => ({ requeueAfterMs: 60_000 });
   errands.begin(object('same'), errand('d', work));
   errands.begin(object('changed'), errand('d', work));
@@ -46,7 +46,7 @@ it('what can wait is looked at again at once if it has changed meanwhile', async
   await vi.waitFor(() => expect(woken.sort()).toEqual(['changed after 0', 'same after 60000']));
 });
 
-it('a driver that was away is asked again soon after it is back', async () => {
+it('an unreachable driver is retried at least every 10 seconds', async () => {
   const work = vi.fn(async () => {
     throw new ApiError('ServiceUnavailable', 'the agent does not answer');
   });
@@ -58,7 +58,7 @@ it('a driver that was away is asked again soon after it is back', async () => {
   }
 });
 
-it('there is one at a time for an object, and after a failure the next one waits', async () => {
+it('runs one errand per object at a time, and backs off after a failure', async () => {
   const work = vi.fn(async () => {
     throw new Error('no');
   });

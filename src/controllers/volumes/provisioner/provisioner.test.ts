@@ -64,7 +64,7 @@ function start(annotations = {}, call = storage.call, metadata = {}): void {
   void volumeProvisionerController(h.context, call).run();
 }
 
-it('makes a volume on the node that was selected, and deletes it once the claim is gone', async () => {
+it('creates a volume on the selected node, and deletes it once the claim is gone', async () => {
   start({ [volumeAnnotations.selectedNode]: 'b' });
   await h.client.until(() => claim()?.status?.phase === 'Bound');
   const [volume] = volumes();
@@ -83,7 +83,7 @@ it('makes a volume on the node that was selected, and deletes it once the claim 
   expect(storage.calls[1]).toMatchObject({ method: 'DeleteVolume', node: 'b', request: { volumeId: 'id of pvc-u1' } });
 });
 
-it('waits for a node; one without room is given back to the scheduler, and the claim says why', async () => {
+it('clears the selected node when it has no capacity, and reports why on the claim', async () => {
   storage.answers.CreateVolume = FakeStorage.refuse(8, 'the disk is full');
   start({ [volumeAnnotations.selectedNode]: 'a' });
   await h.client.until(() => claim()?.metadata?.annotations?.[volumeAnnotations.selectedNode] === undefined);
@@ -96,7 +96,7 @@ it('waits for a node; one without room is given back to the scheduler, and the c
   expect(storage.methods).toEqual(['CreateVolume']);
 });
 
-it('deletes what was made for a claim that went before the driver had answered', async () => {
+it('deletes the volume of a claim that was deleted before the driver responded', async () => {
   const create = storage.answers.CreateVolume!;
   storage.answers.CreateVolume = FakeStorage.refuse(4, 'too late');
   start({ [volumeAnnotations.selectedNode]: 'a' });
@@ -109,7 +109,7 @@ it('deletes what was made for a claim that went before the driver had answered',
   expect(volumes()).toEqual([]);
 });
 
-it('deletes what an earlier leader had made for a claim that has gone since', async () => {
+it('deletes a volume that an earlier leader created for a since-deleted claim', async () => {
   const going = { finalizers: [makingFinalizer], deletionTimestamp: new Date().toISOString() };
   start({ [volumeAnnotations.selectedNode]: 'a' }, storage.call, going);
   await h.client.until(() => claim() === undefined);
@@ -117,7 +117,7 @@ it('deletes what an earlier leader had made for a claim that has gone since', as
   expect(volumes()).toEqual([]);
 });
 
-it('asks no disk of a node for a claim that goes when none is selected: the last one has refused', async () => {
+it('calls no local driver for a deleted claim without a selected node', async () => {
   for (const name of ['a', 'b'])
     h.client.change<Node>(resources.nodes, { name }, (node) => {
       node.metadata!.labels = { [rackLabel]: name };
@@ -127,7 +127,7 @@ it('asks no disk of a node for a claim that goes when none is selected: the last
   expect(storage.methods).toEqual([]);
 });
 
-it('refuses a volume that another claim has, and never deletes it', async () => {
+it('rejects a volume that belongs to another claim, and never deletes it', async () => {
   const csi = { driver: driverName, volumeHandle: 'id of pvc-u1' };
   const claimRef = { namespace: 'default', name: 'first' };
   h.client.seed(resources.persistentVolumes, { metadata: { name: 'pvc-u0' }, spec: { csi, claimRef } } as object);
@@ -139,7 +139,7 @@ it('refuses a volume that another claim has, and never deletes it', async () => 
   expect(storage.methods).not.toContain('DeleteVolume');
 });
 
-it('goes on with other drivers while one hangs', async () => {
+it('keeps serving other drivers while one hangs', async () => {
   const hangs = new Promise<never>(() => undefined);
   const call: CallDriver = (to, method, request) =>
     to.driver === 'slow.example.com' && !method.name.includes('Capabilities')
@@ -161,7 +161,7 @@ it('goes on with other drivers while one hangs', async () => {
   expect(volumes()[0]?.spec?.claimRef?.name).toBe('data');
 });
 
-it('tells the driver which claim a volume is for', async () => {
+it('passes the claim and volume names to the driver', async () => {
   start({ [volumeAnnotations.selectedNode]: 'a' });
   await h.client.until(() => claim()?.status?.phase === 'Bound');
   const parameters = {
@@ -185,7 +185,7 @@ it('leaves a driver to its own sidecars', async () => {
   expect(volumes()).toEqual([]);
 });
 
-it('does not stand in for a sidecar that is away, and says what to do', async () => {
+it('does not take over from a sidecar that is down, and reports what to do', async () => {
   const spec = { holderIdentity: 'pod', renewTime: '2020-01-01T00:00:00Z', leaseDurationSeconds: 15 };
   h.client.seed(resources.leases, { metadata: { namespace: 'storage', name: 'disks-example-com' }, spec } as object);
   start({ [volumeAnnotations.selectedNode]: 'a' });
@@ -213,7 +213,7 @@ it.each([
   expect((await provisioned({ accessModes: [mode] }))?.csi?.fsType).toBe(fsType);
 });
 
-it('makes a volume with the attributes class of its claim', async () => {
+it('creates a volume with the attributes class of its claim', async () => {
   const fast = { metadata: { name: 'fast' }, driverName, parameters: { iops: '9000' } };
   h.client.seed(attributesClasses, fast);
   expect((await provisioned({ volumeAttributesClassName: 'fast' }))?.volumeAttributesClassName).toBe('fast');
@@ -221,7 +221,7 @@ it('makes a volume with the attributes class of its claim', async () => {
   expect(claim()?.status?.currentVolumeAttributesClassName).toBe('fast');
 });
 
-it('makes a copy of the volume of another claim', async () => {
+it('clones the volume of another claim', async () => {
   start({ [volumeAnnotations.selectedNode]: 'a' });
   await h.client.until(() => claim()?.status?.phase === 'Bound');
   const copy = claimOf({ [volumeAnnotations.selectedNode]: 'a' });

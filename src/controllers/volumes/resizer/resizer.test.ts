@@ -28,7 +28,7 @@ afterEach(() => h.stop());
 const status = () => h.client.all<PersistentVolumeClaim>(resources.persistentVolumeClaims)[0]?.status;
 const start = () => void volumeResizerController(h.context, storage.call).run();
 
-it('a volume grows, and its claim waits for the node if a file system has to follow', async () => {
+it('expands a volume, and leaves the file system resize pending for the node', async () => {
   storage.answers.ControllerExpandVolume = () => ({ capacityBytes: 3n << 30n, nodeExpansionRequired: true });
   start();
   await h.client.until(() => status()?.conditions?.[0]?.type === 'FileSystemResizePending');
@@ -42,14 +42,14 @@ it('a volume grows, and its claim waits for the node if a file system has to fol
   expect(storage.methods).toEqual(['ControllerExpandVolume']);
 });
 
-it('a volume without a file system is done at once', async () => {
+it('completes immediately if no node expansion is required', async () => {
   storage.answers.ControllerExpandVolume = () => ({ capacityBytes: 3n << 30n });
   start();
   await h.client.until(() => status()?.capacity?.storage === '3Gi');
   expect(status()).toEqual({ phase: 'Bound', capacity: { storage: '3Gi' }, allocatedResources: { storage: '3Gi' } });
 });
 
-it('what cannot be is told, and tried again only when the claim asks for less', async () => {
+it('reports an infeasible size, and retries only when the claim requests less', async () => {
   storage.answers.ControllerExpandVolume = FakeStorage.refuse(11, 'at most 2 GiB');
   start();
   await h.client.until(() => status()?.allocatedResourceStatuses?.storage === 'ControllerResizeInfeasible');
