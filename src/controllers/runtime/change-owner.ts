@@ -28,7 +28,7 @@ export async function assertOwnerLives(
   if (fresh.metadata?.uid !== uid || fresh.metadata?.deletionTimestamp)
     throw new ApiError(
       'Conflict',
-      `${resource.resource} "${namespace}/${name}" is gone or being deleted: it adopts no more`,
+      `${resource.resource} "${namespace}/${name}" is gone or being deleted, so it cannot adopt objects`,
     );
 }
 

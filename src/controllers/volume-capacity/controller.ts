@@ -92,7 +92,7 @@ export function volumeCapacityController(context: ControllerContext, call: CallD
       else if (!isSame(there, now))
         await gone(client.update(resources.csiStorageCapacities, { ...there, ...now, metadata: there.metadata }));
     } catch (error) {
-      logger.debug({ err: error, segments }, 'room for volumes not known, will be asked again');
+      logger.debug({ err: error, segments }, 'cannot get the storage capacity; will retry');
     }
     return name!;
   }

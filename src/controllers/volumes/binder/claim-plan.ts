@@ -108,7 +108,7 @@ function waitForVolume(claim: PersistentVolumeClaim, storageClass: StorageClass 
   if (!storageClass) return wait('Warning', 'ProvisioningFailed', `storageclass.storage.k8s.io "${name}" not found`);
   const { provisioner } = storageClass;
   if (provisioner.startsWith('kubernetes.io/')) {
-    const message = `no volume plugin matched name: ${provisioner}; a PersistentVolume of class "${name}" that fits has to be made by hand`;
+    const message = `no volume plugin matched name: ${provisioner}; create a matching PersistentVolume of class "${name}" manually`;
     return wait('Warning', 'ProvisioningFailed', message);
   }
   const message =

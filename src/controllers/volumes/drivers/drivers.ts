@@ -115,7 +115,7 @@ export class Drivers {
     method: DescMethodUnary<I, O>,
     request: MessageInitShape<I>,
   ): Promise<MessageShape<O>> {
-    let failure: unknown = new Error(`driver "${driver}" is on no node that could be asked`);
+    let failure: unknown = new Error(`driver "${driver}" is not available on any suitable node`);
     for (const { node } of places) {
       // A deposed leader must not recreate what its successor has cleaned up.
       this.#context.signal.throwIfAborted();

@@ -82,7 +82,9 @@ export class Errands {
     } catch (error) {
       this.#retries.failed(uid, isAway(error) ? awayMs : undefined);
       if (signal.aborted) return undefined;
-      await failed(error as Error).catch((err: unknown) => logger.warn({ err, driver }, 'a failure could not be told'));
+      await failed(error as Error).catch((err: unknown) =>
+        logger.warn({ err, driver }, 'cannot report a failed driver call'),
+      );
       return undefined;
     }
   }

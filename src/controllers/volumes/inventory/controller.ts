@@ -95,8 +95,7 @@ class Inventory {
         await this.#compare(csiNode, node);
         return { requeueAfterMs: lookAgainMs };
       },
-      failed: async (err) =>
-        this.#context.logger.debug({ err, node }, 'volumes of a node not listed, will be tried again'),
+      failed: async (err) => this.#context.logger.debug({ err, node }, 'cannot list the volumes of a node; will retry'),
     });
   }
 

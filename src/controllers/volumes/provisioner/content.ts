@@ -65,7 +65,7 @@ export async function contentOf(
     if (kind === 'PersistentVolumeClaim' && !apiGroup) return copyOf(`${namespace}/${name}`, driver, sources);
     if (kind === 'VolumeSnapshot' && apiGroup === snapshotGroup) return restored(claim, name, driver, sources);
   }
-  throw new Error(`volumes with the content of a ${kind} cannot be made here`);
+  throw new Error(`cannot provision a volume from this ${kind} data source`);
 }
 
 function copyOf(key: string, driver: string, { claims, volumes, drivers }: ContentSources): VolumeContent {
@@ -74,8 +74,9 @@ function copyOf(key: string, driver: string, { claims, volumes, drivers }: Conte
   const volume = volumes.get(original?.spec?.volumeName ?? '');
   const csi = volume?.spec?.csi;
   if (original?.status?.phase !== 'Bound' || !csi)
-    throw new Error(`claim "${name}" has no volume yet that could be copied`);
-  if (csi.driver !== driver) throw new Error(`the volume of claim "${name}" is of another driver, "${csi.driver}"`);
+    throw new Error(`cannot clone claim "${name}": it is not bound to a CSI volume yet`);
+  if (csi.driver !== driver)
+    throw new Error(`the volume of claim "${name}" belongs to another driver, "${csi.driver}"`);
   return {
     source: { type: { case: 'volume', value: { volumeId: csi.volumeHandle } } },
     ability: ControllerCan.CLONE_VOLUME,
@@ -116,7 +117,7 @@ function misfitOf(
   driver: string,
 ): string | undefined {
   if (!status?.snapshotHandle) return 'is no longer there';
-  if (spec.driver !== driver) return `is of driver "${spec.driver}", and the class of the claim of "${driver}"`;
+  if (spec.driver !== driver) return `belongs to driver "${spec.driver}", but the claim's class uses "${driver}"`;
   const bytes = unitValue(claimSize(claim));
   if (bytes < (status.restoreSize ?? 0)) return `needs ${status.restoreSize} bytes, and the claim asks for ${bytes}`;
   const { volumeMode = 'Filesystem' } = claim.spec ?? {};

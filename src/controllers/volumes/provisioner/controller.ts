@@ -192,15 +192,15 @@ class Provisioner {
     const { namespace, name } = claim.metadata!;
     const { provisioner: driver } = storageClass;
     const about = `volume for claim "${namespace}/${name}"`;
-    this.#loop.recorder.record(claim, 'Normal', 'Provisioning', `driver "${driver}" is making a ${about}`);
+    this.#loop.recorder.record(claim, 'Normal', 'Provisioning', `driver "${driver}" is provisioning a ${about}`);
     const volume = await order.create();
-    if (!volume?.volumeId) throw new Error(`driver "${driver}" has answered without a volume`);
+    if (!volume?.volumeId) throw new Error(`driver "${driver}" returned no volume`);
     const owner = this.#otherOwnerOf(volume, claim, driver);
     if (owner)
-      throw new Error(`driver "${driver}" has answered with volume "${volume.volumeId}", which claim "${owner}" has`);
+      throw new Error(`driver "${driver}" returned volume "${volume.volumeId}", which belongs to claim "${owner}"`);
     if (order.hasContent && !volume.contentSource) {
       await order.delete(volume);
-      throw new Error(`driver "${driver}" has made a volume that does not say whose data it has`);
+      throw new Error(`driver "${driver}" created a volume without the requested content source`);
     }
     const made = volumeOf(claim, order.storageClass, volume);
     try {
@@ -222,10 +222,11 @@ class Provisioner {
   async #ordersFor(claim: PersistentVolumeClaim, storageClass: StorageClass): Promise<Order[]> {
     const { provisioner: driver, parameters = {} } = storageClass;
     const { plugin, controller } = (await this.#drivers.abilities(driver))!;
-    if (!controller.has(ControllerCan.CREATE_DELETE_VOLUME)) throw new Error(`driver "${driver}" cannot make volumes`);
+    if (!controller.has(ControllerCan.CREATE_DELETE_VOLUME))
+      throw new Error(`driver "${driver}" cannot create volumes`);
     const content = await contentOf(claim, driver, this.#sources);
     if (content && !controller.has(content.ability))
-      throw new Error(`driver "${driver}" cannot make volumes with content`);
+      throw new Error(`driver "${driver}" cannot create volumes from this data source`);
     const node = content?.node;
     const selected = claim.metadata?.annotations?.[volumeAnnotations.selectedNode];
     if (node !== undefined && selected !== undefined && selected !== node) {
@@ -233,7 +234,7 @@ class Provisioner {
       return [];
     }
     const there = this.#drivers.places(driver).filter((place) => node === undefined || place.node === node);
-    if (there.length === 0) throw new Error(`its data lies on node "${node}", and the driver is not there`);
+    if (there.length === 0) throw new Error(`the source data is on node "${node}", where the driver is not registered`);
     const places = planPlaces(claim, storageClass, there);
     const isLocal = plugin.has(PluginCan.VOLUME_ACCESSIBILITY_CONSTRAINTS);
     const secret = secretRef(parameters, 'provisioner', claim);
@@ -327,7 +328,7 @@ class Provisioner {
    */
   async #tellLeftover(claim: PersistentVolumeClaim, { message }: Error): Promise<void> {
     const sinceMs = Date.parse(claim.metadata?.deletionTimestamp ?? '');
-    const why = `a volume that may have been made for the claim cannot be deleted: ${message}`;
+    const why = `cannot delete a volume that may have been created for the claim: ${message}`;
     this.#loop.recorder.record(claim, 'Warning', 'ProvisioningCleanupFailed', why);
     if (this.#context.clock.nowMs() - sinceMs > giveUpMs) await this.#unmark(claim);
   }

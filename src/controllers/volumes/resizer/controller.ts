@@ -79,7 +79,7 @@ export function volumeResizerController(context: ControllerContext, call: CallDr
     const { driver, volumeHandle, fsType = '', controllerExpandSecretRef: ref } = volume.spec!.csi!;
     const { controller, canGrow } = (await drivers.abilities(driver))!;
     const isController = controller.has(ControllerCan.EXPAND_VOLUME);
-    if (!isController && !canGrow) throw new Error(`driver "${driver}" cannot let volumes grow`);
+    if (!isController && !canGrow) throw new Error(`driver "${driver}" cannot expand volumes`);
     await writeStatus(claim, (status) =>
       growing(status, size, 'ControllerResizeInProgress', { type: 'Resizing' }, clock.nowMs()),
     );

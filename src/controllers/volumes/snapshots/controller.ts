@@ -255,7 +255,7 @@ class SnapshotController {
       new SnapshotProblem('GetSnapshotClassFailed', `Failed to get snapshot class with error ${why}`);
     if (!found) throw failure(`volumesnapshotclass.snapshot.storage.k8s.io "${name}" not found`);
     if (found.driver !== driver)
-      throw failure(`the class "${name}" is for driver "${found.driver}", and the volume is of "${driver}"`);
+      throw failure(`the class "${name}" is for driver "${found.driver}", but the volume uses "${driver}"`);
     return found;
   }
 
