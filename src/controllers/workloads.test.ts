@@ -1,6 +1,6 @@
 /**
- * All workload controllers together. Users change what they want in a random order, pods fail, and leaders end between any two writes.
- * Once it is calm there is exactly what the last specs ask for, and nobody writes any more.
+ * Runs all workload controllers together. Users change specs in random order, pods fail, and leaders change between any
+ * two writes. After the faults stop, the cluster must match the last specs exactly and all writes must stop.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { expect, it } from 'vitest';
@@ -79,7 +79,7 @@ function create(client: FakeApiClient, kind: Kind, count: number, image: string)
   } as TypedObject);
 }
 
-/** One thing that a user may do at this moment. */
+/** Performs one random user action. */
 async function act(client: FakeApiClient, random: Prng): Promise<void> {
   const kind = random.pick(names);
   const key = { namespace, name: nameOf(kind) };
@@ -90,11 +90,11 @@ async function act(client: FakeApiClient, random: Prng): Promise<void> {
   else if (random.chance(0.15)) await client.delete(kinds[kind], key);
   else if (kind === 'Job') await change({ suspend: random.chance(0.5) });
   else if (kind !== 'DaemonSet' && random.chance(0.5)) await change({ replicas: count });
-  // A ReplicaSet leaves the pods that it has as they are.
+  // A ReplicaSet does not update its existing pods, so its template stays unchanged.
   else if (kind !== 'ReplicaSet') await change({ template: templateOf(kind, image) });
 }
 
-/** The workload that a pod is for, and how its container is. */
+/** Describes a pod by its workload and its container. */
 function rowOf(client: FakeApiClient, pod: Pod): string {
   let owner = controllerOf(pod);
   const set = owner && client.find<ReplicaSet>(resources.replicaSets, { namespace, name: owner.name });
@@ -119,7 +119,7 @@ function present(client: FakeApiClient): string[] {
   return [...rows, ...told].sort();
 }
 
-/** What the specs ask for. */
+/** Returns the rows that the specs should produce. */
 function wanted(client: FakeApiClient): string[] {
   return names
     .flatMap((kind) =>
@@ -151,7 +151,7 @@ it.each(Array.from({ length: 12 }, (_, index) => index + 1))('come to the same e
     controller: everything,
     acts: [
       ...Array.from({ length: acts }, () => () => act(client, users)),
-      // A Job that is suspended has no end.
+      // Resume the Job, because a suspended one never finishes.
       () =>
         client.find(resources.jobs, { namespace, name: 'job' }) &&
         client.patch(resources.jobs, { namespace, name: 'job' }, 'merge', { spec: { suspend: false } }),

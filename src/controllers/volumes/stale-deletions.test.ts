@@ -36,7 +36,7 @@ beforeEach(() => {
 });
 afterEach(() => leader.stop());
 
-/** The cache gets what is there now, and no later change. */
+/** Fills the cache with the current state, and withholds all later changes. */
 async function freezeCache(frozen: GroupVersionResource): Promise<void> {
   await leader.context.informers.of(frozen).synced;
   faults.gate = ({ resource }, { cached }) =>

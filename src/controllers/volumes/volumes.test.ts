@@ -1,4 +1,4 @@
-/** Both loops on an API in memory. */
+/** Runs the binder and the ephemeral volume controller on the in-memory API. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { Event, Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
 import { ApiError } from '../../api/status.ts';
@@ -66,7 +66,7 @@ it('a volume whose claim has gone is released when the node that has it mounted 
   void volumeBinderController(h.context).run();
   await h.client.until(() => phases(volumes())[0] === 'Bound');
   await h.client.delete(resources.persistentVolumeClaims, key('data'));
-  // Another one shows that the first has been looked at.
+  // Once a second volume is reconciled, the first one has been too.
   await h.client.create(resources.persistentVolumes, volume('other'));
   await h.client.until(() => phases(volumes()).includes('Available'));
   expect(phases(volumes())).toContain('Bound');

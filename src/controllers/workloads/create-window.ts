@@ -2,20 +2,20 @@
  * Back-pressure for bulk creates: limits the pods that are created and not yet in the cache.
  *
  * Creating pods is cheaper than watching them. Without a limit, a large burst puts the pod cache minutes behind, and
- * with it the scheduler and every controller. Owners wait here in order, and small requests pass them.
+ * with it the scheduler and every controller. Owners wait here in order, and small requests bypass the queue.
  */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import type { Informer } from '../../client/informer.ts';
 
 const defaultSize = 2_000;
-/** Requests for so few pods never wait. */
+/** Requests for at most this many pods never wait. */
 const smallCount = 16;
 
 type Created = PromiseSettledResult<Pod>[];
 
 interface Batch {
   readonly count: number;
-  /** Of its last pod. */
+  /** The revision of the batch's last pod. */
   readonly revision: number;
 }
 
@@ -23,13 +23,13 @@ export class CreateWindow {
   readonly #pods: Pick<Informer<Pod>, 'revision'>;
   readonly #wake: (owner: string) => void;
   readonly #size: number;
-  /** Pods that are being created, and those of {@link #unseen}. */
+  /** The number of pods that are being created or are in {@link #unseen}. */
   #used = 0;
   #unseen: Batch[] = [];
   /** How many pods each owner wants. */
   readonly #waiting = new Map<string, number>();
 
-  /** `wake`: an owner that had to wait may ask again. */
+  /** `wake` is called when a waiting owner may try again. */
   constructor(pods: Pick<Informer<Pod>, 'revision' | 'attach'>, wake: (owner: string) => void, size = defaultSize) {
     this.#pods = pods;
     this.#wake = wake;
@@ -37,7 +37,7 @@ export class CreateWindow {
     void pods.attach({ add: () => this.#dropSeen() });
   }
 
-  /** False: the owner has to wait. Asking again keeps its place. */
+  /** Returns false if the owner must wait. A repeated call keeps its place in the queue. */
   admits(owner: string, count: number): boolean {
     this.#dropSeen();
     const isAdmitted = count <= smallCount || this.#used < this.#size;
@@ -46,7 +46,7 @@ export class CreateWindow {
     return isAdmitted;
   }
 
-  /** The pods count from now until the cache shows them. */
+  /** Runs `create`, and counts its pods against the window until the cache shows them. */
   async track(count: number, create: () => Promise<Created>): Promise<Created> {
     this.#used += count;
     let revision = 0;

@@ -1,4 +1,4 @@
-/** Which pods go first when there are too many: those whose loss is felt least. The order is upstream's. */
+/** The order in which surplus pods are deleted, least valuable first, as in Kubernetes. */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { isReady, readySinceMs } from '../shared/pods.ts';
 
@@ -18,10 +18,11 @@ function createdMs(pod: Pod): number {
 }
 
 /**
- * Sorted copy, first to go first: unassigned, pending, not ready, cheap by annotation, on the node with most of its kind, ready for the
- * shortest time, most restarts, youngest; then by name, so that every replica would choose the same.
+ * Returns a copy sorted by deletion priority: unbound, pending, not ready, lowest deletion cost, on the node with the
+ * most pods of the workload, ready for the shortest time, most restarts, youngest. Ties are broken by name, so every
+ * master chooses the same pods.
  *
- * @param podsOnNode how many pods of the same workload are on a node.
+ * @param podsOnNode the number of the workload's pods on each node.
  */
 export function inDeletionOrder(pods: readonly Pod[], podsOnNode: ReadonlyMap<string, number>): Pod[] {
   const rankOf = (pod: Pod): number[] => [

@@ -1,4 +1,7 @@
-/** How long to wait after repeated failures of the same thing. Forgets what has not failed for a while; a new leader begins anew. */
+/**
+ * Per-key exponential backoff for repeated failures. Keys that have not failed for a while are dropped. A new leader
+ * starts with no history.
+ */
 import { backoffMs } from '../../client/backoff.ts';
 
 interface Failure {
@@ -16,7 +19,7 @@ export class FailureBackoff {
     this.#maxMs = maxMs;
   }
 
-  /** The first failure waits for nothing. */
+  /** Returns the remaining backoff, or 0 if no failure is recorded for the key. */
   remainingMs(key: string, nowMs: number): number {
     const failure = this.#failures.get(key);
     return failure ? Math.max(0, failure.atMs + backoffMs(failure.count - 1, this.#baseMs, this.#maxMs) - nowMs) : 0;
@@ -28,7 +31,7 @@ export class FailureBackoff {
       this.#failures.delete(other);
     }
     const count = (this.#failures.get(key)?.count ?? 0) + 1;
-    // Again at the end: the order is that of time.
+    // Reinsert the key, so that the map stays ordered by time.
     this.#failures.delete(key);
     this.#failures.set(key, { count, atMs: nowMs });
   }

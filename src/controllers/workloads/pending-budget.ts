@@ -1,5 +1,5 @@
 /**
- * Limits the memory that workloads' Pending pods take. Nodes limit how many pods run, but nothing else limits how many
+ * Limits the memory used by workloads' Pending pods. Nodes limit how many pods run, but nothing else limits how many
  * wait: `replicas: 2147483647` would fill the heap of every master.
  *
  * A workload may hold as much of the budget as it leaves free, so the first gets half, the next a quarter, and none
@@ -11,14 +11,14 @@ import type { Informer } from '../../client/informer.ts';
 import { controllerOf } from '../shared/owners.ts';
 
 const heapShare = 1 / 8;
-/** What caches, indexes and the scheduler keep for any object. */
+/** The fixed overhead per object in caches, indexes and the scheduler. */
 const objectBytes = 4 << 10;
 /** A workload may have this much, and at least one pod, even when the budget is used up. */
 const guaranteedBytes = 64 << 10;
-/** Created in one pass. */
+/** The maximum total size of the pods created in one pass. */
 const burstBytes = 8 << 20;
 
-/** An estimate, which includes the claims that are created for the pod. */
+/** Estimates the pod's memory use, including the claims that are created for it. */
 export function podBytes({ metadata, spec }: Pod): number {
   const claims = spec?.volumes?.filter((volume) => volume.persistentVolumeClaim || volume.ephemeral).length ?? 0;
   const objects = 1 + claims + (spec?.resourceClaims?.length ?? 0);
@@ -29,7 +29,7 @@ const budgets = new WeakMap<Informer<Pod>, PendingBudget>();
 
 export class PendingBudget {
   readonly #limitBytes: number;
-  /** By the owner's uid. All of its pods count with the largest size seen. */
+  /** By owner UID. Each of an owner's pods is charged at the largest size seen. */
   readonly #owners = new Map<string, { count: number; eachBytes: number }>();
   /** The owner's uid by the uid of each Pending pod. */
   readonly #charged = new Map<string, string>();
@@ -44,7 +44,7 @@ export class PendingBudget {
 
   constructor(pods: Pick<Informer<Pod>, 'attach'>, limitBytes: number) {
     this.#limitBytes = limitBytes;
-    // Replays keep their order, so this is complete before the first pass of a loop that owns pods.
+    // Initial replays run in order, so the budget is complete before the first pass of any loop that owns pods.
     void pods.attach({
       add: (pod) => this.#charge(pod, chargedOwner(pod)),
       update: (pod) => this.#charge(pod, chargedOwner(pod)),

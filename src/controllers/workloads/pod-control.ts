@@ -10,7 +10,7 @@ import { PendingBudget, podBytes } from './pending-budget.ts';
 
 /** How much larger each batch of new pods is than the one before. */
 const growth = 8;
-/** The oldest is forgotten first. */
+/** The maximum size of `#doomed`. The oldest entry is evicted first. */
 const maxDoomed = 1_000;
 const tooManyPending =
   "too many Pending pods for the control plane's memory. More are created as these start: add nodes or scale down";
@@ -19,7 +19,7 @@ export class PodControl {
   readonly #pods: Owned<Pod>;
   readonly #budget: PendingBudget;
   readonly #recorder: EventRecorder;
-  /** Uids of owners whose namespace is being deleted: they get no pod any more, and go with it. */
+  /** UIDs of owners whose namespace is terminating. No more pods are created for them. */
   readonly #doomed = new Set<string>();
 
   constructor(pods: Owned<Pod>, recorder: EventRecorder) {
@@ -28,12 +28,15 @@ export class PodControl {
     this.#recorder = recorder;
   }
 
-  /** How many pods like this one the owner may create now. Requests for more are cut down to that. */
+  /** Returns how many pods like this one the owner may create now. Larger requests are truncated. */
   room(owner: TypedObject, pod: Pod): number {
     return this.#budget.room(owner.metadata!.uid!, podBytes(pod));
   }
 
-  /** In batches of 1, 8, 64 …, so that a full quota is not met by a flood. The first failure ends it. */
+  /**
+   * Creates pods in batches of 1, 8, 64, …, so that an exhausted quota does not cause a flood of rejections. Stops at
+   * the first failed batch.
+   */
   async create<W>(owner: TypedObject, wanted: readonly W[], podFor: (one: W) => Pod): Promise<void> {
     if (wanted.length === 0 || this.#isDoomed(owner)) return;
     await this.#withinBudget(owner, podFor(wanted[0]!), wanted.length, async (count) => {
@@ -47,7 +50,7 @@ export class PodControl {
     });
   }
 
-  /** So many of one pod, whose name the server completes. */
+  /** Creates `count` copies of a pod with a `generateName`. */
   async createCopies(owner: TypedObject, pod: Pod, count: number, window?: CreateWindow): Promise<void> {
     if (count === 0 || this.#isDoomed(owner)) return;
     const results = await this.#withinBudget(owner, pod, count, (allowed) => {
@@ -59,7 +62,7 @@ export class PodControl {
     if (failed) this.#tellCreated(owner, failed);
   }
 
-  /** All at once; the first failure is thrown after all are done. */
+  /** Deletes the pods concurrently, and throws the first failure after all have settled. */
   async delete(owner: TypedObject, pods: readonly Pod[]): Promise<void> {
     await all(pods.map((pod) => this.#delete(owner, pod)));
   }
@@ -83,7 +86,11 @@ export class PodControl {
     this.#tellCreated(owner, result);
   }
 
-  /** @throws what kept the pod from being created */
+  /**
+   * Records the event for a creation.
+   *
+   * @throws the creation's error, unless the namespace is terminating
+   */
   #tellCreated(owner: TypedObject, result: PromiseSettledResult<Pod>): void {
     if (result.status === 'fulfilled') {
       this.#tell(owner, 'Normal', 'SuccessfulCreate', `Created pod: ${result.value.metadata?.name}`);
@@ -104,7 +111,7 @@ export class PodControl {
       await this.#pods.delete(owner, pod);
       this.#tell(owner, 'Normal', 'SuccessfulDelete', `Deleted pod: ${pod.metadata?.name}`);
     } catch (error) {
-      // Conflict: another pod has its name by now.
+      // Conflict means that a new pod has taken the name.
       if (isReason(error, 'NotFound') || isReason(error, 'Conflict')) return;
       this.#tell(owner, 'Warning', 'FailedDelete', `Error deleting: ${textOf(error)}`);
       throw error;

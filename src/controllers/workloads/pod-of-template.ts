@@ -1,7 +1,7 @@
 import type { Pod, PodTemplateSpec } from '../../api/generated/types/core-v1.ts';
 import type { TypedObject } from '../../api/types.ts';
 
-/** As the template says, with a name that the server completes. */
+/** Builds a pod from the template, with the owner's name as `generateName`. */
 export function podOfTemplate(owner: TypedObject, template: PodTemplateSpec | undefined): Pod {
   const { labels, annotations, finalizers } = template?.metadata ?? {};
   return {

@@ -1,6 +1,7 @@
 /**
- * Pods that their node refused, for want of a port or of memory. The next one is likely to meet the same end, so each round takes
- * longer than the one before: 1 s, doubling to 5 minutes. Pure; a new leader sees the same pods.
+ * Backoff for pods that their node rejected, for example for lack of a port or memory. Replacements are likely to be
+ * rejected too, so each round waits longer: 1 s, doubling up to 5 minutes. It depends only on the pods, so a new leader
+ * computes the same value. Pure.
  */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { backoffMs } from '../../client/backoff.ts';
@@ -8,7 +9,7 @@ import { backoffMs } from '../../client/backoff.ts';
 const baseMs = 1_000;
 const maxMs = 5 * 60_000;
 
-/** `replicas`: so many at once are one round. 0: at once. */
+/** Returns the remaining backoff, or 0. Every `replicas` rejected pods count as one round. */
 export function refusedForMs(pods: readonly Pod[], replicas: number, nowMs: number): number {
   let count = 0;
   let lastMs = 0;
@@ -24,7 +25,7 @@ export function refusedForMs(pods: readonly Pod[], replicas: number, nowMs: numb
   return Math.max(0, lastMs + backoffMs(rounds - 1, baseMs, maxMs) - nowMs);
 }
 
-/** It never had a container. */
+/** Whether the pod failed without ever having a container. */
 function isRefused({ status }: Pod): boolean {
   return status?.phase === 'Failed' && status.reason !== undefined && !status.containerStatuses?.length;
 }

@@ -10,9 +10,9 @@ import { claim, controllerOf } from '../shared/owners.ts';
 import { expiredRevisions, isSameRevision, planRevision, type Revisioned } from './revisions.ts';
 
 export interface KnownRevisions {
-  /** Of the template that is asked for; it is stored. */
+  /** The stored revision of the desired template. */
   readonly present: ControllerRevision;
-  /** All, the present one included. */
+  /** All revisions, including `present`. */
   readonly all: readonly ControllerRevision[];
 }
 
@@ -25,7 +25,10 @@ export class RevisionHistory<T extends Revisioned> {
     this.#revisions = loop.owns<ControllerRevision>(resources.controllerRevisions, isSelected);
   }
 
-  /** Undefined when the name of a new one is taken: that is noted in the status, which makes another name and wakes the owner. */
+  /**
+   * Ensures that the desired template has a revision. On a name collision it returns undefined and increments
+   * `collisionCount`, which changes the name and requeues the owner.
+   */
   async settle(owner: T): Promise<KnownRevisions | undefined> {
     const claimed = claim(owner, this.#revisions.candidates(owner), (revision) => isSelected(owner, revision));
     await this.#revisions.changeHands(owner, claimed);
@@ -57,7 +60,7 @@ export class RevisionHistory<T extends Revisioned> {
     const { namespace, name } = wanted.metadata!;
     const { client } = this.#loop.context;
     const found = await client.get<ControllerRevision>(resources.controllerRevisions, { namespace, name: name! });
-    // Ours of an earlier pass, which the cache does not show yet.
+    // An earlier pass created this revision, and the cache does not show it yet.
     if (controllerOf(found)?.uid === owner.metadata?.uid && isSameRevision(found, wanted)) return found;
     const collisionCount = (owner.status?.collisionCount ?? 0) + 1;
     await this.#loop.writeStatus(owner, { ...owner.status, collisionCount });

@@ -1,6 +1,7 @@
 /**
- * ControllerRevisions: what the pod template of a DaemonSet or StatefulSet was. The template that is asked for always has the newest
- * number, so going back to an old one only moves that one to the front. `kubectl rollout undo` applies `data` as a patch. Pure.
+ * Plans ControllerRevisions, which record the pod templates of a DaemonSet or StatefulSet. The desired template always
+ * has the highest revision number, so a rollback only renumbers the old revision. `kubectl rollout undo` applies `data`
+ * as a patch. Pure.
  */
 import { canonicalJson } from '../../api/canonical-json.ts';
 import type { ControllerRevision } from '../../api/generated/types/apps-v1.ts';
@@ -10,7 +11,7 @@ import type { TypedObject } from '../../api/types.ts';
 import { isEqualTemplate, templateHash } from './template-hash.ts';
 
 export const revisionHashLabel = 'controller-revision-hash';
-/** Names are this long at most, with room for a dash and the hash. */
+/** The maximum length of the name prefix, which leaves space for a dash and the hash. */
 const maxPrefixLength = 223;
 
 export interface Revisioned extends TypedObject {
@@ -25,13 +26,16 @@ export interface Revisioned extends TypedObject {
 }
 
 export interface RevisionPlan {
-  /** Of the template that is asked for. */
+  /** The revision of the desired template. */
   readonly present: ControllerRevision;
-  /** What has to be done with it first. */
+  /** The write that `present` needs, if any. */
   readonly write: 'create' | 'update' | undefined;
 }
 
-/** With sorted keys: a stock API server keeps and compares the bytes, and so does kubectl when it looks for the current revision. */
+/**
+ * Sorts the keys, because a stock API server stores and compares the raw bytes, as does kubectl when it looks for the
+ * current revision.
+ */
 function dataOf(template: PodTemplateSpec): Record<string, unknown> {
   return JSON.parse(canonicalJson({ spec: { template: { ...template, $patch: 'replace' } } }));
 }
@@ -41,7 +45,7 @@ export function templateOf({ data }: ControllerRevision): PodTemplateSpec {
   return template;
 }
 
-/** Others may have written what they like. */
+/** Whether `data` holds a pod template. Other clients may store anything there. */
 function isOfTemplate({ data }: ControllerRevision): boolean {
   return (data as { spec?: { template?: unknown } } | undefined)?.spec?.template !== undefined;
 }
@@ -84,7 +88,7 @@ function newRevision(owner: Revisioned, template: PodTemplateSpec): ControllerRe
   };
 }
 
-/** The oldest of those that nothing runs by, as far as there are more than the owner wants to keep. */
+/** Returns the oldest unused revisions beyond `revisionHistoryLimit`. */
 export function expiredRevisions(
   owner: Revisioned,
   revisions: readonly ControllerRevision[],

@@ -41,7 +41,7 @@ describe('a template that was stored before there was a default', () => {
     const { present } = planRevision(owner(early), []);
     expect(planRevision(owner(complete), [present])).toEqual({ present, write: undefined });
     expect(planRevision(owner(template({ ...claim, volumeMode: 'Block' })), [present]).write).toBe('create');
-    // Of somebody who keeps other things in revisions.
+    // A revision with unrelated data from another client does not match.
     expect(planRevision(owner(complete), [{ ...present, data: { other: 1 } }]).write).toBe('create');
   });
 });

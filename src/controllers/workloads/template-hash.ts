@@ -1,4 +1,4 @@
-/** Short names of pod templates. Pure. */
+/** Hashes and compares pod templates. Pure. */
 import { canonicalJson } from '../../api/canonical-json.ts';
 import type { PodTemplateSpec } from '../../api/generated/types/core-v1.ts';
 import { setPodSpecDefaults } from '../../api/kinds/pod/defaults.ts';
@@ -18,13 +18,13 @@ export function isSameTemplate(a: PodTemplateSpec | undefined, b: PodTemplateSpe
   return isEqualTemplate(withoutHash(a), withoutHash(b));
 }
 
-/** Equal once both have the defaults of pods: one may be stored since before there was one of them, and nothing has to be rolled out for that. */
+/** Compares with pod defaults applied. A template stored before a default was introduced must not cause a rollout. */
 export function isEqualTemplate(a: PodTemplateSpec, b: PodTemplateSpec): boolean {
   if (canonicalJson(a) === canonicalJson(b)) return true;
   return !contradict(a, b) && canonicalJson(withDefaults(a)) === canonicalJson(withDefaults(b));
 }
 
-/** What only one of them says is no contradiction. */
+/** Whether the values conflict. A field that only one of them sets is not a conflict. */
 function contradict(a: unknown, b: unknown): boolean {
   if (a === b || a === undefined || b === undefined) return false;
   if (!isObject(a) || !isObject(b)) return true;
@@ -43,8 +43,8 @@ function withDefaults(template: PodTemplateSpec): PodTemplateSpec {
 }
 
 /**
- * Ten characters safe in names and label values, the same for the same template on every replica. `collisionCount` makes another hash
- * when an object of that name with another template is there already.
+ * Returns ten characters that are valid in names and label values, and equal on every master. `collisionCount` changes
+ * the hash when an object with that name but another template exists.
  */
 export function templateHash(template: PodTemplateSpec, collisionCount: number): string {
   const text = `${canonicalJson(withoutHash(template))}\n${collisionCount}`;

@@ -100,7 +100,7 @@ it('a snapshot is taken where its volume is, by the default class, and deleted w
   expect(storage.calls).toMatchObject([
     { method: 'CreateSnapshot', node: 'b', request: { name: `snapshot-${metadata?.uid}`, sourceVolumeId: 'vol' } },
   ]);
-  // The claim is free again, and nothing is left open.
+  // The claim's finalizer and the being-created annotation are removed.
   await h.client.until(() => !claimOf('data')?.metadata?.finalizers?.length);
   await h.client.until(() => !content()?.metadata?.annotations?.[snapshotAnnotations.beingCreated]);
   expect(content()?.metadata?.labels).toEqual({ [snapshotNodeLabel]: 'b' });

@@ -1,6 +1,6 @@
 /**
- * Has drivers take and delete snapshots, as VolumeSnapshotContents say: what the sidecar `csi-snapshotter` does elsewhere. A snapshot is named after its object,
- * so one that is asked for twice is taken once.
+ * Creates and deletes snapshots through their driver according to VolumeSnapshotContents, in place of the
+ * `csi-snapshotter` sidecar. A snapshot is named after its object's UID, so a repeated request creates no duplicate.
  */
 import { create } from '@bufbuild/protobuf';
 import { timestampMs } from '@bufbuild/protobuf/wkt';
@@ -32,7 +32,7 @@ import { driverParameters, filledSecretRef } from '../provisioner/request.ts';
 import { isReady, withError } from './plan.ts';
 
 const workers = 4;
-/** Whose work it is may change. */
+/** The recheck interval for a driver that this controller does not serve, since its sidecar may be removed. */
 const lookAgainMs = 60_000;
 
 export function snapshotterController(context: ControllerContext, call: CallDriver): Runnable {
@@ -88,7 +88,7 @@ class Snapshotter {
     });
   }
 
-  /** Resolves with whether the snapshot can be used. */
+  /** Creates or looks up the snapshot, and resolves with whether it is ready to use. */
   async #bring(content: VolumeSnapshotContent): Promise<boolean> {
     let isUsable = isReady(content);
     if (!isUsable) {
@@ -108,7 +108,8 @@ class Snapshotter {
       });
       isUsable = readyToUse;
     }
-    // Only now: until then nobody else knew what the driver has been asked for.
+    // Clear the being-created annotation only after the status holds the handle. Until then it is the only record of
+    // the call.
     await this.#annotate(content, false);
     return isUsable;
   }
@@ -121,7 +122,8 @@ class Snapshotter {
     const snapshotClass = this.#classes.get(volumeSnapshotClassName);
     if (!snapshotClass && !isDeleting(content))
       throw new Error(`volumesnapshotclass.snapshot.storage.k8s.io "${volumeSnapshotClassName}" not found`);
-    // Until its first answer is written, nobody else knows that the driver was asked.
+    // Record the call first. Until the handle is in the status, the annotation is the only sign that a snapshot may
+    // exist.
     if (content.status?.snapshotHandle === undefined) await this.#annotate(content, true);
     const [volume] = this.#volumes.byIndex('handle', `${driver}/${source.volumeHandle}`);
     const places = volume ? this.#drivers.placesOf(volume) : this.#placesOf(content);
@@ -140,7 +142,7 @@ class Snapshotter {
     return snapshot;
   }
 
-  /** One that was there before its object. */
+  /** Looks up a pre-provisioned snapshot. */
   async #look(content: VolumeSnapshotContent): Promise<Snapshot> {
     const { driver, source, volumeSnapshotClassName = '' } = content.spec;
     const snapshotId = source.snapshotHandle!;
@@ -168,14 +170,17 @@ class Snapshotter {
     throw new Error(`can not find snapshot for snapshotID ${snapshotId}`);
   }
 
-  /** Resolves with whether there is nothing left. */
+  /**
+   * Deletes the snapshot if the policy says so, and removes the finalizer. Resolves with false if the deletion was not
+   * confirmed.
+   */
   async #remove(content: VolumeSnapshotContent): Promise<boolean> {
     const { driver, deletionPolicy } = content.spec;
     const { annotations = {} } = content.metadata!;
     if (deletionPolicy === 'Delete') {
       let snapshotId = content.status?.snapshotHandle;
       if (!snapshotId && annotations[snapshotAnnotations.beingCreated]) {
-        // Asked again, it says which one that was.
+        // Repeat CreateSnapshot to learn the ID of a snapshot that may have been created.
         const taken = await this.#take(content).catch((error: unknown) => {
           if (isRefusal(error)) return undefined;
           throw error;
@@ -184,7 +189,8 @@ class Snapshotter {
       }
       if (snapshotId) {
         const request = { snapshotId, secrets: await this.#secretOf(content) };
-        // The cache may be late, and the errand may have waited for a slow driver.
+        // Confirm the policy: the cache may be stale, or the policy may have changed while the errand waited for a slow
+        // driver.
         const isUnwanted = ({ spec }: VolumeSnapshotContent) => spec.deletionPolicy === 'Delete';
         if (!(await confirm(this.#client, snapshotResources.contents, content, isUnwanted))) return false;
         await this.#drivers.ask(driver, this.#placesOf(content), Controller.method.deleteSnapshot, request);
@@ -197,7 +203,7 @@ class Snapshotter {
     return true;
   }
 
-  /** Nodes that can be asked for it. */
+  /** Returns the driver's nodes that can reach the snapshot. */
   #placesOf({ metadata, spec }: VolumeSnapshotContent): DriverPlace[] {
     const owner = metadata?.labels?.[snapshotNodeLabel];
     const places = this.#drivers.places(spec.driver);
@@ -265,17 +271,17 @@ class Snapshotter {
   }
 }
 
-/** Something is left to do for it. */
+/** Whether the content still needs work from this controller. */
 function isOpen(content: VolumeSnapshotContent): boolean {
   const { metadata, spec } = content;
   if (!isDeleting(content))
     return !isReady(content) || metadata?.annotations?.[snapshotAnnotations.beingCreated] !== undefined;
   if (!metadata?.finalizers?.includes(snapshotFinalizers.content)) return false;
-  // Deleted by hand, while its VolumeSnapshot is still there: it stays.
+  // A content that was deleted manually is kept while its VolumeSnapshot exists.
   return !spec.volumeSnapshotRef.uid || metadata.annotations?.[snapshotAnnotations.beingDeleted] !== undefined;
 }
 
-/** Nodes of one group reach the same snapshots: one of them is asked. */
+/** Groups nodes by topology. Nodes in one group reach the same snapshots, so querying one of them is enough. */
 function groupsOf(places: readonly DriverPlace[]): DriverPlace[][] {
   return [...Map.groupBy(places, ({ segments }) => JSON.stringify(segments)).values()];
 }

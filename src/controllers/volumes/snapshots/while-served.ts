@@ -1,4 +1,7 @@
-/** Runs what needs custom resources for as long as these are served: their definitions may come late, go, and come back. */
+/**
+ * Runs a controller only while the custom resources that it needs are served. Their definitions may be created late,
+ * deleted and recreated.
+ */
 import type { GroupVersionResource } from '../../../api/types.ts';
 import type { ControllerContext } from '../../runtime/context.ts';
 import type { Runnable } from '../../runtime/control-loop.ts';

@@ -1,6 +1,7 @@
 /**
- * Takes volumes that may move from nodes that are lost: revokes the node's lease, waits until it is surely over, deletes the pods by force and detaches.
- * Then their owners make them anew elsewhere. What is safe and when is decided in src/volume-lease; one node is in one pair of hands at a time.
+ * Takes movable volumes away from lost nodes: revokes the node's volume lease, waits until it has certainly expired,
+ * force-deletes the pods and detaches the volumes. The pods' owners then recreate them elsewhere. src/volume-lease
+ * decides what is safe and when. Only one worker handles a node at a time.
  */
 import { randomUUID } from 'node:crypto';
 import type { Node, PersistentVolume, Pod } from '../../../api/generated/types/core-v1.ts';
@@ -21,7 +22,7 @@ import { claimsOf } from '../../storage-protection/plan.ts';
 import { becauseLost, becauseStaying } from './words.ts';
 
 const workers = 8;
-/** What is being detached wakes the node when it is gone. */
+/** Only a fallback: the removal of a VolumeAttachment requeues its node. */
 const lookAgainMs = 5_000;
 
 interface Leased extends LeasedPod {
@@ -39,9 +40,9 @@ class Takeover {
   readonly #pods: Informer<Pod>;
   readonly #volumes: Informer<PersistentVolume>;
   readonly #attachments: Informer<VolumeAttachment>;
-  /** By node: the revocation that this leader knows of, and since when. */
+  /** By node: the revocation that this leader has observed, and when it first did. */
   readonly #known = new Map<string, { readonly epoch: string; readonly sinceMs: number }>();
-  /** Nodes of whose staying volumes people have been told. */
+  /** The lost nodes for which the VolumeStays event has already been handled. */
   readonly #told = new Set<string>();
 
   constructor(context: ControllerContext) {
@@ -53,7 +54,7 @@ class Takeover {
       component: 'attachdetach-controller',
     });
     this.#loop.objects.addIndexer('readiness', (node) => [readinessOf(node) ?? '']);
-    // One that comes back, or the last that is lost, matters to all others.
+    // Any readiness change requeues all silent nodes, because a takeover requires at least one Ready node.
     this.#loop.watches<Node>(resources.nodes, ({ object, old, isGone }) =>
       isGone || readinessOf(object) !== (old && readinessOf(old))
         ? this.#loop.objects.byIndex('readiness', 'Unknown')
@@ -89,7 +90,7 @@ class Takeover {
     const users = this.#pods.byIndex('withClaimsOn', name);
     this.#tellOfStaying(cached, users);
     if (recordOf(cached).state === 'open' && !(this.#isLost(cached) && users.some(isLeased))) return undefined;
-    // The cache may show a record that has been replaced.
+    // Read the Node from the API server, because the cached lease record may be stale.
     const node = await gone(this.#client.get<Node>(resources.nodes, { name }));
     if (!node) return undefined;
     const record = recordOf(node);
@@ -121,7 +122,8 @@ class Takeover {
         return this.#write(node, { epoch: record.epoch, state: 'open' });
       case 'take':
         await Promise.all(step.pods.map(({ pod }) => this.#remove(pod)));
-        // Others on the node may have the volume for good: they are not held to the lease.
+        // Do not detach a volume that a pod without a lease also uses, because that pod is not stopped when the lease
+        // expires.
         await Promise.all(
           own
             .filter(({ spec }) => step.volumes.includes(spec.source.persistentVolumeName ?? ''))
@@ -132,7 +134,7 @@ class Takeover {
     }
   }
 
-  /** Only if nobody has written the Node since; the next step comes at once. */
+  /** Writes the lease record, conditional on the Node's resourceVersion, and requeues immediately for the next step. */
   async #write({ metadata }: Node, record: LeaseRecord): Promise<ReconcileResult> {
     const { name = '', resourceVersion } = metadata!;
     const patch = { metadata: { resourceVersion, annotations: { [recordAnnotation]: JSON.stringify(record) } } };
@@ -140,7 +142,10 @@ class Takeover {
     return { requeueAfterMs: 0 };
   }
 
-  /** By the monotonic clock of this leader: whatever an earlier one has waited does not count. */
+  /**
+   * Returns how long this leader has known of the revocation, by its monotonic clock. Time waited by earlier leaders
+   * does not count.
+   */
   #knownForMs(node: Node, { epoch, state }: LeaseRecord, leased: readonly Leased[]): number {
     const name = keyOf(node);
     if (state !== 'revoked') {
@@ -164,7 +169,7 @@ class Takeover {
       this.#loop.recorder.record(about, 'Warning', 'VolumeMoves', message);
   }
 
-  /** Once for each time that the node is lost. */
+  /** Reports the volumes that stay on a lost node, once per loss. */
   #tellOfStaying(node: Node, users: readonly Pod[]): void {
     const name = keyOf(node);
     if (!isSilent(node)) this.#told.delete(name);
@@ -201,7 +206,7 @@ class Takeover {
     await gone(this.#client.delete(resources.volumeAttachments, { name }, { preconditions: { uid } }));
   }
 
-  /** If nobody hears any node, the fault is ours, and there is nowhere to go. */
+  /** If no node is Ready, the control plane is more likely at fault, and the pods would have nowhere to run. */
   #isLost(node: Node): boolean {
     return isSilent(node) && this.#loop.objects.countByIndex('readiness', 'True') > 0;
   }

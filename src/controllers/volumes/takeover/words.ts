@@ -1,4 +1,4 @@
-/** What people are told of the volumes of a node that does not answer: what is waited for, and until when. Pure. */
+/** Event messages about the volumes of an unresponsive node: what the cluster is waiting for, and until when. Pure. */
 
 const maxNamed = 3;
 

@@ -1,4 +1,6 @@
-/** A CSI driver as controllers reach it: answers from a table, and a note of each call that changes something. */
+/**
+ * A fake CSI driver for controller tests. It responds from a table and records every call except capability queries.
+ */
 import { create, type MessageInitShape, toJson } from '@bufbuild/protobuf';
 import type { Node } from '../../../api/generated/types/core-v1.ts';
 import { resources } from '../../../api/types.ts';
@@ -36,7 +38,7 @@ export class FakeStorage {
     }),
   };
 
-  /** What a driver answers when it cannot. */
+  /** Returns a handler that fails with this gRPC error. */
   static refuse(code: number, details: string): Answer {
     return () => {
       throw new RpcError(code, details);
@@ -56,7 +58,7 @@ export class FakeStorage {
   }
 }
 
-/** From now on each node's volumes lie on its own disk, and nobody else reaches them. */
+/** Gives each node its own topology, as if its volumes were on a local disk. */
 export function useOwnDisks(client: FakeApiClient): void {
   for (const { metadata } of client.all<Node>(resources.nodes))
     client.change<Node>(resources.nodes, { name: metadata!.name! }, (node) => {
@@ -64,7 +66,7 @@ export function useOwnDisks(client: FakeApiClient): void {
     });
 }
 
-/** Ready nodes with the driver, each in a rack of its own name. */
+/** Seeds ready nodes with the driver, each in the rack `rack-NAME`. */
 export function seedNodes(client: FakeApiClient, ...names: string[]): void {
   for (const name of names) {
     const node: Node = {
