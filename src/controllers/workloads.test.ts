@@ -137,35 +137,39 @@ function wanted(client: FakeApiClient): string[] {
     .sort();
 }
 
-it.each(Array.from({ length: 12 }, (_, index) => index + 1))('come to the same end after storm %i', async (seed) => {
-  const clock = new ManualClock(1_000_000_000);
-  const client = new FakeApiClient(clock);
-  seedNodes(client, nodes);
-  const users = new Prng(seed);
-  let writes = 0;
-  let quiet = 0;
-  await storm({
-    seed,
-    clock,
-    client,
-    controller: everything,
-    acts: [
-      ...Array.from({ length: acts }, () => () => act(client, users)),
-      // Resume the Job, because a suspended one never finishes.
-      () =>
-        client.find(resources.jobs, { namespace, name: 'job' }) &&
-        client.patch(resources.jobs, { namespace, name: 'job' }, 'merge', { spec: { suspend: false } }),
-    ],
-    stormyEnding: (pod, random) => (pod.spec?.restartPolicy === 'Never' && random.chance(0.5) ? 'Succeeded' : 'Failed'),
-    ending: (pod) => (pod.spec?.restartPolicy === 'Never' ? 'Succeeded' : undefined),
-    isSettled: () => {
-      const sent = client.calls.filter(
-        ({ verb, resource }) => !['get', 'list', 'watch'].includes(verb) && resource.resource !== 'events',
-      ).length;
-      quiet = sent === writes && isDeepStrictEqual(present(client), wanted(client)) ? quiet + 1 : 0;
-      writes = sent;
-      return quiet === quietSteps;
-    },
-  });
-  expect(present(client)).toEqual(wanted(client));
-});
+it.each(Array.from({ length: 12 }, (_, index) => index + 1))(
+  'all workloads converge to their specs under random faults (seed %i)',
+  async (seed) => {
+    const clock = new ManualClock(1_000_000_000);
+    const client = new FakeApiClient(clock);
+    seedNodes(client, nodes);
+    const users = new Prng(seed);
+    let writes = 0;
+    let quiet = 0;
+    await storm({
+      seed,
+      clock,
+      client,
+      controller: everything,
+      acts: [
+        ...Array.from({ length: acts }, () => () => act(client, users)),
+        // Resume the Job, because a suspended one never finishes.
+        () =>
+          client.find(resources.jobs, { namespace, name: 'job' }) &&
+          client.patch(resources.jobs, { namespace, name: 'job' }, 'merge', { spec: { suspend: false } }),
+      ],
+      stormyEnding: (pod, random) =>
+        pod.spec?.restartPolicy === 'Never' && random.chance(0.5) ? 'Succeeded' : 'Failed',
+      ending: (pod) => (pod.spec?.restartPolicy === 'Never' ? 'Succeeded' : undefined),
+      isSettled: () => {
+        const sent = client.calls.filter(
+          ({ verb, resource }) => !['get', 'list', 'watch'].includes(verb) && resource.resource !== 'events',
+        ).length;
+        quiet = sent === writes && isDeepStrictEqual(present(client), wanted(client)) ? quiet + 1 : 0;
+        writes = sent;
+        return quiet === quietSteps;
+      },
+    });
+    expect(present(client)).toEqual(wanted(client));
+  },
+);

@@ -37,7 +37,7 @@ const volumes = () => h.client.all<PersistentVolume>(resources.persistentVolumes
 const phases = (objects: readonly { status?: { phase?: string | undefined } | undefined }[]) =>
   objects.map(({ status }) => status?.phase);
 
-it('claims that come at once get a volume each, and volumes of claims that have gone are released', async () => {
+it('binds concurrent claims to distinct volumes, and releases the volumes of deleted claims', async () => {
   const names = Array.from({ length: 20 }, (_, i) => `n${i}`);
   void volumeBinderController(h.context).run();
   for (const name of names) await h.client.create(resources.persistentVolumeClaims, claim(name));
@@ -55,7 +55,7 @@ it('claims that come at once get a volume each, and volumes of claims that have 
   expect(volumes().find(({ status }) => status?.phase === 'Released')?.metadata?.name).toBe(volumeName);
 });
 
-it('a volume whose claim has gone is released when the node that has it mounted lets go', async () => {
+it('releases the volume of a deleted claim only after its node has unmounted it', async () => {
   const csi = { driver: 'disks.example.com', volumeHandle: 'vol' };
   const { hostPath: _, ...spec } = volume('made').spec!;
   await h.client.create(resources.persistentVolumes, { ...volume('made'), spec: { ...spec, csi } });
@@ -76,7 +76,7 @@ it('a volume whose claim has gone is released when the node that has it mounted 
   await h.client.until(() => phases(volumes()).includes('Released'));
 });
 
-it('a pass that ended between its writes is completed by the next leader', async () => {
+it('the next leader completes a binding that was interrupted between writes', async () => {
   let writes = 0;
   h.client.intercept = ({ verb, resource }) => {
     if (verb !== 'update' || resource.resource !== 'persistentvolumeclaims' || writes++ > 0) return;
@@ -96,7 +96,7 @@ it('a pass that ended between its writes is completed by the next leader', async
   next.abort();
 });
 
-it('a pod with an ephemeral volume gets a claim that goes with it, but never the claim of another', async () => {
+it('a pod with an ephemeral volume gets a claim that it owns, and never takes an existing claim', async () => {
   const ephemeral = { volumeClaimTemplate: { metadata: { labels: { a: 'b' } }, spec: claim('x').spec! } };
   const pod = (name: string): Pod => ({
     apiVersion: 'v1',

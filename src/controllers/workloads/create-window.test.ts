@@ -41,7 +41,7 @@ it('wakes owners in order, and only as many as fit', async () => {
   expect(woken).toEqual(['a', 'b']);
 });
 
-it('frees the room of a failed create', async () => {
+it('frees the capacity of a failed create', async () => {
   const { window, woken } = start();
   const failing = window.track(100, () => Promise.reject(new Error('no quorum')));
   expect(window.admits('next', 50)).toBe(false);

@@ -23,11 +23,11 @@ function budgetFor(pods: number) {
   return { budget, cache, fill };
 }
 
-test('each workload gets half of what is left, and a few pods in any case', () => {
+test('each workload gets half of the remaining budget, and always a few pods', () => {
   expect([...'abcdefg'].map(budgetFor(400).fill)).toEqual([200, 100, 50, 25, 15, 15, 15]);
 });
 
-test('pods that start or are deleted make room', () => {
+test('pods that start or are deleted free their budget', () => {
   const { budget, cache, fill } = budgetFor(400);
   fill('a');
   cache.update!(podOf('a', 0, 'Running'), podOf('a', 0));

@@ -14,13 +14,13 @@ const template = (spec: object, labels: Record<string, string> = { app: 'a' }): 
 const early = template(claim);
 const complete = template({ ...claim, volumeMode: 'Filesystem' });
 
-describe('a template that was stored before there was a default', () => {
-  test('is the same as one that has it', () => {
+describe('a template stored before a default was introduced', () => {
+  test('equals a template that has the default', () => {
     expect(isSameTemplate(early, complete)).toBe(true);
     expect(isSameTemplate(complete, early)).toBe(true);
   });
 
-  test('differs from one that says something else, or more', () => {
+  test('differs from a template with other or additional values', () => {
     const others = [
       template({ ...claim, volumeMode: 'Block' }),
       template({ ...claim, storageClassName: 'fast' }),

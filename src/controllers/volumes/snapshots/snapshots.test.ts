@@ -83,7 +83,7 @@ function start(): void {
   void snapshotterController(h.context, storage.call).run();
 }
 
-it('a snapshot is taken where its volume is, by the default class, and deleted with its object', async () => {
+it("takes a snapshot on its volume's node with the default class, and deletes it with its object", async () => {
   h.client.seed(snapshotResources.classes, classOf());
   h.client.seed(snapshotResources.classes, classOf({ metadata: { name: 'other' }, driver: 'other.example.com' }));
   start();
@@ -122,7 +122,7 @@ it('with the policy Retain the snapshot and its content outlive the object', asy
   expect(storage.methods).toEqual(['CreateSnapshot']);
 });
 
-it('a class or claim that is missing is told, and the snapshot is taken once it comes', async () => {
+it('reports a missing class or claim, and takes the snapshot once it exists', async () => {
   start();
   await ask({ volumeSnapshotClassName: 'nowhere', source: { persistentVolumeClaimName: 'late' } });
   const says = (message: string) => h.client.until(() => snapshot()?.status?.error?.message === message);
@@ -139,7 +139,7 @@ it('a class or claim that is missing is told, and the snapshot is taken once it 
   expect(snapshot()?.status?.error).toBeUndefined();
 });
 
-it('what the driver says is told, and the next try has the same name', async () => {
+it('reports a driver error, and retries with the same snapshot name', async () => {
   const take = storage.answers.CreateSnapshot!;
   storage.answers.CreateSnapshot = FakeStorage.refuse(13, 'the disk is on fire');
   h.client.seed(snapshotResources.classes, classOf());
@@ -155,7 +155,7 @@ it('what the driver says is told, and the next try has the same name', async () 
   expect(new Set(names).size).toBe(1);
 });
 
-it('a claim stays until its snapshot is there, and one that may have been taken is deleted, too', async () => {
+it('keeps the claim until its snapshot is ready, and deletes a snapshot that may have been taken', async () => {
   const take = storage.answers.CreateSnapshot!;
   storage.answers.CreateSnapshot = FakeStorage.refuse(4, 'too late');
   h.client.seed(snapshotResources.classes, classOf());
@@ -170,7 +170,7 @@ it('a claim stays until its snapshot is there, and one that may have been taken 
   expect(storage.methods.slice(-2)).toEqual(['CreateSnapshot', 'DeleteSnapshot']);
 });
 
-it('a snapshot that was there before is found on the disk where it lies', async () => {
+it('finds a pre-provisioned snapshot on the node that holds it', async () => {
   storage.answers.ListSnapshots = (request) => {
     const { snapshotId } = request as ListSnapshotsRequest;
     const isThere = storage.calls.at(-1)?.node === 'b';
@@ -196,7 +196,7 @@ it('a snapshot that was there before is found on the disk where it lies', async 
   expect(storage.calls.at(-1)).toMatchObject({ method: 'DeleteSnapshot', node: 'b', request: { snapshotId: 'snap' } });
 });
 
-it('a driver with a snapshotter of its own is left to it', async () => {
+it('leaves a driver to its own snapshotter sidecar', async () => {
   const renewTime = new Date(Date.now() + 3_600_000).toISOString();
   const lease = { holderIdentity: 'pod', renewTime, leaseDurationSeconds: 15 };
   const name = 'external-snapshotter-leader-disks-example-com';
@@ -212,7 +212,7 @@ it('a driver with a snapshotter of its own is left to it', async () => {
   expect(storage.methods).toEqual([]);
 });
 
-it('a claim gets a volume with the data of a snapshot, on the node where that lies, once it is there', async () => {
+it("restores a claim from a snapshot on the snapshot's node, once the snapshot is ready", async () => {
   storage.answers.CreateVolume = (request) => {
     const { name, volumeContentSource: contentSource } = request as CreateVolumeRequest;
     return { volume: { volumeId: `id of ${name}`, contentSource } };

@@ -19,7 +19,7 @@ const serve = (definition: CustomResourceDefinition) =>
     status: { conditions: [{ type: 'Established', status: 'True' }] },
   } as TypedObject);
 
-it('what needs kinds of others runs while all of them are served, and again when they come back', async () => {
+it('runs a controller while all its custom resources are served, and restarts it when they return', async () => {
   const runs: AbortSignal[] = [];
   const custom = new CustomResources(h.context);
   const create = ({ signal }: { signal: AbortSignal }) => ({ run: async () => void runs.push(signal) });

@@ -49,7 +49,7 @@ const lose = (...lost: string[]) => {
     });
 };
 
-it('takes what may move from a lost node, once its lease is surely over, and says so', async () => {
+it('takes movable volumes from a lost node after its lease has expired, and records events', async () => {
   await h.client.idle();
   expect(record().state).toBe('open');
   lose('a');
@@ -99,7 +99,7 @@ it('a new leader waits the whole time again', async () => {
   await h.client.until(() => record().state === 'free');
 });
 
-it('does nothing when no node is heard', async () => {
+it('does nothing while no node is Ready', async () => {
   lose('a', 'b');
   await h.client.idle();
   expect(record().state).toBe('open');
