@@ -138,7 +138,7 @@ class Snapshotter {
       },
       secrets: await this.#secretOf(content),
     });
-    if (!snapshot?.snapshotId) throw new Error(`driver "${driver}" has answered without a snapshot`);
+    if (!snapshot?.snapshotId) throw new Error(`driver "${driver}" returned no snapshot`);
     return snapshot;
   }
 

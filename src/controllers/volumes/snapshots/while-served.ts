@@ -28,7 +28,7 @@ export function whileServed(
     create({ ...context, signal })
       .run()
       .catch((error: unknown) => {
-        if (!signal.aborted) context.logger.error({ err: error }, 'controller ended: this is a bug');
+        if (!signal.aborted) context.logger.error({ err: error }, 'controller exited unexpectedly: this is a bug');
       });
   };
   return {

@@ -106,7 +106,7 @@ class Takeover {
       attached: own.map(({ spec }) => spec.source.persistentVolumeName ?? ''),
     });
     if (step.do !== 'nothing' && step.do !== 'wait')
-      this.#context.logger.info({ node: name, step: step.do }, 'volumes of a lost node');
+      this.#context.logger.info({ node: name, step: step.do }, 'taking over the volumes of a lost node');
     switch (step.do) {
       case 'nothing':
         return undefined;
