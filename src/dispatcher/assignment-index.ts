@@ -1,6 +1,6 @@
 /**
- * Which pods are bound to which node, and which Secrets and ConfigMaps those pods need there, counted, so that a node is offered
- * exactly what it needs and only changes of that. No I/O.
+ * Indexes the pods bound to each node and, with reference counts, the Secrets and ConfigMaps that they need. A node is
+ * then sent only the objects that it needs and their changes. No I/O.
  */
 
 import type { Pod } from '../api/generated/types/core-v1.ts';
@@ -16,11 +16,11 @@ interface BoundPod {
 
 interface NodeItems {
   readonly pods: Set<Item>;
-  /** How many of the node's pods need it. */
+  /** For each referenced item, the number of the node's pods that need it. */
   readonly references: Map<Item, number>;
 }
 
-/** Told that the node's view of `item` changed: it is there now, is another, or is not wanted any more. */
+/** Called when `item` was added to, changed in or removed from the node's assignments. */
 export type OnTouched = (node: string, item: Item) => void;
 
 export class AssignmentIndex {
@@ -44,7 +44,7 @@ export class AssignmentIndex {
     this.#pods.set(item, { node, references, isMirror: isMirrorPod(pod) });
     const items = this.#itemsOf(node);
     items.pods.add(item);
-    // New ones first: what both versions need must not look unwanted in between.
+    // Add the new references first, so that an item needed by both versions never appears unneeded.
     for (const reference of references) this.#addReference(node, items, reference, onTouched);
     if (old?.node === node)
       for (const reference of old.references) this.#dropReference(node, items, reference, onTouched);
@@ -62,7 +62,7 @@ export class AssignmentIndex {
     if (items.pods.size === 0) this.#nodes.delete(old.node);
   }
 
-  /** A Secret or ConfigMap changed. */
+  /** Notifies the nodes that need a changed Secret or ConfigMap. */
   referenceChanged(item: Item, onTouched: OnTouched): void {
     for (const node of this.#nodesByReference.get(item) ?? []) onTouched(node, item);
   }
@@ -72,7 +72,7 @@ export class AssignmentIndex {
     return items !== undefined && (items.pods.has(item) || items.references.has(item));
   }
 
-  /** References before pods, so that an agent has what a pod needs when it hears of the pod. */
+  /** Lists references before pods, so that an agent has a pod's dependencies when it receives the pod. */
   itemsOf(node: string): Item[] {
     const items = this.#nodes.get(node);
     return items ? [...items.references.keys(), ...items.pods] : [];
@@ -86,7 +86,10 @@ export class AssignmentIndex {
     return [...projections, ...[...items.pods].filter((pod) => this.#pods.get(pod)?.references.some(isProjectionItem))];
   }
 
-  /** Those of the node's pods, except mirror pods: the node chooses their namespace itself. */
+  /**
+   * Returns the namespaces of the node's pods. Mirror pods are excluded, because the node itself chooses their
+   * namespace.
+   */
   namespacesOf(node: string): Set<string> {
     const pods = [...(this.#nodes.get(node)?.pods ?? [])].filter((item) => !this.#pods.get(item)?.isMirror);
     return new Set(pods.map((item) => parseItem(item).namespace));

@@ -21,7 +21,7 @@ function sender() {
     fail: (error) => failures.push(error),
   });
   const turn = () => new Promise((resolve) => setImmediate(resolve));
-  /** The stream takes what was sent, and the sender goes on. */
+  /** Simulates the stream draining, and lets the sender continue. */
   const taken = async () => {
     drain();
     await turn();
@@ -61,7 +61,7 @@ it('nothing is sent before the session begins, and then what the set lacked', as
   assignments.begin([]);
   await turn();
   await drain();
-  // The first message claims nothing that only the second one tells.
+  // The first message carries no revision, because a change is still pending.
   expect(sent).toEqual([
     { items: [], revision: 0 },
     { items: ['late'], revision: 1 },

@@ -1,6 +1,7 @@
 /**
- * Sends one session what its node has to know. What changed is kept by name, not by content: a thing that changes ten times while the
- * stream is busy is sent once, as it is then, and memory stays bounded however slow the agent is.
+ * Sends a node's assignments over one session. Pending changes are kept by name, not by content: an item that changes
+ * ten times while the stream is busy is sent once, in its latest state, and memory stays bounded however slow the agent
+ * is.
  */
 import { status } from '@grpc/grpc-js';
 import { Assignment_Action as Action, type Assignment } from '../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
@@ -16,9 +17,9 @@ export interface AssignmentSenderOptions {
   readonly nodeName: string;
   readonly source: Pick<AssignmentSource, 'revision' | 'resolve' | 'ready'>;
   readonly signal: AbortSignal;
-  /** Resolves when the stream can take more. Rejects when it has taken nothing for too long. */
+  /** Resolves when the stream can accept more. Rejects if it stays blocked for too long. */
   send(changes: Change[], revision: number): Promise<void>;
-  /** The session cannot go on. */
+  /** Terminates the session with an error. */
   fail(error: unknown): void;
 }
 
@@ -32,7 +33,7 @@ export class AssignmentSender {
     this.#options = options;
   }
 
-  /** The item has to be told. Nothing is sent before {@link begin}. */
+  /** Marks the item to be sent. Nothing is sent before {@link begin}. */
   touch(item: Item): void {
     this.#pending.add(item);
     if (this.#pending.size > maxPendingItems)
@@ -42,12 +43,12 @@ export class AssignmentSender {
     else this.#wake();
   }
 
-  /** Sends `items`, then what was touched meanwhile, and from then on whatever is. */
+  /** Sends `items`, then the items touched meanwhile, and from then on every touched item. */
   begin(items: readonly Item[]): void {
     void this.#run(items);
   }
 
-  /** Tells how far the agent is up to date, if that has changed and nothing else is on its way. */
+  /** Sends the current revision, if it has advanced and nothing else is being sent. */
   progress(): void {
     if (!this.#sending && this.#options.source.revision > this.#toldRevision) void this.#run([]);
   }
@@ -93,7 +94,8 @@ export class AssignmentSender {
       bytes += size;
     }
     if (signal.aborted) return;
-    // Not while more waits, which may be older: an agent that is cut off between the two would never hear of it.
+    // Send no revision while changes are pending. They may be older, and an agent that resumed from this revision would
+    // miss them.
     const revision = this.#pending.size === 0 ? source.revision : 0;
     if (revision > 0) this.#toldRevision = revision;
     await send(changes, revision);

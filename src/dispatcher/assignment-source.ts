@@ -1,9 +1,9 @@
 /**
- * What each node has to know, kept up to date by one watch per resource however many agents are connected.
+ * Tracks the objects assigned to each node, with one watch per resource regardless of the number of agents.
  *
- * `revision` is the lowest revision up to which all resources have been taken in. An agent that has everything up to revision R
- * may resume with the items touched after R, at any master whose memory of touched items reaches back to R: items are told by their
- * present state, so that telling one twice does no harm.
+ * `revision` is the revision up to which all resources have been processed. An agent that has everything up to revision
+ * R may resume with the items touched after R, at any master whose log of touched items reaches back to R. Items are
+ * sent in their current state, so sending one twice is harmless.
  */
 
 import type {
@@ -34,7 +34,7 @@ import { forOlderAgent } from './projections/older-agents.ts';
 import { ProjectionItems } from './projections/projection-items.ts';
 import { TouchedLog } from './touched-log.ts';
 
-/** How often a condition is looked at that no event announces. */
+/** The polling interval for conditions that no event signals. */
 const pollMs = 10;
 
 export interface AssignmentSourceOptions {
@@ -45,7 +45,7 @@ export interface AssignmentSourceOptions {
   readonly signal: AbortSignal;
 }
 
-/** What this master has of an object at this moment; never changed by who gets it. */
+/** Returns this master's current copy of an object, which the caller must not modify. */
 export type FindObject = (resource: GroupVersionResource, key: ObjectKey) => TypedObject | undefined;
 
 export type NodeListener = () => void;
@@ -60,20 +60,20 @@ export class AssignmentSource {
   readonly #claims: Informer<PersistentVolumeClaim>;
   readonly #volumes: Informer<PersistentVolume>;
   readonly #nodes: Informer<Node>;
-  /** Not among those that {@link revision} waits for: who comes back is told of all of them anyway. */
+  /** {@link revision} does not wait for LogPipelines, because a resuming agent is sent all of them anyway. */
   readonly #logPipelines: LogPipelineItems;
   readonly #projections: ProjectionItems;
   readonly #index = new AssignmentIndex();
   readonly #touched = new Map<string, TouchedLog>();
   readonly #listeners = new Map<string, Set<ItemListener>>();
   readonly #nodeListeners = new Map<string, Set<NodeListener>>();
-  /** As each node itself sees it. */
+  /** Each Node, reduced to the fields that its own agent receives. */
   readonly #ownNodes = new Map<string, Node>();
-  /** Of what many nodes are told. */
+  /** Caches the JSON of objects that are sent to many nodes. */
   readonly #encoded = new WeakMap<TypedObject, Uint8Array>();
   readonly #shelf = new BufferArena();
   readonly #informers: readonly Informer<TypedObject>[];
-  /** Resources whose list is under way: what a list finds missing has no revision of its own. */
+  /** Informers that are currently listing. A deletion that a list discovers has no revision of its own. */
   readonly #listing: Set<Informer<TypedObject>>;
   #completeAfter = 0;
   #listed: readonly Pod[] | undefined;
@@ -83,7 +83,8 @@ export class AssignmentSource {
     const { client, clock, logger } = options;
     const plain = { client, clock, logger, bookmarkIntervalMs };
     this.#pods = new Informer<Pod>({ ...plain, keep: withoutManagedFields, resource: resources.pods });
-    // Most of them are of no pod, and may be large: their content is looked up when a node has to know it.
+    // Cache only identities: most of these objects are unused by pods and may be large. Their content is read when a
+    // node needs it.
     const light = { ...plain, keep: identityOf, headSuffices: () => true };
     this.#secrets = new Informer<Secret>({ ...light, resource: resources.secrets });
     this.#configMaps = new Informer<ConfigMap>({ ...light, resource: resources.configMaps });
@@ -115,7 +116,7 @@ export class AssignmentSource {
     this.#listing = new Set(this.#informers);
   }
 
-  /** Begins to list and watch, until the signal aborts. */
+  /** Starts the informers, which run until the signal aborts. */
   start(): void {
     const podChanged = (pod: Pod): void => {
       this.#listed = undefined;
@@ -124,7 +125,7 @@ export class AssignmentSource {
       const isNew =
         nodeName !== undefined && !this.#logPipelines.isEmpty && !this.#index.wants(nodeName, itemOf('pods', pod));
       this.#index.setPod(pod, (node, item) => this.#touch(node, item, this.#revisionOf(pod)));
-      // It may be the first of its namespace there.
+      // A new pod may be the first of its namespace on the node, which then needs that namespace's LogPipelines.
       if (isNew && !isMirrorPod(pod))
         this.#tell(nodeName, this.#logPipelines.itemsFor(new Set([pod.metadata?.namespace ?? ''])));
     };
@@ -148,7 +149,7 @@ export class AssignmentSource {
       delete: (node) => this.#nodeDeleted(node),
     });
     for (const informer of this.#informers) {
-      // At once, before the first event moves the informer past the revision of its list.
+      // Record the list's revision immediately, before the first event advances the informer past it.
       void informer.synced.then(() => this.#noteLists());
       void informer.run(this.#options.signal);
     }
@@ -156,13 +157,13 @@ export class AssignmentSource {
     this.#projections.start(this.#options.signal);
   }
 
-  /** 0 while a list is under way. */
+  /** 0 while any informer is listing. */
   get revision(): number {
     this.#noteLists();
     return Math.min(...this.#informers.map((informer) => informer.revision));
   }
 
-  /** Of pods alone: every change of a pod up to here has been taken in. 0 before the first list. */
+  /** The revision up to which all pod changes have been processed. 0 before the first list. */
   get podsRevision(): number {
     return this.#pods.revision;
   }
@@ -171,13 +172,13 @@ export class AssignmentSource {
     return this.#pods.get(`${namespace}/${name}`);
   }
 
-  /** All that this master has; the same list until one of them changes. */
+  /** Returns all cached pods. The same array is returned until a pod changes. */
   pods(): readonly Pod[] {
     this.#listed ??= this.#pods.list();
     return this.#listed;
   }
 
-  /** Resolves when {@link pods} has all; false: it has ended before. */
+  /** Resolves with true when {@link pods} is complete, or with false if the source stops first. */
   get podsListed(): Promise<boolean> {
     return this.#pods.synced;
   }
@@ -190,23 +191,25 @@ export class AssignmentSource {
     return this.#nodes.size;
   }
 
-  /** Calls back for each item that changed for the node; {@link resolve} tells what it is now. */
+  /** Calls `listener` for each item that changes for the node. {@link resolve} returns its current state. */
   subscribe(node: string, listener: ItemListener): () => void {
     return addListener(this.#listeners, node, listener);
   }
 
-  /** Calls back whenever the Node object has changed in any way, also one that agents are not told of. */
+  /** Calls `listener` on every change to the Node object, including changes that are not sent to agents. */
   subscribeNode(node: string, listener: NodeListener): () => void {
     return addListener(this.#nodeListeners, node, listener);
   }
 
-  /** Everything that the node has to know. */
+  /** Returns all items assigned to the node. */
   itemsOf(node: string): Item[] {
     const own: Item[] = this.#ownNodes.has(node) ? [`nodes//${node}`] : [];
     return [...own, ...this.#logItemsOf(node), ...this.#index.itemsOf(node)];
   }
 
-  /** What changed for the node after `revision`, or undefined if that is not known any more. */
+  /**
+   * Returns the items that changed for the node after `revision`, or undefined if the log does not reach back that far.
+   */
   touchedSince(node: string, revision: number): Item[] | undefined {
     if (this.revision === 0 || revision > this.#latest || revision < this.#completeAfter) return undefined;
     const log = this.#touched.get(node);
@@ -215,8 +218,8 @@ export class AssignmentSource {
   }
 
   /**
-   * Resolves once this master has heard of that revision, which another has told an agent, or it is clear that it never will: then the agent comes from
-   * another history.
+   * Waits until this master has reached a revision that an agent received from another master. It gives up after two
+   * bookmark intervals, since the revision may belong to a different history.
    */
   async heardOf(revision: number, signal: AbortSignal): Promise<void> {
     const { clock } = this.#options;
@@ -225,7 +228,7 @@ export class AssignmentSource {
       await delay(clock, pollMs, signal);
   }
 
-  /** Of any resource: all have been told of it, though some may still be taking in what came before. */
+  /** The highest revision of any informer. The others may still be processing earlier events. */
   get #latest(): number {
     return Math.max(...this.#informers.map((informer) => informer.revision));
   }
@@ -238,7 +241,7 @@ export class AssignmentSource {
     return encode(pod && forOlderAgent(pod));
   }
 
-  /** The item's JSON as the node has to see it now; undefined: it must not have it. */
+  /** Returns the item's current JSON for the node, or undefined if the item is missing or the node must not have it. */
   resolve(node: string, item: Item): Uint8Array | undefined {
     const { resource, namespace, name } = parseItem(item);
     if (resource === 'nodes') return name === node ? this.#encode(this.#ownNodes.get(name)) : undefined;
@@ -247,10 +250,10 @@ export class AssignmentSource {
     if (!isOfLogs && !this.#index.wants(node, item)) return undefined;
     if (isProjectionItem(item)) return this.#projections.resolve(node, item);
     const key = `${namespace}/${name}`;
-    // Of one node alone, and mostly told once: it is not kept.
+    // A pod goes to one node only, usually once, so its JSON is not cached.
     if (resource === 'pods') return encode(this.#pods.get(key));
     if (resource === 'runtimeclasses') return this.#encode(this.#runtimeClasses.get(name));
-    // Not from a watch, which may be behind that of the pods: they need these to start.
+    // Read these from the store, because their watches may lag behind the pod watch and pods need them to start.
     const { find } = this.#options;
     if (resource === 'secrets') return this.#encode(find(resources.secrets, { namespace, name }));
     if (resource === 'configmaps') return this.#encode(find(resources.configMaps, { namespace, name }));
@@ -270,12 +273,12 @@ export class AssignmentSource {
     while (this.revision === 0 && !signal.aborted) await delay(this.#options.clock, pollMs, signal);
   }
 
-  /** Resolves once every pod up to its state of `revision` is in memory. */
+  /** Resolves once the pod cache has reached `revision`. */
   async podsReached(revision: number, signal: AbortSignal): Promise<void> {
     while (this.#pods.revision < revision && !signal.aborted) await delay(this.#options.clock, pollMs, signal);
   }
 
-  /** `known`: as what nodes know the object. */
+  /** `known` lists the item resources under which the object is assigned to nodes. */
   #referenceHandler(...known: AssignedResource[]): InformerHandler<TypedObject> {
     const changed = (object: TypedObject): void => {
       this.#noteLists();
@@ -328,7 +331,8 @@ export class AssignmentSource {
   #touch(node: string, item: Item, revision: number): void {
     let log = this.#touched.get(node);
     if (!log) {
-      // Names of nodes that are long gone; agents that resume across this moment get the full set.
+      // Drop all logs, most of which belong to deleted nodes. Agents that resume from before this point get the full
+      // set.
       if (this.#touched.size >= maxTouchedLogs) {
         this.#touched.clear();
         this.#completeAfter = Math.max(this.#completeAfter, ...this.#informers.map((informer) => informer.revision));
@@ -341,8 +345,8 @@ export class AssignmentSource {
   }
 
   /**
-   * Of a change that a pod caused. What the pod refers to may be ahead of the pod here, and another master may have told an agent of
-   * the pod but not of that: the later revision covers both.
+   * Returns the revision to log for a change caused by a pod. The referenced resources may be ahead of the pod here,
+   * and another master may have sent an agent the pod but not its references. The later revision covers both.
    */
   #revisionOf(pod: Pod): number {
     return Math.max(
@@ -355,7 +359,10 @@ export class AssignmentSource {
     );
   }
 
-  /** Resuming from before a list is not possible: what it found gone may have gone at any revision before. */
+  /**
+   * Prevents resuming from before a list, because the deletions that it found may have happened at any earlier
+   * revision.
+   */
   #noteLists(): void {
     for (const informer of this.#informers) {
       if (informer.revision === 0) this.#listing.add(informer);

@@ -1,7 +1,8 @@
 /**
- * Makes sure that an agent never gets to see the past. An agent may come from a master that was ahead of this one, and a full set that
- * lacks a pod it already runs would make it stop that pod. So before a session gets its assignments, the pods are read linearizably, and
- * the session waits until the watch has brought all that. Sessions that arrive together share one read.
+ * Ensures that an agent never receives stale assignments. An agent may come from a master that was ahead of this one,
+ * and a full set that lacks a running pod would make it stop that pod. Before a session gets its assignments, the pods
+ * are therefore read linearizably, and the session waits until the watch has caught up. Sessions that arrive together
+ * share one read.
  */
 import type { Pod } from '../api/generated/types/core-v1.ts';
 import { resources } from '../api/types.ts';
@@ -10,7 +11,7 @@ import type { AssignmentSource } from './assignment-source.ts';
 import { maxCatchUpPods } from './limits.ts';
 import { type RetryOptions, retry } from './retry.ts';
 
-/** More is not looked at: reading all pods for every agent that comes would keep a master busy for long. */
+/** Only the revisions are needed. Decoding every pod for each new session would keep a master busy for too long. */
 const onlyRevision = (revision: number) => ({
   apiVersion: 'v1',
   kind: 'Pod',
@@ -21,7 +22,7 @@ export class CatchUp {
   readonly #client: ApiClient;
   readonly #source: AssignmentSource;
   readonly #options: RetryOptions;
-  /** A read that has not begun yet: whoever joins it sees everything that was committed when it joined. */
+  /** A read that has not started yet, so a caller that joins it sees everything committed before the call. */
   #next: Promise<void> | undefined;
   #running: Promise<unknown> = Promise.resolve();
 
@@ -40,7 +41,7 @@ export class CatchUp {
         return retry(this.#options, () => this.#latestPodRevision());
       });
       this.#next = read.then((revision) => this.#source.podsReached(revision, this.#options.signal));
-      // A failed read is told to those who wait for it; it must not fail the one after it.
+      // A failed read rejects its own waiters, but must not fail the next read.
       this.#running = read.catch(() => undefined);
     }
     await this.#next;
@@ -56,7 +57,8 @@ export class CatchUp {
       known: onlyRevision,
       signal: this.#options.signal,
     });
-    // The watch reaches the revision of the whole store with its next bookmark, which a small cluster need not wait for.
+    // With too many pods, wait for the store's revision, which the watch reaches at its next bookmark. A small cluster
+    // avoids that wait.
     if (more) return Number(resourceVersion);
     return Math.max(0, ...items.map(({ metadata }) => Number(metadata?.resourceVersion ?? 0)));
   }

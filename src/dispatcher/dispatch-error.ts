@@ -1,4 +1,4 @@
-/** Why a call ends, as gRPC tells it. Nothing else leaves the dispatcher's handlers. */
+/** An error with a gRPC status. The dispatcher's handlers convert every failure to such a status. */
 import { type ServiceError, status } from '@grpc/grpc-js';
 import { ApiError, type StatusReason } from '../api/status.ts';
 

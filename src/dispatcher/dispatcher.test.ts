@@ -28,7 +28,7 @@ let masterTls: TlsFiles;
 let nodeTls: TlsFiles;
 let api: FakeApiClient;
 let users: UserInfo[];
-/** How far the masters' monotonic clocks have been moved on. */
+/** The offset added to the masters' monotonic clocks. */
 let skewMs: number;
 const cleanups: (() => void)[] = [];
 
@@ -717,7 +717,7 @@ describe('liveness', () => {
     api.change<Node>(resources.nodes, { name: 'n1' }, (object) => {
       object.metadata!.labels = { changed: 'yes' };
     });
-    // What the master does with the change happens before what it does with later ones.
+    // The master handles changes in order, so a later change shows that this one was handled.
     const other = await connect(address, await pki.issue('system:node:n3', ['system:nodes']))
       .hello()
       .synced();

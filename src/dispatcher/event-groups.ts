@@ -9,7 +9,7 @@ export interface EventGroup {
   readonly events: Event[];
 }
 
-/** Leaves out repetitions, events that lack a field, and those that are alone. */
+/** Omits repeated events, incomplete events and groups of one. */
 export function groupEvents(events: readonly Event[]): EventGroup[] {
   const groups = new Map<string, EventGroup>();
   for (const event of events) {
@@ -17,7 +17,7 @@ export function groupEvents(events: readonly Event[]): EventGroup[] {
     const { name, ...others } = metadata ?? {};
     if (!name || !involvedObject || !message || count !== 1 || !firstTimestamp || !lastTimestamp) continue;
     const occurrence = { name, involvedObject, message, count, firstTimestamp, lastTimestamp };
-    // The others skip decoding, so nothing but strings may come in unchecked.
+    // Occurrences bypass the API's decoding, so accept only strings in them.
     const texts = [name, message, firstTimestamp, lastTimestamp, ...Object.values(involvedObject)];
     if (!texts.every((text) => typeof text === 'string')) continue;
     const common = { ...rest, metadata: others } as Event;

@@ -1,4 +1,4 @@
-/** Who calls, by the certificate: a node, or another master. */
+/** Identifies the caller from its certificate as a node or another master. */
 import { status } from '@grpc/grpc-js';
 import { identities, type UserInfo } from '../apiserver/types.ts';
 import { DispatchError } from './dispatch-error.ts';
@@ -8,7 +8,11 @@ export interface Subject {
   readonly organizations: readonly string[];
 }
 
-/** @throws DispatchError PERMISSION_DENIED unless the caller is a node; returns the node's name */
+/**
+ * Returns the node's name.
+ *
+ * @throws DispatchError PERMISSION_DENIED unless the caller is a node
+ */
 export function requireNode(subject: Subject): string {
   const { nodeUserPrefix, nodesGroup } = identities;
   const name = subject.commonName.startsWith(nodeUserPrefix) ? subject.commonName.slice(nodeUserPrefix.length) : '';

@@ -36,7 +36,7 @@ it('a master is isolated when no linearizable read has succeeded for long enough
   expect(isolated).toBe(1);
   client.intercept = undefined;
   await pass(isolationProbeMs);
-  // A read that never answers is no better than one that fails.
+  // A read that never returns counts as a failure.
   client.intercept = () => new Promise(() => undefined);
   await pass(2 * isolationMs);
   expect(isolated).toBe(2);
@@ -46,7 +46,7 @@ it('a master is isolated when no linearizable read has succeeded for long enough
   void watching;
 });
 
-/** Reads never answer. Each step fires the pending timers once, as a turn of the event loop does. */
+/** Reads never return. Each step fires the pending timers once, as a turn of the event loop does. */
 async function stepsUntilIsolated(stepMs: number, isBusy: boolean): Promise<number> {
   const client = new FakeApiClient();
   client.intercept = () => new Promise(() => undefined);

@@ -1,6 +1,6 @@
 /**
- * Notices when this master is cut off from the others. Its agents would hear no more of what is decided elsewhere, and nothing would
- * tell them, for their own streams are fine: so it has to send them away. Judged by small linearizable reads, which need a majority.
+ * Detects when this master is cut off from the quorum, by making small linearizable reads. Its agents would stop
+ * receiving updates without noticing, because their own streams still work, so the master must disconnect them.
  */
 import { resources } from '../api/types.ts';
 import { delay } from '../client/backoff.ts';
@@ -14,11 +14,11 @@ export interface IsolationWatchOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly signal: AbortSignal;
-  /** Default: never. */
+  /** Whether this master is overloaded, which extends the timeout. Defaults to false. */
   readonly isBusy?: (() => boolean) | undefined;
-  /** No read has succeeded for {@link isolationMs}. Called once per time of isolation. */
+  /** Called once per period of isolation, when no read has succeeded for {@link isolationMs}. */
   onIsolated(): void;
-  /** A read has succeeded. */
+  /** Called after each successful read. */
   onRead?(): void;
 }
 
@@ -26,7 +26,7 @@ export interface IsolationWatchOptions {
 export async function watchIsolation(options: IsolationWatchOptions): Promise<void> {
   const { client, clock, logger, signal, isBusy, onIsolated } = options;
   let cancel = (): void => undefined;
-  // Counted in steps, so that a stall of this process counts as one of them however long it was.
+  // Count in steps, so that a stall of this process counts as one step however long it was.
   const arm = (waitedMs = 0): void => {
     cancel();
     cancel = clock.setTimer(isolationProbeMs, () => {

@@ -1,7 +1,10 @@
-/** Names of the things that are assigned to nodes: `resource/namespace/name`, the namespace empty for what has none. */
+/**
+ * Items name the objects that are sent to nodes: `resource/namespace/name`, with an empty namespace for cluster-scoped
+ * objects.
+ */
 import type { TypedObject } from '../api/types.ts';
 
-/** A PersistentVolume goes by namespace and name of the claim that it is bound to: that is how pods know it. */
+/** A PersistentVolume item has the namespace and name of its bound claim, because that is how pods refer to it. */
 export type AssignedResource =
   | 'pods'
   | 'secrets'
@@ -14,7 +17,7 @@ export type AssignedResource =
   | 'trustanchors'
   | 'podcertificates';
 
-/** What every node is told alike. */
+/** The resources that are sent identically to every node. */
 export type NetworkResource = 'services' | 'endpointslices' | 'networkpolicies' | 'namespaces' | 'nodes' | 'pods';
 
 export type Item = `${AssignedResource | NetworkResource}/${string}/${string}`;

@@ -1,4 +1,4 @@
-/** Another master, asked whom it has heard. */
+/** A client that queries another master for node heartbeats. */
 import type * as grpc from '@grpc/grpc-js';
 import { DispatcherService } from '../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
 import { GrpcClient } from '../lib/grpc/service.ts';
@@ -6,7 +6,10 @@ import { peerTimeoutMs } from './limits.ts';
 
 export interface LastSeenPeer {
   readonly name: string;
-  /** In the order of the question: milliseconds since the last heartbeat there, -1 for never. Rejects when it does not answer in time. */
+  /**
+   * Returns the milliseconds since that master's last heartbeat from each of `nodes`, or -1 for never. Rejects on
+   * timeout.
+   */
   lastSeen(nodes: readonly string[], signal: AbortSignal): Promise<number[]>;
   close(): void;
 }

@@ -1,16 +1,19 @@
-/** When each node was last heard, on this master's monotonic clock. In memory only: liveness is judged, not logged. */
+/**
+ * Records when each node was last heard from, on this master's monotonic clock. It is kept in memory only and never
+ * written to the Raft log.
+ */
 import type { Clock } from '../lib/clock.ts';
 import { heartbeatIntervalMs, maxHeartbeatIntervalMs } from './limits.ts';
 
-/** Of a node that was never heard here. */
+/** The age of a node that this master has never heard from. */
 export const neverSeen = -1;
 
-/** Nodes remembered; the one not heard for longest goes first. */
+/** The maximum number of nodes. The least recently heard is evicted first. */
 const maxNodes = 20_000;
 
 interface Seen {
   readonly atMs: number;
-  /** Until then the node's silence was announced. */
+  /** Silence until this time was announced by the node and does not count. */
   readonly excusedUntilMs: number;
 }
 
@@ -22,7 +25,7 @@ export class LastSeen {
     this.#clock = clock;
   }
 
-  /** `nextMs`: of a heartbeat, when the next one is due. Other messages leave that as it was announced. */
+  /** For a heartbeat, `nextMs` is the time until the next one. Other messages leave the announced time unchanged. */
   touch(node: string, nextMs?: number): void {
     const atMs = this.#clock.monotonicMs();
     const excusedUntilMs =
@@ -42,7 +45,7 @@ export class LastSeen {
     return this.#since(this.#seen.get(node)?.excusedUntilMs);
   }
 
-  /** The same with announced pauses in full. */
+  /** Like {@link ageMs}, but counts announced pauses in full. */
   elapsedMs(node: string): number {
     return this.#since(this.#seen.get(node)?.atMs);
   }
@@ -52,7 +55,7 @@ export class LastSeen {
   }
 }
 
-/** The most recent of what two observers saw. */
+/** Returns the smaller of two ages, ignoring {@link neverSeen}. */
 export function youngest(aMs: number, bMs: number): number {
   if (aMs === neverSeen) return bMs;
   return bMs === neverSeen ? aMs : Math.min(aMs, bMs);

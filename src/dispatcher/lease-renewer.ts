@@ -1,6 +1,6 @@
 /**
- * Keeps the Leases in kube-node-lease that clients read as signs of life. The master that holds a node's session renews its Lease, and
- * only while it really hears the node: a session whose other end is gone must not look alive.
+ * Maintains the Leases in kube-node-lease, which clients read as node heartbeats. The master that holds a node's
+ * session renews its Lease, but only while it receives heartbeats, so that a dead peer does not look alive.
  */
 import type { Lease } from '../api/generated/types/coordination-v1.ts';
 import { isReason } from '../api/status.ts';
@@ -18,7 +18,7 @@ export interface LeaseRenewerOptions {
   readonly client: ApiClient;
   readonly source: Pick<AssignmentSource, 'node'>;
   readonly lastSeen: LastSeen;
-  /** Between two renewals. */
+  /** Returns the time between renewals. */
   intervalMs(): number;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -26,7 +26,7 @@ export interface LeaseRenewerOptions {
 
 export class LeaseRenewer {
   readonly #options: LeaseRenewerOptions;
-  /** As last written here: its resourceVersion saves a read. */
+  /** The Leases as this master last wrote them. Their resourceVersion saves a read. */
   readonly #leases = new Map<string, Lease>();
   #renewing = false;
 
@@ -34,7 +34,7 @@ export class LeaseRenewer {
     this.#options = options;
   }
 
-  /** Renews the Leases of those nodes that were heard since the last time. Skipped while an earlier round is not done. Never rejects. */
+  /** Renews the Leases of the recently heard nodes. Does nothing while an earlier round is running. Never rejects. */
   async renewAll(nodes: readonly string[]): Promise<void> {
     if (this.#renewing) return;
     this.#renewing = true;
@@ -47,16 +47,16 @@ export class LeaseRenewer {
     this.#renewing = false;
   }
 
-  /** Never rejects: what cannot be renewed now is renewed the next time. */
+  /** Never rejects. A failed renewal is retried in the next round. */
   async renew(node: string): Promise<void> {
     try {
       const known = this.#leases.get(node);
       this.#leases.set(node, known ? await this.#update(node, known) : await this.#readOrCreate(node));
     } catch (error) {
-      // Another master renewed it, or it was deleted: read it the next time.
+      // Another master may have renewed or deleted the Lease, so read it again next time.
       this.#leases.delete(node);
       if ((['Conflict', 'NotFound', 'AlreadyExists'] as const).some((reason) => isReason(error, reason))) return;
-      // Without a leader this comes every few seconds, and the cause is told elsewhere.
+      // Without a leader this repeats every few seconds and the cause is logged elsewhere, so omit the stack trace.
       const what = isReason(error, 'ServiceUnavailable') ? { reason: (error as Error).message } : { err: error };
       this.#options.logger.warn({ node, ...what }, 'the Lease of a node was not renewed');
     }

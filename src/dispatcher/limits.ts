@@ -1,21 +1,21 @@
 /** Every bound and interval of the dispatcher, in one place. */
 
-/** What agents are told at Welcome. A node is judged dead after several of these. */
+/** The heartbeat interval sent to agents in Welcome. A node is considered dead after several missed heartbeats. */
 export const heartbeatIntervalMs = 2_000;
 /** The longest interval that a large cluster allows (`pace.ts`). */
 export const maxHeartbeatIntervalMs = 20_000;
-/** A node is heard while its last sign of life is not older than this: one heartbeat may be lost. */
+/** A node counts as live if its last message is at most this old, which allows one lost heartbeat. */
 export const heardWithinMs = 2 * heartbeatIntervalMs;
 /** One Assignments message holds at most this many changes and, unless a single object is larger, this many bytes. */
 export const maxChunkChanges = 100;
 export const maxChunkBytes = 256 * 1024;
-/** While this master is still taking in changes, those of a node wait so long for others to go with them. */
+/** While this master has a backlog of changes, it waits up to this long to batch those of a node. */
 export const gatherMs = 250;
-/** Things that changed while a stream did not take any more; past this the stream is closed and the agent resumes. */
+/** The maximum number of pending items for a blocked stream. Beyond it, the stream is closed and the agent resumes. */
 export const maxPendingItems = 20_000;
-/** A stream that takes nothing for this long is closed. */
+/** A stream that accepts no data for this long is closed. */
 export const stalledStreamMs = 30_000;
-/** How long a new session may take until its Hello. */
+/** How long a new session may take to send its Hello. */
 export const helloTimeoutMs = 10_000;
 /** Changes remembered per node, for agents that resume. */
 export const maxTouchedPerNode = 1_000;
@@ -23,56 +23,66 @@ export const maxTouchedPerNode = 1_000;
 export const maxTouchedLogs = 20_000;
 /** The certificates of one clusterTrustBundle source. They are sent in one message, which an agent limits to 64 MiB. */
 export const maxTrustAnchorBytes = 8 * 1024 * 1024;
-/** Answers to clusterTrustBundle sources that are kept encoded. */
+/** The maximum number of cached, encoded results for clusterTrustBundle sources. */
 export const maxCachedTrustQueries = 100;
-/** The newest PodCertificateRequests of a pod that its node is sent. It reads older ones through the API. */
+/**
+ * How many of a pod's newest PodCertificateRequests are sent to its node. The node reads older ones through the API.
+ */
 export const maxRequestsPerPod = 64;
-/** Sessions at a time: more than the 5,000 nodes that a cluster is made for, so that reconnects have room. */
+/** The maximum number of concurrent sessions. It exceeds the supported 5,000 nodes to allow for reconnects. */
 export const maxSessions = 12_000;
-/** A busy master asks agents to keep back for so long what can wait. */
+/** How long a busy master asks agents to delay updates that are not urgent. */
 export const busyRestMs = 3_000;
-/** A busy master writes the statuses of all its agents together, so often: they share rounds of consensus. */
+/**
+ * The interval at which a busy master writes the statuses of all its agents together, so that they share Raft rounds.
+ */
 export const busyPaceMs = 100;
 /** A master is overloaded if its event loop was at least this busy in one of its last samples. */
 export const overloadedShare = 0.8;
 export const overloadSamples = 5;
 export const overloadSampleMs = 1_000;
-/** What the start of a session counts for in the turn queue, in objects. */
+/** The cost of starting a session in the turn queue, measured in objects. */
 export const sessionStartCost = 8;
 /** With more pods than this, a new session waits for a bookmark of their watch instead of reading them all. */
 export const maxCatchUpPods = 1_000;
-/** Updates in one batch of statuses. */
+/** The maximum number of updates in one batch of statuses. */
 export const maxBatchUpdates = 5_000;
 /**
- * How far a master may be behind in what it tells agents of its progress. It is from there that they resume elsewhere, and a master that was restarted knows
- * nothing of what was before.
+ * The interval between watch bookmarks, which bounds how far the revision sent to agents may lag. Agents resume from
+ * that revision, and a restarted master has no record of earlier changes.
  */
 export const bookmarkIntervalMs = 500;
-/** How often a quiet session is told how far it is up to date. */
+/** How often an idle session is sent the current revision. */
 export const progressIntervalMs = 10_000;
-/** As the kubelet does: Leases are renewed this often, and hold four times as long. */
+/** As with the kubelet, Leases are renewed at this interval and last four times as long. */
 export const leaseRenewIntervalMs = 10_000;
 export const leaseDurationSeconds = 40;
-/** A master that cannot read linearizably for this long sends its agents away. */
+/** A master that cannot read linearizably for this long disconnects its agents. */
 export const isolationMs = 6_000;
-/** The same for a busy master: its reads may be merely slow, and its agents would add to the load of the others. */
+/**
+ * The isolation timeout of a busy master. Its reads may be merely slow, and its agents would add to the load of the
+ * others.
+ */
 export const busyIsolationMs = 3 * isolationMs;
-/** How often it tries to read. */
+/** The interval between the reads that probe for isolation. */
 export const isolationProbeMs = 1_000;
-/** Delay before a write that failed for now is tried again: doubled from the first to the last. */
+/** The backoff after a transient write failure, which doubles from `retryBaseMs` up to `retryMaxMs`. */
 export const retryBaseMs = 50;
 export const retryMaxMs = 5_000;
-/** How long another master may take to say whom it saw. */
+/** The timeout of a LastSeen query to another master. */
 export const peerTimeoutMs = 1_000;
-/** Nodes in one question to another master. */
+/** The maximum number of nodes in one LastSeen query. */
 export const maxLastSeenNodes = 20_000;
-/** Changes of the network remembered for agents that resume: about as many as 5,000 Services with 50,000 endpoints and their pods have objects. */
+/**
+ * The number of network changes remembered for resuming agents: roughly the object count of 5,000 Services with 50,000
+ * endpoints and their pods.
+ */
 export const maxTouchedNetwork = 100_000;
 /** How long a new network stream waits until this master has read what the others have committed. */
 export const networkReadMs = 5_000;
-/** How often a master looks for nodes that their neighbours do not reach, and how long it waits for an answer. */
+/** How often a master probes nodes that their neighbors cannot reach, and the timeout of each probe. */
 export const suspicionProbeMs = 300;
-/** What a node said of its neighbours counts this long: two heartbeats, and some. */
+/** How long a node's report about its neighbors is valid: slightly more than two heartbeats. */
 export const reportLifeMs = 2 * heartbeatIntervalMs + 1_000;
-/** Nodes that are doubted at a time. */
+/** The maximum number of nodes under suspicion at a time. */
 export const maxDoubts = 1_000;

@@ -1,6 +1,6 @@
 /**
- * LogPipelines, and the Secrets that they name, for the nodes that have to know them: those of the system's namespace are for all nodes, others for the nodes
- * that have pods of their namespace.
+ * Assigns LogPipelines and the Secrets that they name to nodes. Those in the system namespace go to all nodes, and
+ * others to the nodes that run pods of their namespace.
  */
 import { isOnEveryNode } from '../api/log-pipelines/scope.ts';
 import { secretsOf } from '../api/log-pipelines/secret-texts.ts';
@@ -11,10 +11,10 @@ import type { ApiClient } from '../client/types.ts';
 import { type Item, itemOf, parseItem } from './items.ts';
 import { whenNotServed } from './not-served.ts';
 
-/** Deleted ones that agents who come back have to be told of. */
+/** The maximum number of deleted items remembered for resuming agents. */
 const maxGone = 1_000;
 
-/** A node that has pods of `namespace` has to be told these items. */
+/** Called with the items to send to every node that has pods in `namespace`. */
 export type OnChanged = (namespace: string, items: readonly Item[], revision: number) => void;
 
 type Stored = LogPipeline & TypedObject;
@@ -23,7 +23,10 @@ export class LogPipelineItems {
   readonly #informer: Informer<Stored>;
   readonly #gone = new Set<Item>();
   readonly #client: ApiClient;
-  /** Resolves once all are in memory, or it is clear that the cluster does not have the kind yet. Before, a node would take them to be gone. */
+  /**
+   * Resolves once all pipelines are cached, or the kind is known not to be served. Sending assignments earlier would
+   * make a node treat them as deleted.
+   */
   ready: Promise<unknown> = Promise.resolve();
   readonly #onChanged: OnChanged;
 
@@ -33,12 +36,12 @@ export class LogPipelineItems {
     this.#onChanged = onChanged;
   }
 
-  /** Begins to list and watch, until the signal aborts. */
+  /** Starts the informer, which runs until the signal aborts. */
   start(signal: AbortSignal): void {
     this.#informer.addHandler({
       add: (pipeline) => this.#changed(pipeline),
       update: (pipeline, old) => {
-        // Agents write the status themselves.
+        // Ignore status changes, which the agents write themselves.
         if (JSON.stringify(pipeline.spec) !== JSON.stringify(old.spec)) this.#changed(pipeline, old);
       },
       delete: (pipeline) => {
@@ -51,12 +54,12 @@ export class LogPipelineItems {
     this.ready = Promise.race([this.#informer.synced, whenNotServed(this.#client, logPipelines, signal)]);
   }
 
-  /** There is nothing to tell any node. */
+  /** Whether there are no current or deleted pipelines to send. */
   get isEmpty(): boolean {
     return this.#informer.size === 0 && this.#gone.size === 0;
   }
 
-  /** What a node has to know that has pods of these namespaces, and what it may still believe in. */
+  /** Returns the items for a node with pods in these namespaces, including deleted items that it may still hold. */
   itemsFor(namespaces: ReadonlySet<string>): Item[] {
     const pipelines = this.#informer.list();
     const everywhere = new Set(pipelines.filter(isOnEveryNode).flatMap(itemsOf));
@@ -64,7 +67,7 @@ export class LogPipelineItems {
     return [...items].filter((item) => everywhere.has(item) || isFor(namespaces, item));
   }
 
-  /** Whether the item is a Secret that one of them names. */
+  /** Whether the item is a Secret that a pipeline names. */
   namesSecret(item: Item): boolean {
     return this.#informer.list().some((pipeline) => itemsOf(pipeline).includes(item));
   }
@@ -80,7 +83,7 @@ export class LogPipelineItems {
   }
 }
 
-/** Its Secrets first: an agent has them when it hears of the pipeline. */
+/** Lists the Secrets first, so that an agent has them when it receives the pipeline. */
 function itemsOf(pipeline: Stored): Item[] {
   const { namespace = '' } = pipeline.metadata;
   const secrets = secretsOf(pipeline.spec).map((name): Item => `secrets/${namespace}/${name}`);

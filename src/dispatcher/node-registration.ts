@@ -1,4 +1,7 @@
-/** Brings the Node object in line with what its agent says of itself: labels, annotations and status; the spec belongs to others. */
+/**
+ * Updates a Node's labels, annotations and status from its agent's report. The spec of an existing Node is never
+ * changed.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import type { Node, NodeStatus } from '../api/generated/types/core-v1.ts';
 import { providedAddressAnnotation } from '../api/kinds/node/of-cloud.ts';
@@ -8,12 +11,19 @@ import type { ApiClient } from '../client/types.ts';
 import { type RetryOptions, retry } from './retry.ts';
 import { isJudgedLost, lacksAllocatable, mergeNodeStatus } from './status-merge.ts';
 
-/** Whether there is nothing to write of what the agent says: a fleet that changes masters must not be a storm of requests that change nothing. */
+/**
+ * Whether the Node already matches the agent's Hello. This check avoids a flood of no-op requests when many agents
+ * change masters.
+ */
 export function isRegistered(current: Node | undefined, hello: Node): boolean {
   return current !== undefined && newLabels(current, hello) === undefined && !saysNews(current, hello.status);
 }
 
-/** Creates the Node if there is none. @throws ApiError for a definite refusal */
+/**
+ * Creates the Node if it does not exist, and updates it from the Hello.
+ *
+ * @throws ApiError for a permanent failure
+ */
 export async function registerNode(client: ApiClient, name: string, hello: Node, options: RetryOptions): Promise<void> {
   await retry(options, async () => {
     const current = (await find(client, name)) ?? (await create(client, name, hello));
@@ -22,7 +32,7 @@ export async function registerNode(client: ApiClient, name: string, hello: Node,
   });
 }
 
-/** @throws ApiError for a definite refusal */
+/** @throws ApiError for a permanent failure */
 export async function reportNodeStatus(
   client: ApiClient,
   name: string,
@@ -35,8 +45,10 @@ export async function reportNodeStatus(
 }
 
 /**
- * Writes the status again over the judgement that the node is lost. `due` is asked before each attempt: undefined means that the time
- * for it is over. Resolves with whether something was written. @throws ApiError for a definite refusal
+ * Rewrites the agent's last status if {@link needsRestore} holds. `due` is called before each attempt, and returns
+ * undefined to cancel. Resolves with whether the status was written.
+ *
+ * @throws ApiError for a permanent failure
  */
 export async function restoreNodeStatus(
   client: ApiClient,
@@ -54,15 +66,15 @@ export async function restoreNodeStatus(
   });
 }
 
-/** Whether somebody else's write calls for the agent's last report to be written again. */
+/** Whether another writer's change requires the agent's last report to be written again. */
 export function needsRestore(current: NodeStatus | undefined, reported: NodeStatus): boolean {
   return isJudgedLost(current) || lacksAllocatable(current, reported);
 }
 
-/** Whether the report changes more than the time at which something was last looked at. */
+/** Whether the report changes anything other than heartbeat times. */
 function saysNews(current: Node, reported: NodeStatus | undefined): boolean {
   if (!reported) return false;
-  // The API keeps no empty texts.
+  // The API server drops empty strings.
   const isKept = (name: string, value: unknown) => name !== 'lastHeartbeatTime' && value !== '';
   const timeless = (status: NodeStatus | undefined): unknown =>
     JSON.parse(JSON.stringify(status ?? {}, (name, value) => (isKept(name, value) ? value : undefined)));
@@ -89,7 +101,7 @@ async function create(client: ApiClient, name: string, hello: Node): Promise<Nod
   try {
     return await client.create<Node>(resources.nodes, node);
   } catch (error) {
-    // By an earlier attempt of ours, or through another master.
+    // An earlier attempt or another master has created the Node.
     if (isReason(error, 'AlreadyExists')) return client.get<Node>(resources.nodes, { name });
     throw error;
   }
@@ -101,7 +113,7 @@ async function label(client: ApiClient, current: Node, hello: Node): Promise<Nod
   return client.patch<Node>(resources.nodes, { name: current.metadata?.name ?? '' }, 'merge', { metadata });
 }
 
-/** Labels and annotations that the Node lacks, or has otherwise. */
+/** Returns the reported labels and annotations that are missing or different on the Node. */
 function newLabels(current: Node, hello: Node): Record<string, Record<string, string>> | undefined {
   const metadata: Record<string, Record<string, string>> = {};
   for (const field of ['labels', 'annotations'] as const) {
@@ -116,7 +128,7 @@ async function writeStatus(client: ApiClient, current: Node, reported: NodeStatu
   await client.update<Node>(resources.nodes, { ...current, status: merge(current, reported) }, 'status');
 }
 
-/** Of a machine of a cloud, the addresses are the cloud's to say once it has done so. */
+/** On a cloud node, existing addresses belong to the cloud provider and are not overwritten. */
 function merge({ metadata, status }: Node, { addresses, ...reported }: NodeStatus): NodeStatus {
   const isOfCloud = metadata?.annotations?.[providedAddressAnnotation] !== undefined;
   const keepsAddresses = isOfCloud && (status?.addresses?.length ?? 0) > 0;

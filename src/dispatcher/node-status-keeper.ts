@@ -1,10 +1,10 @@
 /**
- * Keeps what the API says of a node equal to what its agent last said of itself.
+ * Keeps a Node's status equal to its agent's last report.
  *
- * Others write to a Node as well: when no master has heard of it for long, its conditions become Unknown. An agent that was merely
- * paused, or whose report was overtaken by that judgement, does not know and has nothing new to report. So whoever holds its session
- * writes its last report again: level by level, not by who came last. Never while the node is silent, since then Unknown is right and
- * the stream may be half-open.
+ * When no master has heard from a node for too long, the node lifecycle controller sets its conditions to Unknown. An
+ * agent that was merely paused, or whose report was overwritten by that write, does not notice and has nothing new to
+ * report. The master that holds its session therefore rewrites the last report whenever the Node is marked lost. It
+ * never does so while the node is silent, because Unknown is then correct and the stream may be half-open.
  */
 import type { Node, NodeStatus } from '../api/generated/types/core-v1.ts';
 import type { ApiClient } from '../client/types.ts';
@@ -18,13 +18,13 @@ export interface NodeStatusKeeperOptions extends RetryOptions {
   readonly client: ApiClient;
   readonly source: Pick<AssignmentSource, 'node'>;
   readonly nodeName: string;
-  /** Whether this master has heard the node just now. */
+  /** Whether this master has heard from the node recently. */
   isHeard(): boolean;
 }
 
 export class NodeStatusKeeper {
   readonly #options: NodeStatusKeeperOptions;
-  /** As its agent last reported it; undefined until the node is registered. */
+  /** The agent's last reported status. Undefined until the node is registered. */
   #reported: NodeStatus | undefined;
   #restoring = false;
   #isAskedAgain = false;
@@ -33,24 +33,27 @@ export class NodeStatusKeeper {
     this.#options = options;
   }
 
-  /** @throws ApiError for a definite refusal */
+  /** @throws ApiError for a permanent failure */
   async register(hello: Node): Promise<void> {
     const { client, nodeName, source } = this.#options;
-    // Should the cache be behind, the event that it lacks leads to `check`.
+    // If the cache is stale, the missing watch event triggers `check` later.
     if (!isRegistered(source.node(nodeName), hello)) await registerNode(client, nodeName, hello, this.#options);
     this.#reported = hello.status;
-    // It may have been judged while it registered, when there was nothing to restore yet.
+    // The node may have been marked lost during registration, when there was no report to restore yet.
     this.check();
   }
 
-  /** @throws ApiError for a definite refusal */
+  /** @throws ApiError for a permanent failure */
   async report(status: NodeStatus): Promise<void> {
     const { client, nodeName } = this.#options;
     this.#reported = status;
     await reportNodeStatus(client, nodeName, status, this.#options);
   }
 
-  /** Restores the status if that is due. To be called whenever the Node has changed or is heard again after a silence. Never rejects. */
+  /**
+   * Restores the status if necessary. Call it whenever the Node changes or the node is heard from after a silence.
+   * Never rejects.
+   */
   check(): void {
     if (this.#restoring) this.#isAskedAgain = true;
     else void this.#restore();
@@ -78,7 +81,7 @@ export class NodeStatusKeeper {
     return due !== undefined && needsRestore(source.node(nodeName)?.status, due);
   }
 
-  /** What may be written now. */
+  /** Returns the status that may be restored now, if any. */
   #due(): NodeStatus | undefined {
     const { isHeard, signal } = this.#options;
     return !signal.aborted && isHeard() && !isJudgedLost(this.#reported) ? this.#reported : undefined;

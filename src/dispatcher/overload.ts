@@ -1,4 +1,4 @@
-/** Whether this master has more to do than it can, which it tells agents so that they wait instead of moving about. */
+/** Detects whether this master is overloaded. Agents are informed, so that they wait instead of switching masters. */
 import { performance } from 'node:perf_hooks';
 import { overloadedShare, overloadSamples } from './limits.ts';
 

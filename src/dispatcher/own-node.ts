@@ -1,4 +1,7 @@
-/** What an agent is told of its own node: its pod range, and by what pods are chosen for it or kept away. Of other nodes the network's stream tells. Pure. */
+/**
+ * Reduces a Node to what its own agent receives: pod CIDRs, labels, taints and addresses. The network stream carries
+ * the other nodes. Pure.
+ */
 import type { Node } from '../api/generated/types/core-v1.ts';
 
 export function ownNode({ metadata, spec, status }: Node): Node {

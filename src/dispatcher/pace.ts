@@ -4,7 +4,7 @@
  */
 import { heartbeatIntervalMs, leaseRenewIntervalMs, maxHeartbeatIntervalMs, progressIntervalMs } from './limits.ts';
 
-/** Each further so many nodes add one base interval, which keeps a master at 100 heartbeats a second. */
+/** The interval grows by one base interval per this many nodes, which keeps a master at 100 heartbeats per second. */
 const nodesPerInterval = 200;
 /** kube-controller-manager, where it replaces ours, tolerates one failed renewal at this interval. */
 const maxLeaseRenewIntervalMs = 20_000;

@@ -1,4 +1,7 @@
-/** Tokens that nodes ask for on behalf of their pods. Which accounts a node may speak for is decided where every token is asked for. */
+/**
+ * Handles the token requests that nodes make for their pods. The general token issuer decides which accounts a node may
+ * request.
+ */
 import type { UserInfo } from '../apiserver/types.ts';
 import type { IssueTokenRequest } from '../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
 import { peerSubject } from '../lib/grpc/service.ts';
@@ -8,7 +11,7 @@ export interface PodTokenRequest {
   readonly namespace: string;
   readonly serviceAccount: string;
   readonly pod: { readonly name: string; readonly uid: string };
-  /** Undefined: this cluster's API. */
+  /** Undefined means this cluster's API server. */
   readonly audience: string | undefined;
   readonly expirationSeconds: number;
 }

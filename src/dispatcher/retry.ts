@@ -1,11 +1,11 @@
-/** Writes that failed for now are tried again until they are done, refused for good, or nobody waits any more. */
+/** Retries writes after transient failures until they succeed, fail permanently, or the signal aborts. */
 import { ApiError, isReason, type StatusReason } from '../api/status.ts';
 import { backoffMs, delay } from '../client/backoff.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { retryBaseMs, retryMaxMs } from './limits.ts';
 
-/** Trying again cannot help. A conflict is none of these: the next attempt reads first. */
+/** The permanent failures. Conflict is not one of them, because the next attempt reads the object again. */
 const definite: ReadonlySet<StatusReason> = new Set<StatusReason>([
   'BadRequest',
   'Unauthorized',
@@ -31,9 +31,9 @@ export interface RetryOptions {
 }
 
 /**
- * Calls `attempt` (with the number of the attempt, from 0) until it settles for good.
+ * Calls `attempt` with the attempt number, starting at 0, until it succeeds or fails permanently.
  *
- * @throws the definite refusal, or the last failure once the signal has aborted
+ * @throws the permanent failure, or the last failure once the signal has aborted
  */
 export async function retry<T>(options: RetryOptions, attempt: (count: number) => Promise<T>): Promise<T> {
   for (let count = 0; ; count++) {
@@ -41,7 +41,7 @@ export async function retry<T>(options: RetryOptions, attempt: (count: number) =
       return await attempt(count);
     } catch (error) {
       if (isDefinite(error) || options.signal.aborted) throw error;
-      // Somebody else wrote since: the next attempt reads first, and need not wait for that.
+      // Retry a first conflict without delay: the next attempt reads the new version.
       if (count === 0 && isReason(error, 'Conflict')) continue;
       options.logger.debug({ err: error, attempt: count }, 'a write failed for now');
       await delay(options.clock, backoffMs(count, retryBaseMs, retryMaxMs), options.signal);

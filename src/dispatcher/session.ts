@@ -1,6 +1,6 @@
 /**
- * One agent's stream: Hello, then assignments out and statuses in until it ends. Requests are taken one at a time, so that a node's
- * statuses are written in the order in which they came and an agent that reports faster than that is held back by its own stream.
+ * One agent's session stream: Hello, then assignments out and statuses in. Requests are handled one at a time, so a
+ * node's statuses are written in arrival order, and stream back-pressure slows an agent that reports too fast.
  */
 
 import type { MessageInitShape } from '@bufbuild/protobuf';
@@ -39,19 +39,19 @@ export interface SessionOptions {
   readonly catchUp: CatchUp;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** The agent has said Hello: from now on this is the node's session. */
+  /** Called on Hello, which makes this the node's current session. */
   onHello(session: Session): void;
-  /** The node was heard. */
+  /** Called when a message from the node arrives. */
   onSeen(): void;
-  /** Whether this master has heard the node just now. */
+  /** Whether this master has heard from the node recently. */
   isHeard(): boolean;
-  /** Whether this master has better things to do than to write events. */
+  /** Whether this master is too busy to write events. */
   isBusy(): boolean;
-  /** Of all sessions of this master, for when it is busy. */
+  /** The throttle that all sessions share while this master is busy. */
   readonly pace: Throttle;
-  /** Addresses for agents; none: nothing is known. */
+  /** Returns the masters' addresses for agents. Empty means unknown. */
   masters(): readonly string[];
-  /** The same array until it changes. Undefined: nothing is known. */
+  /** Returns the same array until the list changes. Undefined means unknown. */
   revocations(): readonly RevokedIdentity[] | undefined;
   onClose(session: Session): void;
 }
@@ -124,17 +124,17 @@ export class Session {
     this.#call.emit('error', { code, details });
   }
 
-  /** The node was silent and is heard again. */
+  /** Called when the node is heard from again after a silence. */
   onReturn(): void {
     this.#nodeStatus.check();
   }
 
-  /** Tells a quiet agent how far it is up to date. */
+  /** Sends an idle agent the current revision. */
   progress(): void {
     this.#sender.progress();
   }
 
-  /** If they are others than the agent knows from here. */
+  /** Sends the masters' addresses if they differ from those last sent on this session. */
   tellMasters(): void {
     const addresses = [...this.#options.masters()];
     const text = addresses.join();
@@ -143,7 +143,7 @@ export class Session {
     this.#send({ message: { case: 'masters', value: { addresses } } }).catch((error: unknown) => this.fail(error));
   }
 
-  /** Only after Welcome: until then this replica may be behind the master that the agent comes from. */
+  /** Sends the revocations, but only after Welcome. Until then this master may be behind the agent's previous one. */
   tellRevocations(): void {
     const revoked = this.#options.revocations();
     if (!this.#isWelcome || !revoked || revoked === this.#toldRevocations) return;
@@ -177,12 +177,13 @@ export class Session {
     const node = parseNode(hello.node, nodeName);
     this.#options.onHello(this);
     this.#options.onSeen();
-    // Before anything is read, so that no change falls between reading and listening.
+    // Subscribe before reading, so that no change is missed in between.
     this.#unsubscribe = [
       source.subscribe(nodeName, (item) => this.#sender.touch(item)),
       source.subscribeNode(nodeName, () => this.#nodeStatus.check()),
     ];
-    // Thousands of agents may come at once. One that gives up while it waits costs nothing more.
+    // Queue the session, because thousands of agents may connect at once. One that disconnects while waiting costs
+    // nothing more.
     await turnQueue.enter('hellos', sessionStartCost, signal);
     if (signal.aborted) return;
     await Promise.all([this.#nodeStatus.register(node), catchUp.wait(signal)]);

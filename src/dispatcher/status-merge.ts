@@ -1,18 +1,19 @@
 /**
- * Puts what an agent reports into a status that others write to as well: the report replaces what it names, and conditions go by type,
- * so that those of other owners (PodScheduled, readiness gates, NetworkUnavailable) stay. Pure.
+ * Merges an agent's report into a status that other components also write. Reported fields replace the stored ones, and
+ * conditions are merged by type, so those of other owners (PodScheduled, readiness gates, NetworkUnavailable) are kept.
+ * Pure.
  */
 import type { NodeStatus, PodStatus } from '../api/generated/types/core-v1.ts';
 import { isExtendedResource } from '../api/meta/extended-resources.ts';
 
-/** As the node lifecycle controller writes them, here and in Kubernetes. */
+/** The reasons that the node lifecycle controller writes for a lost node, here and in Kubernetes. */
 const lostReasons: ReadonlySet<string> = new Set(['NodeStatusUnknown', 'NodeStatusNeverUpdated']);
 
-/** Agents say these only as long as they hold. */
+/** Agents report these conditions only while they hold, so a report without them removes them. */
 const passingConditions: ReadonlySet<string> = new Set(['PodResizePending', 'PodResizeInProgress']);
 
 export function mergePodStatus(current: PodStatus | undefined, reported: PodStatus): PodStatus {
-  // What a report leaves out is gone, but for what agents do not own.
+  // Fields missing from a report are removed, except those that agents do not own.
   const { qosClass, nominatedNodeName, resourceClaimStatuses, extendedResourceClaimStatus, startTime } = current ?? {};
   const kept = { qosClass, nominatedNodeName, resourceClaimStatuses, extendedResourceClaimStatus, startTime };
   const lasting = current?.conditions?.filter(({ type }) => !passingConditions.has(type));
@@ -20,7 +21,7 @@ export function mergePodStatus(current: PodStatus | undefined, reported: PodStat
 }
 
 export function mergeNodeStatus(current: NodeStatus | undefined, reported: NodeStatus): NodeStatus {
-  // An agent that names none has none.
+  // A report without `volumesInUse` means that no volumes are in use.
   const { volumesInUse: _, ...kept } = current ?? {};
   const patched = patchedResources(current, reported);
   const amounts = patched.length > 0 && {
@@ -44,12 +45,12 @@ function isPatched(name: string, { capacity }: NodeStatus): boolean {
 
 function patchedResources(current: NodeStatus | undefined, reported: NodeStatus): [string, string | number][] {
   const machine = current?.nodeInfo?.machineID;
-  // They may be the devices of the machine that had this name before.
+  // If the machine ID changed, the resources may describe the previous machine with this name, so drop them.
   if (machine && machine !== reported.nodeInfo?.machineID) return [];
   return Object.entries(current?.capacity ?? {}).filter(([name]) => isPatched(name, reported));
 }
 
-/** Whether the status bears the mark of a node of which no master has heard for long. Agents never say that of themselves. */
+/** Whether the node lifecycle controller has marked the node as lost. Agents never report this state themselves. */
 export function isJudgedLost(status: NodeStatus | undefined): boolean {
   return (status?.conditions ?? []).some(
     ({ type, status, reason }) => type === 'Ready' && status === 'Unknown' && lostReasons.has(reason ?? ''),

@@ -1,7 +1,7 @@
 /**
- * Writes what one agent reports, as that node's user. All updates of a batch are issued together and share consensus rounds; the batch
- * is done when each is committed or refused for good, so that its acknowledgement is a promise. Agents repeat the statuses of all their
- * pods in every new session, so what says nothing new is not written.
+ * Writes one agent's reports as that node's user. All updates of a batch are issued together and share Raft rounds. The
+ * batch completes when every update is committed or permanently rejected, so an acknowledgement is final. Agents resend
+ * all pod statuses in every new session, so unchanged ones are not written.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Event, Node, NodeStatus, Pod, PodStatus } from '../api/generated/types/core-v1.ts';
@@ -31,14 +31,20 @@ export interface StatusWriterOptions extends RetryOptions {
 
 export class StatusWriter {
   readonly #options: StatusWriterOptions;
-  /** A cache that is behind our own last write must not decide that a report says nothing new. */
+  /**
+   * The revision of this writer's last write. A cache that is behind it must not be used to skip a report as unchanged.
+   */
   #writtenRevision = 0;
 
   constructor(options: StatusWriterOptions) {
     this.#options = options;
   }
 
-  /** Returns the refusals. @throws what kept the last of the rest from being written, once the signal has aborted */
+  /**
+   * Returns the permanently rejected updates.
+   *
+   * @throws the last transient failure, once the signal has aborted
+   */
   async write(batch: StatusBatch): Promise<Refusal[]> {
     const inBulk = this.#createEvents(batch.updates);
     const results = await Promise.all(
@@ -50,7 +56,10 @@ export class StatusWriter {
     return results.filter((result) => result !== undefined);
   }
 
-  /** A node that starts many pods reports the same few events for each. One that fails here is tried again alone. */
+  /**
+   * Creates similar events in bulk, since a node that starts many pods reports the same few for each. An event that
+   * fails here is retried individually.
+   */
   #createEvents(updates: readonly StatusUpdate[]): Map<StatusUpdate, Promise<boolean>> {
     const { client } = this.#options;
     const created = new Map<StatusUpdate, Promise<boolean>>();
@@ -105,7 +114,7 @@ export class StatusWriter {
     const { namespace, name, uid } = update;
     const mismatch = await retry(this.#options, async (attempt) => {
       let current = attempt === 0 ? source.pod(namespace, name) : undefined;
-      // A cache that is behind may not know the pod yet, or still know the one before of the same name.
+      // A stale cache may lack the pod, or still hold an earlier pod with the same name.
       if (current?.metadata?.uid !== uid) current = await client.get<Pod>(resources.pods, { namespace, name });
       if (current.metadata?.uid !== uid)
         return new ApiError('Conflict', `pod "${name}" has uid ${current.metadata?.uid}, not ${uid}`);
@@ -125,7 +134,7 @@ export class StatusWriter {
       let current = attempt === 0 ? source.pod(namespace, name) : undefined;
       try {
         if (current?.metadata?.uid !== uid) current = await client.get<Pod>(resources.pods, { namespace, name });
-        // Another pod has the name by now: this one is gone.
+        // A new pod has taken the name, so the reported pod is already gone.
         if (current.metadata?.uid !== uid) return;
         this.#requireOwn(current);
         await client.delete(resources.pods, { namespace, name }, { gracePeriodSeconds: 0, preconditions: { uid } });
@@ -135,7 +144,7 @@ export class StatusWriter {
     });
   }
 
-  /** Admission judges whether the node may: only mirrors, only of itself. */
+  /** Admission allows a node to create only mirror pods that are bound to itself. */
   async #mirrorPod({ metadata, spec }: Pod): Promise<void> {
     const { client, source, nodeName } = this.#options;
     const { uid: _, ...own } = metadata ?? {};
@@ -152,13 +161,17 @@ export class StatusWriter {
         await client.create<Pod>(resources.pods, mirror);
       } catch (error) {
         refuseIfFull(error);
-        // By an earlier attempt; if it is another pod the agent sees that and has it removed.
+        // An earlier attempt probably created it. If it is a different pod, the agent notices and requests its
+        // deletion.
         if (!isReason(error, 'AlreadyExists')) throw error;
       }
     });
   }
 
-  /** Nodes may not read events, so what is there is not compared; reports of one agent come in order, and their counts only grow. */
+  /**
+   * Nodes may not read events, so a repeated event is patched without comparing. An agent's reports arrive in order,
+   * and their counts only grow.
+   */
   async #event(event: Event): Promise<void> {
     const { client } = this.#options;
     await retry(this.#options, async () => {
@@ -168,7 +181,7 @@ export class StatusWriter {
         refuseIfFull(error);
         if (!isReason(error, 'AlreadyExists')) throw error;
         const { count = 1, lastTimestamp } = event;
-        // The first time: it is there by an earlier attempt whose outcome was not known.
+        // A first occurrence already exists only if an earlier attempt with an unknown outcome created it.
         if (count <= 1) return;
         const { namespace, name = '' } = event.metadata ?? {};
         await client
@@ -194,14 +207,14 @@ function refuseIfFull(error: unknown): void {
     throw new ApiError('Forbidden', error.message);
 }
 
-/** Most reports differ in their phase already. */
+/** Compares the phase first, because most reports differ in it. */
 function isSameStatus(a: PodStatus, b: PodStatus | undefined): boolean {
   return a.phase === b?.phase && isDeepStrictEqual(a, b);
 }
 
 const decoder = new TextDecoder();
 
-/** Members only. What has none is not copied. */
+/** Removes null object members recursively, but not null array elements. Objects without nulls are not copied. */
 function withoutNulls(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;
   const record = value as Record<string, unknown>;
@@ -215,7 +228,7 @@ function withoutNulls(value: unknown): unknown {
   return Object.fromEntries(Object.entries(record).filter(([, inner]) => inner !== null));
 }
 
-/** The update is refused with the reason when it is written alone. */
+/** Returns undefined for an invalid update. It is rejected with the reason later, when it is written individually. */
 function parseOrSkip<T>(update: StatusUpdate): T | undefined {
   try {
     return parse<T>(update);
@@ -228,7 +241,8 @@ function parse<T>(update: StatusUpdate): T {
   try {
     const text = decoder.decode(update.object);
     const parsed: unknown = JSON.parse(text);
-    // The API stores a null as nothing: it must not look like a difference. Events are compared with nothing.
+    // The API server drops nulls, so they must not look like a difference. Events are never compared and skip this
+    // step.
     const value = update.kind === Kind.EVENT || !text.includes('null') ? parsed : withoutNulls(parsed);
     if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as T;
   } catch (error) {

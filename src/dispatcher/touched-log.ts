@@ -1,6 +1,7 @@
 /**
- * Which items changed after a revision: what an agent that was away has to be told. It remembers names and revisions, not contents,
- * each item once, and a bounded number of them. Invariant: nothing that changed after `completeAfter` is missing.
+ * Records which items changed after a revision, so that a resuming agent can be sent only those. It keeps names and
+ * revisions, not contents, each item once, up to a fixed capacity. Invariant: it contains every item that changed after
+ * `completeAfter`.
  */
 import { evictOldest } from '../lib/cache/evict-oldest.ts';
 import type { Item } from './items.ts';
@@ -26,7 +27,7 @@ export class TouchedLog {
     this.#completeAfter = Math.max(this.#completeAfter, this.#revisions.get(item)!);
   };
 
-  /** Undefined if too much was forgotten to answer. */
+  /** Returns the items changed after `revision`, or undefined if some of them may have been evicted. */
   since(revision: number): Item[] | undefined {
     if (revision < this.#completeAfter) return undefined;
     const items: Item[] = [];

@@ -1,6 +1,7 @@
 /**
- * Whether a node may go on using volumes that move when it is lost (src/volume-lease). Any master answers, but only by a read that begins after the question
- * has come and that a majority has confirmed: one round serves all that ask at the time.
+ * Decides whether a node may keep using volumes that would move if it were lost (src/volume-lease). Any master may
+ * respond, but only from a linearizable read that starts after the request arrived. Concurrent requests share one read
+ * round.
  */
 import type { Node } from '../api/generated/types/core-v1.ts';
 import { isReason } from '../api/status.ts';
@@ -13,7 +14,7 @@ interface Ask {
   readonly epoch: string;
 }
 
-/** @throws ApiError when no majority answers in time */
+/** @throws ApiError if no quorum responds in time */
 export async function readLease(client: ApiClient, name: string, { askedMs, epoch }: Ask) {
   const node = await client.get<Node>(resources.nodes, { name }).catch((error: unknown) => {
     if (isReason(error, 'NotFound')) return undefined;

@@ -1,4 +1,4 @@
-/** Writing to an agent's stream, held back by how fast the agent reads. */
+/** Writes to an agent's stream with back-pressure. */
 import { status } from '@grpc/grpc-js';
 import type { Clock } from '../lib/clock.ts';
 import { DispatchError } from './dispatch-error.ts';
@@ -10,7 +10,11 @@ interface WritableCall<R> {
   off(event: 'drain', listener: () => void): unknown;
 }
 
-/** Resolves when the stream can take more, or has ended. @throws DispatchError RESOURCE_EXHAUSTED when the agent has read nothing for too long */
+/**
+ * Resolves when the stream can accept more or has closed.
+ *
+ * @throws DispatchError RESOURCE_EXHAUSTED if the agent has read nothing for too long
+ */
 export function writeToStream<R>(call: WritableCall<R>, response: R, clock: Clock, signal: AbortSignal): Promise<void> {
   if (signal.aborted || call.write(response)) return Promise.resolve();
   return new Promise((resolve, reject) => {

@@ -1,16 +1,21 @@
 /**
- * Which node has which blob of an image, and who is getting it from whom just now. In memory only: nodes tell it anew to every master.
+ * Tracks which node has which image blob, and the transfers in progress. It is kept in memory only, because nodes
+ * report their blobs again to every master.
  *
- * A node that receives a blob is a source of it at once, as it passes on what it has while more arrives. Whoever asks is sent to the node that gives this
- * blob to fewest, and among those to the one that serves fewest, so nodes that ask together form a chain, and all of them are done soon after the first.
+ * A node that is receiving a blob is immediately a source, because it forwards data as it arrives. A receiver is
+ * directed to the node with the fewest transfers of this blob, and among those the fewest transfers overall. Concurrent
+ * receivers therefore form a chain and finish soon after the first.
  */
 import type { Clock } from '../../lib/clock.ts';
 
-/** Blobs that one node may tell of: some hundred images. */
+/** The maximum number of blobs that one node may report, enough for several hundred images. */
 export const maxBlobsPerNode = 20_000;
-/** A transfer of which nothing was heard for so long is over, one way or the other. */
+/** A transfer that started this long ago is assumed to have finished or failed. */
 const transferLifeMs = 30 * 60_000;
-/** Who gives a blob already gives it once more only when everybody else does, too: so no node sends much more than its image, and the first is no bottleneck. */
+/**
+ * The load penalty for each transfer of the same blob. A node sends a second copy only when all other sources send one
+ * too, so no node uploads much more than one image and the first is not a bottleneck.
+ */
 const againCost = 1_000_000;
 
 interface Transfer {
@@ -27,15 +32,19 @@ interface Blob {
   readonly transfers: Map<string, Transfer>;
 }
 
-/** What one stream of a node has told. */
+/** Receives the reports of one heartbeat stream. */
 export interface ContentReporter {
-  /** Digests as `latin1` text of 32 bytes. @throws RangeError for more than {@link maxBlobsPerNode} */
+  /**
+   * Digests are 32 bytes, as `latin1` strings.
+   *
+   * @throws RangeError for more than {@link maxBlobsPerNode} blobs
+   */
   take(report: {
     readonly first: boolean;
     readonly added: readonly string[];
     readonly removed: readonly string[];
   }): void;
-  /** The stream is over. */
+  /** Drops the stream's reports when the stream closes. */
   end(): void;
 }
 
@@ -44,7 +53,7 @@ export class ContentIndex {
   readonly #blobs = new Map<string, Blob>();
   readonly #byNode = new Map<string, Set<Blob>>();
   readonly #reporters = new Map<string, ContentReporter>();
-  /** Transfers by the node that serves them, and by that which receives them. */
+  /** Transfers indexed by the sending node and by the receiving node. */
   readonly #serving = new Map<string, Set<Transfer>>();
   readonly #receiving = new Map<string, Set<Transfer>>();
 
@@ -52,7 +61,7 @@ export class ContentIndex {
     this.#clock = clock;
   }
 
-  /** For one stream of a node; what an older one has told goes once this one tells something. */
+  /** Returns a reporter for one stream of a node. Its first report replaces those of older streams. */
   reporter(node: string): ContentReporter {
     const reporter: ContentReporter = {
       take: ({ first, added, removed }) => {
@@ -76,7 +85,7 @@ export class ContentIndex {
     return [...(this.#blobs.get(digest)?.holders ?? [])];
   }
 
-  /** The node that `receiver` is to ask, which is taken for the receiver's source from now on. `mayServe`: whether a node is there. */
+  /** Chooses a source node for `receiver` and records the transfer. `mayServe` says whether a node is available. */
   find(
     digest: string,
     receiver: string,
@@ -96,7 +105,7 @@ export class ContentIndex {
       if (!blob.holders.has(node) && !this.#isFed(blob, node, receiver)) continue;
       best = node;
       bestLoad = load;
-      // Nobody serves fewer, and those who have all of it come first.
+      // No node can have a lower load, and nodes with the complete blob are listed first.
       if (load === 0) break;
     }
     if (best !== undefined) {
@@ -151,7 +160,7 @@ export class ContentIndex {
     return transfers.size;
   }
 
-  /** Whether `node` gets the blob from somebody who has it, and not in the end from `receiver`. */
+  /** Whether the chain of transfers to `node` starts at a holder of the blob and does not pass through `receiver`. */
   #isFed(blob: Blob, node: string, receiver: string): boolean {
     const seen = new Set<string>();
     for (let at = node; !blob.holders.has(at); ) {

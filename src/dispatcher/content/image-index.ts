@@ -1,9 +1,9 @@
 /**
- * What registries said last of images, as nodes have told: which manifest a name stands for, and who may have it. In memory only. It is asked for when a
- * registry does not answer.
+ * Remembers the latest registry responses that nodes have reported: the manifest digest of each image name, and which
+ * pods may use it. It is kept in memory only, and queried when a registry is unreachable.
  */
 
-/** Names that are remembered; the one not told of for longest goes first. */
+/** The maximum number of image names. The least recently reported is evicted first. */
 export const maxImages = 20_000;
 const maxSecrets = 500;
 
@@ -24,7 +24,7 @@ export interface KnownImage {
 export class ImageIndex {
   readonly #images = new Map<string, { readonly image: KnownImage; readonly reporters: Set<string> }>();
 
-  /** The latest answer counts; who has proven to different nodes that they may have the same manifest may all have it. */
+  /** The latest response wins. Pull permissions reported for the same digest are merged. */
   take(image: KnownImage, reporter = ''): void {
     const entry = this.#images.get(image.name);
     const known = entry?.image;
@@ -40,7 +40,7 @@ export class ImageIndex {
     return this.#images.get(name)?.image;
   }
 
-  /** Drops the digests that nobody else has reported. */
+  /** Removes these reporters, and drops the images that only they have reported. */
   forget(names: readonly string[]): void {
     if (names.length === 0) return;
     for (const [image, { reporters }] of this.#images) {

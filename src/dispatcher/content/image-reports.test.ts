@@ -7,7 +7,10 @@ const name = 'docker.io/library/app:1';
 const report = (digest: number, atMs: number, everyPod = false) =>
   [{ name, digest: Buffer.alloc(32, digest), atMs: BigInt(atMs), everyPod, secrets: [] }] as never;
 
-/** Each node has one pod of its own name. `runner` was given the image, and `mirror` names it itself. */
+/**
+ * Each node has one pod with the node's name. `runner` was assigned a pod with the image, and `mirror` has it in a
+ * mirror pod.
+ */
 function start() {
   const pod = (_: string, node: string) => ({
     metadata: { annotations: node === 'mirror' ? { [mirrorAnnotation]: 'x' } : {} },

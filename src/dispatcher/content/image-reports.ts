@@ -1,6 +1,6 @@
 /**
- * Weighs what nodes say of images. No master can check such a report, so that of a node which was given a pod with the
- * image outranks that of any other node, and the reports of a revoked node are dropped.
+ * Ranks the image reports of nodes. A master cannot verify a report, so one from a node that was assigned a pod with
+ * the image outranks all others. The reports of a revoked node are dropped.
  */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { isMirrorPod } from '../../api/meta/pod-references.ts';
@@ -33,7 +33,10 @@ export class ImageReports {
     follow();
   }
 
-  /** For one stream of a node. It takes nothing more once the node is revoked, although the stream lasts a moment. */
+  /**
+   * Returns the report handler for one stream. It ignores reports once the node is revoked, even while the stream is
+   * still open.
+   */
   reporter(node: string): (reports: readonly Report[]) => Promise<void> {
     const reporter = nodeUser(node).name;
     const cutoffMs = this.#cutoffsMs.get(reporter);
@@ -58,7 +61,7 @@ export class ImageReports {
   }
 }
 
-/** A node makes its mirror pods itself, so they prove nothing. */
+/** A node creates its own mirror pods, so they do not count as assignments. */
 function imagesOf({ metadata, spec }: Pod): string[] {
   if (!spec || isMirrorPod({ metadata })) return [];
   const { containers, initContainers = [], ephemeralContainers = [], volumes = [] } = spec;

@@ -1,4 +1,4 @@
-/** What nodes tell of their images and ask for, between messages and {@link ContentIndex}. */
+/** Converts the image reports and queries of nodes between gRPC messages and {@link ContentIndex}. */
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { status } from '@grpc/grpc-js';
 import type {
@@ -14,12 +14,12 @@ import type { ContentIndex, ContentReporter } from './content-index.ts';
 import type { ImageIndex } from './image-index.ts';
 
 const digestBytes = 32;
-/** Registry, path and tag or digest. */
+/** The maximum length of an image name, including registry, path and tag or digest. */
 const maxNameLength = 1_000;
-/** Nodes that one question may leave out. */
+/** The maximum number of failed nodes that one query may exclude. */
 const maxFailed = 100;
 
-/** A report that makes no sense costs the node nothing but being a source: heartbeats go on. */
+/** An invalid report is logged and ignored, so that it does not interrupt the node's heartbeats. */
 export function takeReport(reporter: ContentReporter, report: ContentReport, logger: Logger): void {
   try {
     reporter.take({ first: report.first, added: digestsOf(report.added), removed: digestsOf(report.removed) });
@@ -28,15 +28,15 @@ export function takeReport(reporter: ContentReporter, report: ContentReport, log
   }
 }
 
-/** What no image can be called, or no digest is, is left out. */
+/** Skips entries with an overlong name or an invalid digest. */
 export function takeImages(images: Pick<ImageIndex, 'take'>, known: readonly KnownImage[], nowMs = Date.now()): void {
   for (const { name, digest, atMs, everyPod, secrets } of known) {
     if (name.length > maxNameLength || digest.length !== digestBytes) continue;
     images.take({
       name,
-      // Not a view of the whole message.
+      // Copy the digest, so that it does not keep the whole message in memory.
       digest: Uint8Array.from(digest),
-      // A report from the future would override every other node's for as long as it likes.
+      // Clamp the time, because a report from the future would override all later ones.
       atMs: atMs > nowMs ? BigInt(Math.floor(nowMs)) : atMs,
       everyPod,
       secrets: secrets.map(({ namespace, name: secret, uid }) => ({ namespace, name: secret, uid })),
@@ -44,7 +44,11 @@ export function takeImages(images: Pick<ImageIndex, 'take'>, known: readonly Kno
   }
 }
 
-/** `placeOf`: where a node's agent is; undefined: it is not there now. @throws DispatchError */
+/**
+ * `placeOf` returns the address of a node's agent, or undefined if it is unavailable.
+ *
+ * @throws DispatchError
+ */
 export function findContent(
   content: ContentIndex,
   receiver: string,

@@ -11,7 +11,7 @@ const cacheBytes = 4 << 20;
 const entryOverheadBytes = 400;
 const changesField = WatchNetworkResponseSchema.field.changes.number;
 
-/** By the object's JSON, or by the name of a removed one. */
+/** Keyed by the object's JSON bytes, or by the item name for a removal. */
 const encoded = new GenerationalCache<Uint8Array | string, UnknownField>(cacheBytes);
 
 /** For serializing only: the changes are attached as unknown fields, which are written verbatim. */

@@ -1,7 +1,7 @@
 /**
- * What every node has to know of the cluster's network, kept by one watch per resource however many agents listen. Nodes all see the
- * same except for pods (`pod-scope.ts`), and there is one log of what changed. What an agent is told twice, or late, does no harm: it
- * keeps the newer state of an object.
+ * Tracks the network state that nodes need, with one watch per resource regardless of the number of agents. All nodes
+ * see the same objects except for pods (`pod-scope.ts`), and share one change log. Duplicate or late updates are
+ * harmless, because an agent keeps the newer state of an object.
  */
 import type { Namespace, Node, Pod, Service } from '../../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
@@ -42,12 +42,12 @@ export type NetworkListener = (item: Item) => void;
 
 export class NetworkSource {
   readonly #options: NetworkSourceOptions;
-  /** In the order in which a full set is told: namespaces before policies, Services before their endpoints. */
+  /** In the order in which a full set is sent: namespaces before policies, Services before their endpoints. */
   readonly #informers = new Map<NetworkResource, Informer<TypedObject>>();
   readonly #touched = new TouchedLog(maxTouchedNetwork);
-  /** Of agents that want all pods. */
+  /** Listeners of agents that receive all pods. */
   readonly #listeners = new Set<NetworkListener>();
-  /** By node. */
+  /** Listeners of agents that receive only the pods in their scope, by node. */
   readonly #scopedListeners = new Map<string, Set<NetworkListener>>();
   readonly #scope = new PodScope((node, items) => {
     for (const listener of this.#scopedListeners.get(node) ?? []) for (const item of items) listener(item);
@@ -67,7 +67,7 @@ export class NetworkSource {
     this.#listing = new Set(this.#informers.values());
   }
 
-  /** Begins to list and watch, until the signal aborts. */
+  /** Starts the informers, which run until the signal aborts. */
   start(): void {
     for (const [resource, informer] of this.#informers) {
       informer.addHandler({
@@ -80,13 +80,13 @@ export class NetworkSource {
     }
   }
 
-  /** Everything up to here has been taken in; 0 while a list is under way. */
+  /** The revision up to which all resources have been processed. 0 while any informer is listing. */
   get revision(): number {
     this.#noteLists();
     return Math.min(...[...this.#informers.values()].map((informer) => informer.revision));
   }
 
-  /** With `node`, here and below, pods are limited to that node's scope. */
+  /** In this and the following methods, passing `node` limits pods to that node's scope. */
   subscribe(listener: NetworkListener, node?: string): () => void {
     if (node === undefined) {
       this.#listeners.add(listener);
@@ -125,14 +125,17 @@ export class NetworkSource {
     return podDigest([...this.#scope.podsOf(node)].map((item) => pods.get(item.slice('pods/'.length)) as Pod));
   }
 
-  /** What changed after `revision`, or undefined if that is not known any more. Another master may have been ahead of this one. */
+  /**
+   * Returns the items that changed after `revision`, or undefined if the log does not reach back that far. `revision`
+   * may be ahead of this master.
+   */
   touchedSince(revision: number): Item[] | undefined {
     const now = this.revision;
     if (now === 0 || revision < this.#completeAfter) return undefined;
     return this.#touched.since(Math.min(revision, now));
   }
 
-  /** The item's JSON as it is now; undefined: it is not there. */
+  /** Returns the item's current JSON, or undefined if it does not exist or is out of scope. */
   resolve(node: string | undefined, item: Item): Uint8Array | undefined {
     const { resource, namespace, name } = parseItem(item);
     if (resource === 'pods' && node !== undefined && !this.#scope.includes(node, item)) return undefined;
@@ -175,7 +178,10 @@ export class NetworkSource {
     if (resource === 'namespaces') this.#scope.setNamespace(name, object);
   }
 
-  /** Resuming from before a list is not possible: what it found gone may have gone at any revision before. */
+  /**
+   * Prevents resuming from before a list, because the deletions that it found may have happened at any earlier
+   * revision.
+   */
   #noteLists(): void {
     for (const informer of this.#informers.values()) {
       if (informer.revision === 0) this.#listing.add(informer);

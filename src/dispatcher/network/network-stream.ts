@@ -1,4 +1,7 @@
-/** One agent's network stream: the full set or what changed since, then changes as they happen. */
+/**
+ * One agent's network stream. It sends the full set or the changes since the agent's revision, then each further
+ * change.
+ */
 
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { type ServerWritableStream, status } from '@grpc/grpc-js';
@@ -24,9 +27,9 @@ export interface NetworkStreamOptions {
   /** `network.bgp` of the configuration as JSON, or ''. */
   readonly bgp: string;
   readonly encryption?: Response['encryption'];
-  /** Nodes to avoid, as of now. */
+  /** Returns the nodes that new connections should currently avoid. */
   suspects(): readonly string[];
-  /** For one linearizable read: a master that is cut off must not tell of the past. */
+  /** Used for one linearizable read at the start, so that an isolated master does not send stale state. */
   readonly client: ApiClient;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -44,7 +47,7 @@ export class NetworkStream {
   readonly #scope: string | undefined;
   #owesDigest = false;
   #unsubscribe: (() => void) | undefined;
-  /** Told once, with the first message. */
+  /** Whether the stream starts with the full set. Sent only in the first message. */
   #full = false;
   #begun = false;
 
@@ -86,12 +89,12 @@ export class NetworkStream {
     this.#call.emit('error', { code, details });
   }
 
-  /** The nodes to avoid have changed. */
+  /** Sends the current list of nodes to avoid. */
   tellSuspects(): void {
     if (this.#begun && !this.#abort.signal.aborted) this.#suspects.tell();
   }
 
-  /** Tells a quiet agent how far it is up to date. */
+  /** Sends an idle agent the current revision. */
   progress(): void {
     this.#sender.progress();
   }
@@ -102,7 +105,7 @@ export class NetworkStream {
     await this.#readOnce();
     await source.ready(signal);
     if (signal.aborted) return;
-    // Before anything is read, so that no change falls between reading and listening.
+    // Subscribe before reading, so that no change is missed in between.
     this.#unsubscribe = source.subscribe((item) => this.#sender.touch(item), this.#scope);
     const resumed = resumeRevision > 0 ? source.touchedSince(resumeRevision) : undefined;
     this.#full = resumed === undefined;
@@ -123,7 +126,7 @@ export class NetworkStream {
     }
   }
 
-  /** What only the first message tells. */
+  /** Returns the fields that only the first message carries. */
   #takeFirst(): Pick<Response, 'full' | 'podsScoped' | 'suspects' | 'bgp' | 'encryption'> {
     if (this.#begun) return {};
     this.#begun = true;
@@ -138,7 +141,7 @@ export class NetworkStream {
     };
   }
 
-  /** A message has a revision only if nothing else waits, so the agent then holds exactly what the source does. */
+  /** A message has a revision only if no changes are pending, so the agent's pods must then match the digest. */
   #takeDigest(revision: number): Pick<Response, 'podDigest'> {
     if (!this.#owesDigest || revision === 0) return {};
     this.#owesDigest = false;

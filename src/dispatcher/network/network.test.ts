@@ -151,7 +151,7 @@ describe('the network stream', () => {
       metadata: { name },
       status: { addresses: [{ type: 'InternalIP', address }], daemonEndpoints: { kubeletEndpoint: { Port: open } } },
     });
-    // A group, to which no connection can be made: nothing is sent.
+    // A multicast address: connecting to it fails without sending a packet.
     for (const [name, address] of [
       ['n1', '127.0.0.1'],
       ['n2', '224.0.0.1'],

@@ -1,10 +1,10 @@
 /**
- * Which pods each node has to know: its own, and the peers that the policies of its own pods name. Services and DNS
- * use EndpointSlices, not pods. No I/O.
+ * Computes which pods each node needs: its own, and the peers named by the policies that select its own pods. Services
+ * and DNS use EndpointSlices, not pods. No I/O.
  *
  * A pod counts as a node's own from its binding, so the node has the peers before the pod starts. Rules only allow
- * peers, so a missing pod denies traffic. A stale one could allow it, because addresses are reused: a pod that leaves
- * a node's scope is therefore sent as removed.
+ * peers, so a missing pod denies traffic. A stale one could allow it, because addresses are reused: a pod that leaves a
+ * node's scope is therefore sent as removed.
  */
 import type { Namespace, Pod } from '../../api/generated/types/core-v1.ts';
 import type { NetworkPolicy } from '../../api/generated/types/networking-v1.ts';
@@ -23,7 +23,7 @@ interface PeerGroup {
   readonly namespace: string | undefined;
   readonly matches: (pod: PolicyPod) => boolean;
   readonly members: Set<Item>;
-  /** By node: how many pairs of a pod and a policy need the group there. */
+  /** By node: the number of (pod, policy) pairs on that node that need the group. */
   readonly nodes: Map<string, number>;
   policyCount: number;
 }
@@ -141,7 +141,7 @@ export class PodScope {
         const matches = (pod: PolicyPod) => isSelected(peer.selection, pod, labelsOf);
         groups.push(this.#acquire(key, typeof namespace === 'string' ? namespace : undefined, matches));
       }
-    // A named port is the destination's. Unless selectors name the destinations, it can be any pod's.
+    // A named port refers to the destination pod. Unless selectors limit the destinations, that can be any pod.
     for (const { peers, ports = [] } of egress) {
       if (peers?.every(({ kind }) => kind === 'pods')) continue;
       for (const { name } of ports) {
@@ -165,7 +165,7 @@ export class PodScope {
   }
 }
 
-/** One pod is matched against many policies and groups in a row. */
+/** Caches the last conversion, because one pod is matched against many policies and groups in a row. */
 let last: { readonly pod: Pod; readonly converted: PolicyPod } | undefined;
 
 function asPolicyPod(pod: Pod): PolicyPod {

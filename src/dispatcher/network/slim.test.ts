@@ -14,7 +14,7 @@ const node = (name: string, number: number, status: string, lastHeartbeatTime = 
   },
 });
 
-// Its neighbours send questions for the DNS to the next one that is ready while their own agent is away.
+// While a node's agent is down, its DNS queries go to the next ready neighbor, so nodes need each other's readiness.
 test('of a node is told whether it is ready, and nothing of its heartbeats', () => {
   const told = slimNetworkNode(node('a', 1, 'True'));
   expect(told.status!.conditions).toEqual([{ type: 'Ready', status: 'True' }]);

@@ -1,4 +1,7 @@
-/** What of each object the nodes are told: enough for addresses, names, routes and policies, and nothing that changes all the time. Pure. */
+/**
+ * Reduces objects to the fields that nodes need for addresses, names, routes and policies, and omits frequently
+ * changing fields. Pure.
+ */
 import type { Namespace, Node, Pod, Service } from '../../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
 import type { NetworkPolicy } from '../../api/generated/types/networking-v1.ts';
@@ -36,13 +39,13 @@ export function slimNetworkNode({ metadata, spec, status }: Node): Node {
     status: {
       addresses: status?.addresses,
       daemonEndpoints: status?.daemonEndpoints,
-      // Its heartbeats and reasons are nobody else's business.
+      // Other nodes need neither the heartbeat time nor the reason.
       ...(ready && { conditions: [{ type: ready.type, status: ready.status }] }),
     },
   };
 }
 
-/** Ports with a name are what Services and policies may refer to. Load balancers on the nodes avoid hostPorts. */
+/** Keeps named ports, which Services and policies may refer to, and hostPorts, which node load balancers avoid. */
 export function slimNetworkPod({ metadata, spec, status }: Pod): Pod {
   const { nodeName, hostNetwork, hostname, subdomain } = spec ?? {};
   const initSidecars = (spec?.initContainers ?? []).filter(({ restartPolicy }) => restartPolicy === 'Always');
@@ -65,7 +68,7 @@ export function untoldPod({ metadata, spec, status }: Pod): Pod {
   return { metadata: { ...identity(metadata), ...labels(metadata) }, spec: { nodeName, hostNetwork, containers: [] } };
 }
 
-/** A pod that nobody can reach or be reached by is nothing to tell. */
+/** Whether the pod has an IP address and has not finished. Other pods are not sent to nodes. */
 export function hasAddress(pod: Pod): boolean {
   const { phase, podIP } = pod.status ?? {};
   return podIP !== undefined && podIP !== '' && phase !== 'Succeeded' && phase !== 'Failed';

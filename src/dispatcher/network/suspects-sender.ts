@@ -1,4 +1,6 @@
-/** Tells one agent which nodes to avoid: only the newest word, when its stream can take it. */
+/**
+ * Sends one agent the list of nodes to avoid. While the stream is blocked it waits, then sends only the latest list.
+ */
 
 interface SuspectsCall {
   readonly writableNeedDrain: boolean;

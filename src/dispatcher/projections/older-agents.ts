@@ -3,8 +3,9 @@ import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { projectsCertificates } from '../../api/meta/pod-projections.ts';
 
 /**
- * The pod with no source in those volumes. Every released agent then keeps it Pending with a FailedMount event, and
- * still confirms its deletion. A pod that has already started is unchanged, so that an upgrade does not disturb it.
+ * Returns the pod with the sources of those volumes removed. Every released agent then keeps it Pending with a
+ * FailedMount event, and still confirms its deletion. A pod that has already started is unchanged, so that an upgrade
+ * does not disturb it.
  */
 export function forOlderAgent(pod: Pod): Pod {
   const { spec } = pod;

@@ -1,28 +1,29 @@
-/** Which nodes are to be avoided, from what this master and its nodes see. Pure. */
+/** Decides which nodes new connections should avoid, from the observations of this master and the nodes. Pure. */
 import type { Ring } from '../../network/neighbours.ts';
 
-/** Watchers who must agree; where fewer are left, all of them. */
+/** The number of watchers that must agree. If fewer remain, all of them must. */
 const witnesses = 2;
 
 export interface Doubt {
-  /** Nodes that say that they cannot reach it. */
+  /** The nodes that report the node as unreachable. */
   readonly reporters: ReadonlySet<string>;
-  /** Milliseconds since the first of them said so. */
+  /** Milliseconds since the first report. */
   readonly ageMs: number;
-  /** This master has not reached it either when it last tried. */
+  /** Whether this master's last probe of the node failed too. */
   readonly isMissed: boolean;
   /** Milliseconds since this master heard the node, or negative for never. */
   readonly heardMs: number;
 }
 
 /**
- * A node is suspect when its watchers and this master cannot reach it, and it has said nothing since they began to say so. A node that is heard but
- * cannot be reached (a firewall before its agent's port) is not: at most it is suspect for `silenceMs`, in which it should have been heard.
+ * A node is suspect when its watchers and this master cannot reach it, and it has been silent since the first report or
+ * for longer than `silenceMs`. A node that sends heartbeats but is unreachable (a firewall blocks its agent's port) is
+ * therefore suspect for at most `silenceMs`.
  */
 export function suspects(doubts: ReadonlyMap<string, Doubt>, ring: Ring, silenceMs: number): string[] {
   const suspect: string[] = [];
   for (const [node, { reporters, ageMs, isMissed, heardMs }] of doubts) {
-    // Watchers that are doubted themselves may have gone with it.
+    // Ignore watchers that are under suspicion and have not reported, since they may have failed with the node.
     const watchers = ring.watchersOf(node).filter((name) => reporters.has(name) || !doubts.has(name));
     const saying = watchers.filter((name) => reporters.has(name)).length;
     if (saying === 0 || saying < Math.min(witnesses, watchers.length) || !isMissed) continue;
@@ -33,8 +34,8 @@ export function suspects(doubts: ReadonlyMap<string, Doubt>, ring: Ring, silence
 }
 
 /**
- * Nodes that more than half of their watchers cannot reach, by reporters of each: they have died, or are on the smaller side of a link that came apart, also
- * where masters still reach them.
+ * Returns the nodes that more than half of their watchers cannot reach. They are dead or on the smaller side of a
+ * partition, even if masters still reach them. `reporters` maps each node to the nodes that report it.
  */
 export function cutOff(reporters: ReadonlyMap<string, ReadonlySet<string>>, ring: Ring): Set<string> {
   const isCutOff = ([node, saying]: [string, ReadonlySet<string>]) => {

@@ -37,7 +37,7 @@ function start(): Suspicions {
   });
 }
 
-/** One look of the master. */
+/** Runs one probe round of the master. */
 async function look(): Promise<void> {
   for (let i = 0; i < 20; i++) await Promise.resolve();
   clock.advance(suspicionProbeMs);

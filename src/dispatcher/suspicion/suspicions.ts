@@ -1,6 +1,7 @@
 /**
- * Nodes that have most likely just died, long before they count as not ready: their neighbours say that they cannot reach them, and this master
- * then looks for itself until that is over. Every master hears the same heartbeats and tells its own agents; nothing is written.
+ * Detects nodes that have probably just died, long before they become NotReady. When neighbors report a node as
+ * unreachable, this master probes it until the reports stop. Every master receives the same heartbeats and informs its
+ * own agents; nothing is written to the store.
  */
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -16,21 +17,21 @@ export interface SuspicionsOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly signal: AbortSignal;
-  /** All nodes that say where they can be asked. */
+  /** Returns all nodes that publish an agent address. */
   nodes(): readonly Neighbour[];
-  /** Milliseconds since a node was heard here; negative: never. */
+  /** Returns the milliseconds since this master heard from the node, or a negative number for never. */
   heardMs(node: string): number;
   /** The present heartbeat interval. Default: that of a small cluster. */
   heartbeatMs?(): number;
-  /** There is more, less or another one to avoid. */
+  /** Called when the set of nodes to avoid changes. */
   onChange(suspects: readonly string[]): void;
-  /** Tests. */
+  /** Replaces the probe in tests. */
   readonly answers?: typeof hostAnswers;
 }
 
 interface Doubted {
   readonly sinceMs: number;
-  /** By reporter: when it said so last. */
+  /** The time of each reporter's last report. */
   readonly reports: Map<string, number>;
   isMissed: boolean;
 }
@@ -38,7 +39,7 @@ interface Doubted {
 export class Suspicions {
   readonly #options: SuspicionsOptions;
   readonly #doubted = new Map<string, Doubted>();
-  /** Nodes that count themselves among the unreachable: when they said so last. */
+  /** Nodes that report their own link as down, with the time of the last such report. */
   readonly #withoutLink = new Map<string, number>();
   #suspects: readonly string[] = [];
   #looking = false;
@@ -63,7 +64,7 @@ export class Suspicions {
     return nodes;
   }
 
-  /** What a node's heartbeat says. */
+  /** Records the unreachable nodes from one node's heartbeat. */
   reported(reporter: string, unreachable: readonly string[]): void {
     const { clock, signal } = this.#options;
     const nowMs = clock.monotonicMs();
@@ -79,7 +80,7 @@ export class Suspicions {
     if (this.#doubted.size > 0 && !this.#looking && !signal.aborted) void this.#look();
   }
 
-  /** Until nobody is doubted any more. */
+  /** Probes the reported nodes repeatedly until no reports remain. */
   async #look(): Promise<void> {
     const { clock, nodes, signal, answers = hostAnswers } = this.#options;
     this.#looking = true;

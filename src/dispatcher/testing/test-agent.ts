@@ -1,4 +1,4 @@
-/** The agent's end of a session, for tests: keeps what it was told, and lets a test wait for it. */
+/** The agent's end of a session, for tests. It records what it receives and lets a test wait for it. */
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type * as grpc from '@grpc/grpc-js';
 import type { TypedObject } from '../../api/types.ts';
@@ -91,7 +91,7 @@ export class TestAgent {
     return this.error;
   }
 
-  /** Resolves once everything up to here has been told. */
+  /** Resolves once the initial assignments have arrived. */
   async synced(): Promise<this> {
     await this.until(() => this.revision > 0);
     return this;

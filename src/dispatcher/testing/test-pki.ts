@@ -1,4 +1,4 @@
-/** A certificate authority in a temporary folder, for tests over real TLS. */
+/** A CA in a temporary directory, for tests over real TLS. */
 import 'reflect-metadata';
 import { webcrypto } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -11,7 +11,7 @@ const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as con
 const life = () => ({ notBefore: new Date(Date.now() - 60_000), notAfter: new Date(Date.now() + 3_600_000) });
 
 export interface TestPki {
-  /** `address`: what the certificate is good for as a server's; default 127.0.0.1. */
+  /** `address` is the IP address for which the certificate is valid as a server. Default 127.0.0.1. */
   issue(commonName: string, organizations: readonly string[], address?: string): Promise<TlsFiles>;
   remove(): void;
 }
