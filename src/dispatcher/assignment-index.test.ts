@@ -11,7 +11,7 @@ const pod = (name: string, nodeName: string | undefined, spec: Partial<PodSpec>)
   spec: { containers, ...(nodeName && { nodeName }), ...spec },
 });
 
-it('a pod refers to what its volumes, environment and image pull secrets name, each once', () => {
+it('a pod references each object named by its volumes, environment and image pull secrets once', () => {
   const secret = (name: string) => ({ secretKeyRef: { name, key: 'k' } });
   const references = referencesOf(
     pod('p', 'n', {
@@ -54,7 +54,7 @@ it('a pod refers to what its volumes, environment and image pull secrets name, e
   ]);
 });
 
-it('a node that follows what it is told of has what its pods need, and nothing else', async () => {
+it('a node that applies all notifications holds exactly what its pods need', async () => {
   const step = fc.record({
     name: fc.constantFrom('p1', 'p2', 'p3'),
     node: fc.constantFrom('n1', 'n2', undefined),

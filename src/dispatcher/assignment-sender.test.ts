@@ -30,7 +30,7 @@ function sender() {
   return { assignments, sent, failures, source, turn, drain: taken };
 }
 
-it('what changes many times while the stream is busy is sent once', async () => {
+it('sends an item once if it changes many times while the stream is busy', async () => {
   const { assignments, sent, drain, turn, source } = sender();
   assignments.begin(['pods/ns/a']);
   await turn();
@@ -41,7 +41,7 @@ it('what changes many times while the stream is busy is sent once', async () => 
   expect(sent.slice(1)).toEqual([{ items: ['a', 'b'], revision: 7 }]);
 });
 
-it('what changes in one turn of the event loop travels in one message', async () => {
+it('batches the changes of one event loop turn into one message', async () => {
   const { assignments, sent, drain, turn } = sender();
   assignments.begin([]);
   await turn();
@@ -53,7 +53,7 @@ it('what changes in one turn of the event loop travels in one message', async ()
   expect(sent.slice(1)).toEqual([{ items: ['a', 'b'], revision: 1 }]);
 });
 
-it('nothing is sent before the session begins, and then what the set lacked', async () => {
+it('sends nothing before begin, then the initial set followed by earlier changes', async () => {
   const { assignments, sent, drain, turn } = sender();
   assignments.touch('pods/ns/late');
   await turn();
@@ -68,7 +68,7 @@ it('nothing is sent before the session begins, and then what the set lacked', as
   ]);
 });
 
-it('a quiet session is told of progress once', async () => {
+it('sends an idle session one progress message per new revision', async () => {
   const { assignments, sent, drain, turn, source } = sender();
   assignments.begin([]);
   await turn();

@@ -131,7 +131,7 @@ it('a node registers, gets a pod, reports it running, and removes it when it was
   await expect(current()).rejects.toSatisfy((error) => isReason(error, 'NotFound'));
 });
 
-it('a status as agents send it, once stored, says nothing new when it comes again', async () => {
+it('a repeated identical status is not written again', async () => {
   const address = await master();
   const agent = await session(address);
   const { metadata } = await bound(agent);
@@ -174,7 +174,7 @@ it('a status as agents send it, once stored, says nothing new when it comes agai
   expect(updates).not.toContain('a');
 });
 
-it('statuses are written only while the log takes them, and not acknowledged before', async () => {
+it('statuses are acknowledged only after the Raft log has accepted them', async () => {
   const agent = await session(await master());
   const { metadata } = await bound(agent);
   api.proposer.setFailure('no-leader');
@@ -187,7 +187,7 @@ it('statuses are written only while the log takes them, and not acknowledged bef
   expect((await current()).status!.phase).toBe('Running');
 });
 
-it('events and the Lease are written, and a second session without news does not write the Node again', async () => {
+it('events and the Lease are written, and a second session with an unchanged status does not rewrite the Node', async () => {
   const address = await master();
   const first = await session(address);
   const event = {
@@ -213,7 +213,7 @@ it('events and the Lease are written, and a second session without news does not
   expect(after.metadata!.resourceVersion).toBe(before.metadata!.resourceVersion);
 });
 
-it('a mirror of a static pod is created as the node owns it, once, and nothing else can be created so', async () => {
+it('a node can create a mirror pod once, owned by the Node, and no other pod', async () => {
   const agent = await session(await master());
   const node = await api.client.get<Node>(resources.nodes, { name: 'n1' });
   const annotations = { 'kubernetes.io/config.mirror': 'hash', 'kubernetes.io/config.source': 'file' };
@@ -232,7 +232,7 @@ it('a mirror of a static pod is created as the node owns it, once, and nothing e
   expect(refusals.map(({ reason }) => reason)).toEqual(['Forbidden', 'Forbidden']);
 });
 
-it('a node is told of the RuntimeClasses that its pods name, and of its own labels and taints, of other nodes neither', async () => {
+it('a node receives only the RuntimeClasses of its pods and its own labels and taints', async () => {
   const agent = await session(await master());
   const runtimeClass = (name: string) => ({
     apiVersion: 'node.k8s.io/v1',

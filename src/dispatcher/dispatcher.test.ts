@@ -116,7 +116,7 @@ const key = (name: string) => ({ namespace: 'default', name });
 const uidOf = (name: string) => api.find<Pod>(resources.pods, key(name))!.metadata!.uid!;
 const podNames = (agent: TestAgent) => [...agent.objects.keys()].filter((item) => item.startsWith('pods/')).sort();
 
-it('an agent is told where the masters are, and every change of it', async () => {
+it("an agent receives the masters' addresses and every change to them", async () => {
   let addresses = ['10.0.0.1:6444'];
   const listeners: (() => void)[] = [];
   const masters = { current: () => addresses, onChange: (listener: () => void) => void listeners.push(listener) };
@@ -129,8 +129,8 @@ it('an agent is told where the masters are, and every change of it', async () =>
   expect(agent.masters).toEqual(addresses);
 });
 
-describe('who may call', () => {
-  it('a session is refused to anybody but a node', async () => {
+describe('authorization', () => {
+  it('only a node may open a session', async () => {
     const { address } = await master();
     for (const [commonName, organization] of [
       ['kubernetes-admin', 'system:masters'],
@@ -142,14 +142,14 @@ describe('who may call', () => {
     }
   });
 
-  it('a node that says it is another is refused', async () => {
+  it('a node that claims another name is rejected', async () => {
     const { address } = await master();
     const agent = connect(address).hello({ node: { metadata: { name: 'other' } } });
     expect(await agent.failure()).toMatchObject({ code: Code.PERMISSION_DENIED });
     expect(api.find<Node>(resources.nodes, { name: 'other' })!.metadata!.labels).toEqual({ zone: 'a' });
   });
 
-  it('a master whose certificate is for another address is not believed', async () => {
+  it('an agent rejects a master whose certificate is for another address', async () => {
     const tls = await pki.issue('trimast:master:m2', ['trimast:masters'], '127.0.0.2');
     const agent = connect((await master({ tls })).address).hello();
     expect(await agent.failure()).toMatchObject({
@@ -158,7 +158,7 @@ describe('who may call', () => {
     });
   });
 
-  it('whom a master has heard is told to masters only', async () => {
+  it('only masters may call LastSeen', async () => {
     const { address } = await master();
     const client = new GrpcClient(DispatcherService, address, clientCredentials(nodeTls));
     cleanups.push(() => client.close());
@@ -168,7 +168,7 @@ describe('who may call', () => {
 });
 
 describe('Hello', () => {
-  it('creates the Node as its own user, with labels and status', async () => {
+  it("creates the Node as the node's user, with labels and status", async () => {
     const { address } = await master();
     const agent = connect(address).hello({ node: node('n1', '10.0.0.1') });
     await agent.synced();
@@ -180,7 +180,7 @@ describe('Hello', () => {
     expect(agent.welcome).toMatchObject({ master: 'm1', full: true });
   });
 
-  it('leaves the spec, labels and conditions of others alone on a Node that exists', async () => {
+  it('preserves the spec and foreign labels and conditions of an existing Node', async () => {
     api.seed<Node>(resources.nodes, {
       metadata: { name: 'n1', labels: { zone: 'old', team: 'x' } },
       spec: { podCIDR: '10.7.0.0/24', unschedulable: true },
@@ -206,7 +206,7 @@ describe('Hello', () => {
     });
   });
 
-  it('waits while the API cannot write, and fails with what the API refuses for good', async () => {
+  it('retries while the API is unavailable, and fails on a permanent error', async () => {
     const { address } = await master();
     let failures = 2;
     api.intercept = (call) => {
@@ -220,7 +220,7 @@ describe('Hello', () => {
     expect(await refused.failure()).toMatchObject({ code: Code.PERMISSION_DENIED, details: 'no such label' });
   });
 
-  it('of a second session of the node ends the first', async () => {
+  it('from a second session of the node aborts the first session', async () => {
     const { address, dispatcher } = await master();
     const first = await connect(address).hello({ incarnation: 'a' }).synced();
     const second = await connect(address).hello({ incarnation: 'b' }).synced();
@@ -249,7 +249,7 @@ describe('assignments', () => {
     expect(agent.objects.get('pods/default/mine')!.metadata!.resourceVersion).toBeDefined();
   });
 
-  it('follow what happens: bound, changed, referenced by two, gone', async () => {
+  it('track pods that are bound, changed, share a reference or are deleted', async () => {
     api.seed(resources.secrets, secret('s1'));
     const { address } = await master();
     const agent = await connect(address).hello().synced();
@@ -268,7 +268,7 @@ describe('assignments', () => {
     expect(podNames(agent)).toEqual([]);
   });
 
-  it('are claims too, each with the volume that it is bound to', async () => {
+  it('include claims, each with its bound volume', async () => {
     const claim = (volumeName?: string) => ({
       apiVersion: 'v1',
       kind: 'PersistentVolumeClaim',
@@ -315,7 +315,7 @@ describe('assignments', () => {
     }
   });
 
-  it('are not sent because of things that do not concern the node', async () => {
+  it('are not sent for changes that do not concern the node', async () => {
     const { address } = await master();
     const agent = await connect(address).hello().synced();
     const before = agent.changes.length;
@@ -378,7 +378,7 @@ describe('projected certificates', () => {
 });
 
 describe('resuming', () => {
-  it('at another master brings only what changed since, and what went', async () => {
+  it('at another master sends only later changes and removals', async () => {
     for (const name of ['kept', 'changed', 'removed']) api.seed(resources.pods, pod(name, 'n1', secretVolume('s')));
     api.seed(resources.secrets, secret('s'));
     api.seed(resources.configMaps, { metadata: { name: 'c', namespace: 'default' } });
@@ -427,7 +427,7 @@ describe('resuming', () => {
     expect(again.changes).not.toContain('SET pods/default/kept');
   });
 
-  it('from before this master began gets the full set', async () => {
+  it('from before this master started sends the full set', async () => {
     api.seed(resources.pods, pod('a', 'n1'));
     api.seed(resources.pods, pod('b', 'n1'));
     const { address } = await master();
@@ -436,7 +436,7 @@ describe('resuming', () => {
     expect(podNames(agent)).toEqual(['pods/default/a', 'pods/default/b']);
   });
 
-  it('after a watch had to begin anew gets the full set, for what went meanwhile cannot be told', async () => {
+  it('after a relist sends the full set, because deletions in between are unknown', async () => {
     api.seed(resources.pods, pod('a', 'n1'));
     const { address } = await master();
     const first = await connect(address).hello().synced();
@@ -480,7 +480,7 @@ describe('statuses', () => {
     object: { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] },
   });
 
-  it('of pods are merged into what others wrote', async () => {
+  it('of pods are merged with the fields of other writers', async () => {
     const agent = await session('a');
     expect((await agent.report(running('a'))).refusals).toEqual([]);
     expect(api.find<Pod>(resources.pods, key('a'))!.status).toEqual({
@@ -492,7 +492,7 @@ describe('statuses', () => {
     });
   });
 
-  it('survive a concurrent change by reading again', async () => {
+  it('are retried on the current object after a conflict', async () => {
     const agent = await session('a');
     api.holdWatches(resources.pods);
     api.change<Pod>(resources.pods, key('a'), (object) => {
@@ -520,7 +520,7 @@ describe('statuses', () => {
   });
 
   it.each(['Timeout', 'ServiceUnavailable', 'ServerTimeout', 'TooManyRequests', 'InternalError'] as const)(
-    'that fail for now (%s) are tried again before the acknowledgement',
+    'that fail transiently (%s) are retried before the acknowledgement',
     async (reason) => {
       const agent = await session('a');
       let failures = 2;
@@ -554,7 +554,7 @@ describe('statuses', () => {
     expect(api.find<Pod>(resources.pods, key('a'))!.status!.phase).toBe('Running');
   });
 
-  it('of one pod are written in the order in which they came', async () => {
+  it('of one pod are written in arrival order', async () => {
     const agent = await session('a');
     const phase = (name: string) => ({ kind: Kind.POD_STATUS, ...key('a'), uid: uidOf('a'), object: { phase: name } });
     await Promise.all([
@@ -566,7 +566,7 @@ describe('statuses', () => {
     expect(agent.acks.map((ack) => ack.sequence)).toEqual([1n, 2n, 3n]);
   });
 
-  it('that say nothing new are acknowledged and not written', async () => {
+  it('that are unchanged are acknowledged without a write', async () => {
     const agent = await session('a', 'b');
     await agent.report(running('a'));
     await agent.until(() => (agent.objects.get('pods/default/a') as Pod).status?.phase === 'Running');
@@ -576,7 +576,7 @@ describe('statuses', () => {
     expect(api.calls.slice(before).map(({ verb, name }) => `${verb} ${name}`)).toEqual(['update b']);
   });
 
-  it('that only a cache that is behind has already are written', async () => {
+  it('that match only a stale cache are still written', async () => {
     const agent = await session('a');
     const pending = { ...running('a'), object: { phase: 'Pending' } };
     api.holdWatches(resources.pods);
@@ -585,7 +585,7 @@ describe('statuses', () => {
     expect(api.find<Pod>(resources.pods, key('a'))!.status!.phase).toBe('Pending');
   });
 
-  it('undo what others wrote over them', async () => {
+  it('restore conditions that another writer has overwritten', async () => {
     const agent = await session('a');
     await agent.report(running('a'));
     api.change<Pod>(resources.pods, key('a'), (object) => {
@@ -596,7 +596,7 @@ describe('statuses', () => {
     expect(api.find<Pod>(resources.pods, key('a'))!.status!.conditions).toEqual([{ type: 'Ready', status: 'True' }]);
   });
 
-  it('"gone" removes exactly that pod', async () => {
+  it('of kind POD_GONE remove only the pod with that UID', async () => {
     const agent = await session('a', 'b');
     const gone = (name: string, uid: string) => ({ kind: Kind.POD_GONE, ...key(name), uid });
     const ack = await agent.report(gone('a', uidOf('a')), gone('b', 'uid of an earlier b'), gone('never', 'x'));
@@ -619,7 +619,7 @@ describe('statuses', () => {
     expect(api.all<Event>(resources.events).map((item) => item.reason)).toEqual(['Pulled']);
   });
 
-  it('of an event that repeats raise its count', async () => {
+  it('of a repeated event raise its count', async () => {
     const agent = await session();
     const event = (count: number, lastTimestamp: string) => ({
       kind: Kind.EVENT,
@@ -639,7 +639,7 @@ describe('statuses', () => {
     ]);
   });
 
-  it('before Hello end the stream', async () => {
+  it('sent before Hello terminate the stream', async () => {
     const { address } = await master();
     const agent = connect(address);
     const reported = agent.report({ kind: Kind.NODE_STATUS });
@@ -658,7 +658,7 @@ describe('liveness', () => {
     await answered;
   }
 
-  it('grants the lease for volumes by what the API says of the node, and answers agents that ask for none as ever', async () => {
+  it("grants the volume lease according to the Node's record, and still serves agents that request none", async () => {
     const { address } = await master();
     const client = new GrpcClient(DispatcherService, address, clientCredentials(nodeTls));
     cleanups.push(() => client.close());
@@ -694,7 +694,7 @@ describe('liveness', () => {
       object.status = { ...object.status, ...status('Unknown', 'NodeStatusUnknown') };
     });
 
-  it('brings the last report back when a node that is heard was judged lost', async () => {
+  it('restores the last reported status when a live node was marked lost', async () => {
     const { address } = await master();
     const agent = await connect(address)
       .hello({ node: { status: status('True') } })
@@ -706,7 +706,7 @@ describe('liveness', () => {
     await api.until(() => conditions()?.join() === 'False,False');
   });
 
-  it('leaves a silent node judged lost although its stream is open, until it is heard again', async () => {
+  it('leaves a silent node marked lost despite its open stream, until its next heartbeat', async () => {
     const { address } = await master();
     await connect(address)
       .hello({ node: { status: status('True') } })
@@ -731,7 +731,7 @@ describe('liveness', () => {
     await api.until(() => conditions()?.join() === 'True,False');
   });
 
-  it('writes nothing over what is no judgement', async () => {
+  it('does not overwrite conditions that are not the lost-node marking', async () => {
     const { address } = await master();
     const agent = await connect(address)
       .hello({ node: { status: status('True') } })
@@ -746,7 +746,7 @@ describe('liveness', () => {
     expect(conditions()).toEqual(['False', 'False']);
   });
 
-  it('is answered with whether the master is overloaded', async ({ onTestFinished }) => {
+  it('heartbeat responses say whether the master is overloaded', async ({ onTestFinished }) => {
     const load = { idle: 0, active: 0, utilization: 0 };
     const spy = vi.spyOn(performance, 'eventLoopUtilization').mockReturnValue(load);
     onTestFinished(() => spy.mockRestore());
@@ -762,7 +762,7 @@ describe('liveness', () => {
     await expect.poll(ask, { timeout: 30_000 }).toBe(true);
   });
 
-  it('is what any master heard', async () => {
+  it('combines the heartbeats seen by all masters', async () => {
     const far = await master({ name: 'm2' });
     const peers = [
       createLastSeenPeer('m2', far.address, clientCredentials(masterTls)),
@@ -776,7 +776,7 @@ describe('liveness', () => {
     expect(unknown).toBe(-1);
   });
 
-  it('shows in a Lease owned by the Node', async () => {
+  it('is reflected in a Lease owned by the Node', async () => {
     const { address } = await master();
     await connect(address).hello().synced();
     const leaseKey = { namespace: 'kube-node-lease', name: 'n1' };
@@ -788,7 +788,7 @@ describe('liveness', () => {
     });
   });
 
-  it('a master that closes sends its agents away', async () => {
+  it('a closing master disconnects its agents', async () => {
     const { address, dispatcher }: { address: string; dispatcher: Dispatcher } = await master();
     const agent = await connect(address).hello().synced();
     dispatcher.close();

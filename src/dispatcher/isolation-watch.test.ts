@@ -6,7 +6,7 @@ import { silentLogger } from '../lib/logger.ts';
 import { watchIsolation } from './isolation-watch.ts';
 import { busyIsolationMs, isolationMs, isolationProbeMs } from './limits.ts';
 
-it('a master is isolated when no linearizable read has succeeded for long enough, and again only after one has', async () => {
+it('reports isolation once when linearizable reads keep failing, and again only after a successful read', async () => {
   const client = new FakeApiClient();
   const clock = new ManualClock();
   const abort = new AbortController();
@@ -76,10 +76,10 @@ async function stepsUntilIsolated(stepMs: number, isBusy: boolean): Promise<numb
   return steps;
 }
 
-it('a master does not take its own stall for isolation', async () => {
+it('a master does not mistake its own stall for isolation', async () => {
   expect(await stepsUntilIsolated(10 * isolationMs, false)).toBe(isolationMs / isolationProbeMs);
 });
 
-it('a busy master waits longer for a slow read, but not for ever', async () => {
+it('a busy master waits longer for a slow read, but not forever', async () => {
   expect(await stepsUntilIsolated(isolationProbeMs, true)).toBe(busyIsolationMs / isolationProbeMs);
 });

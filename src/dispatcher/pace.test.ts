@@ -14,7 +14,7 @@ test.each([
   expect(paceFor(nodes, graceMs)).toMatchObject({ heartbeatMs, leaseRenewMs });
 });
 
-test('an announced pause counts as one base interval, and a node cannot excuse itself for ever', () => {
+test('an announced pause counts as one base interval, and its length is capped', () => {
   const clock = new ManualClock();
   const seen = new LastSeen(clock);
   seen.touch('old agent', 0);

@@ -15,7 +15,7 @@ const event = (name: string, more: object = {}) => ({
   ...{ firstTimestamp: time, lastTimestamp: time, count: 1, ...more },
 });
 
-test('events of a batch are created together, and each is still refused or repeated by itself', async () => {
+test("creates a batch's events together, but rejects or updates each one individually", async () => {
   const { client } = await createTestApi();
   const createEvents = vi.spyOn(client, 'createEvents' as never);
   const writer = new StatusWriter({

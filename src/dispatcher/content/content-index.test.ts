@@ -15,12 +15,12 @@ function index(...holders: string[]) {
   return { content, reporters, tell, find: (node: string, failed = none) => content.find('x', node, failed, all) };
 }
 
-it('nodes that ask together form a chain behind the one that has the blob', () => {
+it('concurrent receivers form a chain behind the node that has the blob', () => {
   const { find } = index('a');
   expect(['b', 'c', 'd', 'e'].map((node) => find(node))).toEqual(['a', 'b', 'c', 'd']);
 });
 
-it('a node gives the same blob to a second one only when all who have it give it already, however busy they are', () => {
+it('prefers a source that is not yet sending this blob, however busy it is', () => {
   const { find, tell, content } = index('a');
   expect(find('b')).toBe('a');
   tell('b', ['y', 'z']);
@@ -28,7 +28,7 @@ it('a node gives the same blob to a second one only when all who have it give it
   expect(find('c')).toBe('b');
 });
 
-it('who has lost its source is sent to another, never to one that gets the blob from itself', () => {
+it('a receiver whose source failed gets another one, never one of its own downstream nodes', () => {
   const { find, tell } = index('a', 'e');
   expect(find('b')).toBe('a');
   expect(find('c')).toBe('e');
@@ -39,7 +39,7 @@ it('who has lost its source is sent to another, never to one that gets the blob 
   expect(find('c', new Set(['e', 'a']))).toBe('d');
 });
 
-it('what a node has lost, or a node that is gone, is no source', () => {
+it('a node that has removed the blob or disconnected is not a source', () => {
   const { find, tell, reporters, content } = index('a', 'b');
   tell('a', [], ['x']);
   expect(content.holders('x')).toEqual(['b']);
@@ -53,14 +53,14 @@ it('what a node has lost, or a node that is gone, is no source', () => {
   expect(content.find('x', 'c', none, () => false)).toBeUndefined();
 });
 
-it('a node that tells of too much is refused and has nothing', () => {
+it('rejects a node that reports too many blobs, and drops its entries', () => {
   const { tell, content } = index('a');
   const many = Array.from({ length: maxBlobsPerNode + 1 }, (_, i) => `${i}`);
   expect(() => tell('a', many)).toThrow('more than');
   expect(content.holders('x')).toEqual([]);
 });
 
-it('whatever happens, who is sent somewhere gets the blob from a node that has all of it', () => {
+it('every transfer chain ends at a node with the complete blob, for random operations', () => {
   const nodes = Array.from({ length: 8 }, (_, i) => `n${i}`);
   for (let seed = 1; seed <= 60; seed++) {
     const random = new Prng(seed);

@@ -12,7 +12,7 @@ const image = (digest: number, atMs: number, more: Partial<KnownImage> = {}): Kn
   ...more,
 });
 
-it('the latest answer of the registry counts, with those only who may have that one', () => {
+it('keeps the latest digest, with only the pull permissions reported for that digest', () => {
   const images = new ImageIndex();
   images.take(image(1, 10, { everyPod: true }));
   images.take(image(2, 20, { secrets: [secret('a')] }));
@@ -21,7 +21,7 @@ it('the latest answer of the registry counts, with those only who may have that 
   expect(images.find('r.example/app:1')).toEqual(image(2, 20, { secrets: [secret('a'), secret('b')] }));
 });
 
-it('forgets what was not told of for longest', () => {
+it('evicts the least recently reported image', () => {
   const images = new ImageIndex();
   for (let i = 0; i <= maxImages; i++) images.take(image(1, 1, { name: `${i}` }));
   expect([images.find('0'), images.find('1')?.name]).toEqual([undefined, '1']);

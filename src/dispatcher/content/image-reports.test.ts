@@ -29,7 +29,7 @@ function start() {
   return { reports, revoke, found: () => [reports.find(name)?.digest[0], reports.find(name)?.everyPod] };
 }
 
-test.each(['other', 'mirror'])('node "%s" changes neither the digest nor who may have it', async (node) => {
+test.each(['other', 'mirror'])('node "%s" cannot override the digest or the pull permissions', async (node) => {
   const { reports, found } = start();
   await reports.reporter('runner')(report(1, 10));
   await reports.reporter(node)(report(1, 20, true));
@@ -37,7 +37,7 @@ test.each(['other', 'mirror'])('node "%s" changes neither the digest nor who may
   expect(found()).toEqual([1, false]);
 });
 
-test('a node that only holds the image counts until one that runs it reports', async () => {
+test('the report of a node that only stores the image counts until a node that runs it reports', async () => {
   const { reports, found } = start();
   await reports.reporter('other')(report(2, 30));
   expect(found()).toEqual([2, false]);
@@ -45,7 +45,7 @@ test('a node that only holds the image counts until one that runs it reports', a
   expect(found()).toEqual([1, false]);
 });
 
-test('what only a revoked node has reported is dropped, and its stream reports nothing more', async () => {
+test('drops the reports of a revoked node, and ignores its open stream', async () => {
   const { reports, revoke, found } = start();
   const stream = reports.reporter('runner');
   await reports.reporter('other')(report(1, 10));

@@ -107,14 +107,14 @@ const pod = (name: string, podIP?: string): Pod => ({
 });
 
 describe('the network stream', () => {
-  it('is refused to anybody but a node', async () => {
+  it('is open only to nodes', async () => {
     const address = await master();
     const { seen, until } = listen(address, 0, await pki.issue('somebody', ['system:masters']));
     await until(() => seen.error !== undefined);
     expect(seen.error).toMatchObject({ code: Code.PERMISSION_DENIED });
   });
 
-  it('tells everything, and then what changes: pods while they have an address', async () => {
+  it('sends the full set and then changes, with pods only while they have an address', async () => {
     api.seed(resources.services, service('a'));
     api.seed(resources.pods, pod('p', '10.0.0.1'));
     api.seed(resources.pods, pod('waiting'));
@@ -129,7 +129,7 @@ describe('the network stream', () => {
     await until(() => seen.changes.includes('-pods/p'));
   });
 
-  it('says nothing of a change that no node would notice', async () => {
+  it('omits changes to fields that nodes do not receive', async () => {
     api.seed(resources.pods, pod('p', '10.0.0.1'));
     const { seen, until } = listen(await master());
     await until(() => seen.revision > 0);
@@ -141,7 +141,7 @@ describe('the network stream', () => {
     expect(seen.changes).toEqual(['+pods/p', '+services/after']);
   });
 
-  it('tells which nodes are to be avoided, from what nodes say in their heartbeats and this master sees', async () => {
+  it("sends the nodes to avoid, based on heartbeat reports and the master's own probes", async () => {
     const there = createServer((socket) => socket.on('error', () => undefined));
     const open = await new Promise<number>((resolve) =>
       there.listen(0, '127.0.0.1', () => resolve((there.address() as AddressInfo).port)),

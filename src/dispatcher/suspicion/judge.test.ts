@@ -20,7 +20,7 @@ describe('a node is suspect', () => {
     expect(judge({ a: doubt(['b', 'c'], { isMissed: false }) })).toEqual([]);
   });
 
-  it('when its only watcher says so, or the only one who has not gone with it', () => {
+  it('when its only watcher, or its only watcher that is not also unreachable, reports it', () => {
     const two = new Ring(['a', 'b']);
     expect(judge({ a: doubt(['b']) }, two)).toEqual(['a']);
     const three = new Ring(['a', 'b', 'c']);
@@ -28,7 +28,7 @@ describe('a node is suspect', () => {
     expect(judge({ a: doubt(['c']), b: doubt(['c']) }, three)).toEqual(['a', 'b']);
   });
 
-  it('not when strangers say so', () => {
+  it('only on reports from its own watchers', () => {
     const many = new Ring(Array.from({ length: 20 }, (_, i) => `n${i}`));
     const watchers = many.watchersOf('n7');
     const strangers = Array.from({ length: 20 }, (_, i) => `n${i}`).filter((name) => !watchers.includes(name));
@@ -36,7 +36,7 @@ describe('a node is suspect', () => {
     expect(judge({ n7: doubt(watchers) }, many)).toEqual(['n7']);
   });
 
-  it('not while it is heard, and again once it should have been', () => {
+  it('only once its heartbeat is overdue', () => {
     expect(judge({ a: doubt(['b', 'c'], { ageMs: 5_000, heardMs: 1_000 }) })).toEqual([]);
     expect(judge({ a: doubt(['b', 'c'], { ageMs: 5_000, heardMs: 2_600 }) })).toEqual(['a']);
     expect(judge({ a: doubt(['b', 'c'], { heardMs: -1 }) })).toEqual(['a']);
@@ -47,13 +47,13 @@ describe('a node is cut off', () => {
   const judged = (reporters: Record<string, string[]>, of: Ring) =>
     [...cutOff(new Map(Object.entries(reporters).map(([name, saying]) => [name, new Set(saying)])), of)].sort();
 
-  it('when it is on the smaller side of a link that came apart', () => {
+  it('when it is on the smaller side of a network partition', () => {
     const three = new Ring(['a', 'b', 'c']);
     expect(judged({ a: ['b', 'c'], b: ['a'], c: ['a'] }, three)).toEqual(['a']);
     expect(judged({ a: ['b'], b: ['a'] }, three)).toEqual([]);
   });
 
-  it('with both of two, which cannot know better', () => {
+  it('on both sides when a two-node cluster is partitioned', () => {
     expect(judged({ a: ['b'], b: ['a'] }, new Ring(['a', 'b']))).toEqual(['a', 'b']);
   });
 });

@@ -44,7 +44,7 @@ async function look(): Promise<void> {
   for (let i = 0; i < 20; i++) await Promise.resolve();
 }
 
-it('what watchers do not reach is looked for, told, and taken back when it answers', async () => {
+it('probes a node that its watchers cannot reach, reports it, and clears it when it responds', async () => {
   const suspicions = start();
   gone.add('c');
   suspicions.reported('a', ['c']);
@@ -59,7 +59,7 @@ it('what watchers do not reach is looked for, told, and taken back when it answe
   expect(told).toEqual(['c', '']);
 });
 
-it('nobody is looked for while nobody is doubted, nor after the reports end or grow old', async () => {
+it('probes nothing without reports, or after the reports are withdrawn or expire', async () => {
   const suspicions = start();
   suspicions.reported('a', []);
   await look();
@@ -81,7 +81,7 @@ it('nobody is looked for while nobody is doubted, nor after the reports end or g
   expect(asked).toHaveLength(before);
 });
 
-it('nodes that nobody knows are not looked for, nor does a node speak of itself', async () => {
+it('probes neither unknown nodes nor a node that reports itself', async () => {
   const suspicions = start();
   suspicions.reported('a', ['stranger']);
   suspicions.reported('c', ['c']);
@@ -89,7 +89,7 @@ it('nodes that nobody knows are not looked for, nor does a node speak of itself'
   expect(asked).toEqual([]);
 });
 
-it('a node that cannot reach its own link is cut off, and no suspect, until it says otherwise or nothing', async () => {
+it('a node that reports its own link down is cut off but not suspect, until the report is withdrawn or expires', async () => {
   const suspicions = start();
   suspicions.reported('a', ['a']);
   await look();
@@ -101,7 +101,7 @@ it('a node that cannot reach its own link is cut off, and no suspect, until it s
   expect([...suspicions.cutOff]).toEqual([]);
 });
 
-it('a node that most of its watchers miss is cut off, though this master reaches it', async () => {
+it('a node that most of its watchers cannot reach is cut off, even if this master reaches it', async () => {
   const suspicions = start();
   suspicions.reported('a', ['c']);
   expect([...suspicions.cutOff]).toEqual([]);
