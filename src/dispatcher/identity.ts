@@ -19,14 +19,14 @@ export function requireNode(subject: Subject): string {
   if (name !== '' && subject.organizations.includes(nodesGroup)) return name;
   throw new DispatchError(
     status.PERMISSION_DENIED,
-    `"${subject.commonName}" is no node: the certificate must name "${nodeUserPrefix}NAME" in "${nodesGroup}"`,
+    `"${subject.commonName}" is not a node: the certificate must name "${nodeUserPrefix}NAME" in "${nodesGroup}"`,
   );
 }
 
 /** @throws DispatchError PERMISSION_DENIED unless the caller is a master */
 export function requireMaster(subject: Subject): void {
   if (subject.organizations.includes(identities.peersOrganization)) return;
-  throw new DispatchError(status.PERMISSION_DENIED, `"${subject.commonName}" is no master of this cluster`);
+  throw new DispatchError(status.PERMISSION_DENIED, `"${subject.commonName}" is not a master of this cluster`);
 }
 
 export function nodeUser(nodeName: string): UserInfo {

@@ -164,7 +164,7 @@ export class Session {
     const { message } = request;
     if (message.case === 'hello') return this.#hello(message.value);
     if (message.case === 'statuses') return this.#statuses(message.value);
-    throw new DispatchError(status.INVALID_ARGUMENT, 'a session request without a message that this master knows');
+    throw new DispatchError(status.INVALID_ARGUMENT, 'the session request has no message that this master supports');
   }
 
   async #hello(hello: Hello): Promise<void> {
@@ -236,15 +236,15 @@ function parseNode(bytes: Uint8Array, nodeName: string): Node {
   try {
     node = JSON.parse(Buffer.from(bytes).toString());
   } catch (error) {
-    throw new DispatchError(status.INVALID_ARGUMENT, 'the node in Hello is no JSON', { cause: error });
+    throw new DispatchError(status.INVALID_ARGUMENT, 'the node in Hello is not valid JSON', { cause: error });
   }
   if (typeof node !== 'object' || node === null || Array.isArray(node))
-    throw new DispatchError(status.INVALID_ARGUMENT, 'the node in Hello is no JSON object');
+    throw new DispatchError(status.INVALID_ARGUMENT, 'the node in Hello is not a JSON object');
   const name = (node as Node).metadata?.name;
   if (name !== undefined && name !== nodeName)
     throw new DispatchError(
       status.PERMISSION_DENIED,
-      `the certificate is of node "${nodeName}", the node in Hello is "${name}"`,
+      `the certificate is for node "${nodeName}", but Hello names node "${name}"`,
     );
   return node as Node;
 }

@@ -246,7 +246,7 @@ function parse<T>(update: StatusUpdate): T {
     const value = update.kind === Kind.EVENT || !text.includes('null') ? parsed : withoutNulls(parsed);
     if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as T;
   } catch (error) {
-    throw new ApiError('BadRequest', `the object of a status update is no JSON: ${String(error)}`);
+    throw new ApiError('BadRequest', `the object of a status update is not valid JSON: ${String(error)}`);
   }
-  throw new ApiError('BadRequest', 'the object of a status update is no JSON object');
+  throw new ApiError('BadRequest', 'the object of a status update is not a JSON object');
 }

@@ -139,7 +139,7 @@ export class ContentIndex {
     }
     if (own.size > maxBlobsPerNode) {
       this.#forget(node);
-      throw new RangeError(`node "${node}" tells of more than ${maxBlobsPerNode} blobs`);
+      throw new RangeError(`node "${node}" reported more than ${maxBlobsPerNode} blobs`);
     }
   }
 

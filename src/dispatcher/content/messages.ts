@@ -24,7 +24,7 @@ export function takeReport(reporter: ContentReporter, report: ContentReport, log
   try {
     reporter.take({ first: report.first, added: digestsOf(report.added), removed: digestsOf(report.removed) });
   } catch (error) {
-    logger.warn({ err: error }, 'what a node tells of its images is not used');
+    logger.warn({ err: error }, 'ignored an invalid image report from a node');
   }
 }
 
@@ -64,7 +64,7 @@ export function findContent(
 }
 
 function digestsOf(bytes: Uint8Array): string[] {
-  if (bytes.length % digestBytes !== 0) throw new RangeError(`${bytes.length} bytes are no digests`);
+  if (bytes.length % digestBytes !== 0) throw new RangeError(`${bytes.length} bytes are not a whole number of digests`);
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   return Array.from({ length: bytes.length / digestBytes }, (_, i) =>
     buffer.toString('latin1', i * digestBytes, (i + 1) * digestBytes),
