@@ -132,7 +132,7 @@ it('rejects a volume that belongs to another claim, and never deletes it', async
   const claimRef = { namespace: 'default', name: 'first' };
   h.client.seed(resources.persistentVolumes, { metadata: { name: 'pvc-u0' }, spec: { csi, claimRef } } as object);
   start({ [volumeAnnotations.selectedNode]: 'a' });
-  const why = `driver "${driverName}" has answered with volume "id of pvc-u1", which claim "default/first" has`;
+  const why = `driver "${driverName}" returned volume "id of pvc-u1", which belongs to claim "default/first"`;
   await h.client.until(() => events().some((event) => event.endsWith(why)));
   await h.client.delete(resources.persistentVolumeClaims, { namespace: 'default', name: 'data' });
   await h.client.until(() => claim() === undefined);

@@ -62,7 +62,7 @@ it('takes movable volumes from a lost node after its lease has expired, and reco
     .all<Event>(resources.events)
     .map(({ involvedObject, message }) => [involvedObject.name, message]);
   const moves =
-    'Node a does not answer: its pods with volume pv-moving are replaced at 00:17:08 UTC, when it has surely let go.';
+    'Node a does not answer: its pods with volume pv-moving are replaced at 00:17:08 UTC, when its volume lease expires.';
   for (const about of ['a', 'moving', 'pv-moving']) expect(messages).toContainEqual([about, moves]);
   expect(messages).toContainEqual([
     'staying',

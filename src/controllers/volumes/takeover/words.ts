@@ -4,7 +4,7 @@ const maxNamed = 3;
 
 export function becauseLost(node: string, volumes: readonly string[], atMs: number): string {
   const time = `${new Date(atMs).toISOString().slice(11, 19)} UTC`;
-  return `Node ${node} does not answer: its pods with ${named(volumes)} are replaced at ${time}, when it has surely let go.`;
+  return `Node ${node} does not answer: its pods with ${named(volumes)} are replaced at ${time}, when its volume lease expires.`;
 }
 
 export function becauseStaying(node: string, volumes: readonly string[]): string {
