@@ -27,7 +27,7 @@ export class AssignmentSender {
   readonly #options: AssignmentSenderOptions;
   #pending = new Set<Item>();
   #sending = true;
-  #toldRevision = 0;
+  #sentRevision = 0;
 
   constructor(options: AssignmentSenderOptions) {
     this.#options = options;
@@ -50,7 +50,7 @@ export class AssignmentSender {
 
   /** Sends the current revision, if it has advanced and nothing else is being sent. */
   progress(): void {
-    if (!this.#sending && this.#options.source.revision > this.#toldRevision) void this.#run([]);
+    if (!this.#sending && this.#options.source.revision > this.#sentRevision) void this.#run([]);
   }
 
   #wake(): void {
@@ -97,7 +97,7 @@ export class AssignmentSender {
     // Send no revision while changes are pending. They may be older, and an agent that resumed from this revision would
     // miss them.
     const revision = this.#pending.size === 0 ? source.revision : 0;
-    if (revision > 0) this.#toldRevision = revision;
+    if (revision > 0) this.#sentRevision = revision;
     await send(changes, revision);
   }
 }

@@ -95,14 +95,15 @@ export class AssignmentSource {
     this.#nodes = new Informer<Node>({ ...whole, resource: resources.nodes });
     this.#logPipelines = new LogPipelineItems({ ...whole, keep: withoutManagedFields }, (namespace, items) => {
       for (const node of this.#listeners.keys())
-        if (namespace === logSystemNamespace || this.#index.namespacesOf(node).has(namespace)) this.#tell(node, items);
+        if (namespace === logSystemNamespace || this.#index.namespacesOf(node).has(namespace))
+          this.#notify(node, items);
     });
     this.#projections = new ProjectionItems({
       client,
       clock,
       logger,
       trustItems: () => this.#index.trustItems,
-      onChanged: (item) => this.#index.referenceChanged(item, (node) => this.#tell(node, [item])),
+      onChanged: (item) => this.#index.referenceChanged(item, (node) => this.#notify(node, [item])),
     });
     this.#informers = [
       this.#pods,
@@ -127,7 +128,7 @@ export class AssignmentSource {
       this.#index.setPod(pod, (node, item) => this.#touch(node, item, this.#revisionOf(pod)));
       // A new pod may be the first of its namespace on the node, which then needs that namespace's LogPipelines.
       if (isNew && !isMirrorPod(pod))
-        this.#tell(nodeName, this.#logPipelines.itemsFor(new Set([pod.metadata?.namespace ?? ''])));
+        this.#notify(nodeName, this.#logPipelines.itemsFor(new Set([pod.metadata?.namespace ?? ''])));
     };
     this.#pods.addHandler({
       add: podChanged,
@@ -300,14 +301,14 @@ export class AssignmentSource {
     return this.#logPipelines.isEmpty ? [] : this.#logPipelines.itemsFor(this.#index.namespacesOf(node));
   }
 
-  #tell(node: string, items: readonly Item[]): void {
+  #notify(node: string, items: readonly Item[]): void {
     for (const item of items) for (const listener of this.#listeners.get(node) ?? []) listener(item);
   }
 
   #referenceChanged(reference: Item, revision: number): void {
     if (reference.startsWith('secrets/') && this.#logPipelines.namesSecret(reference))
       for (const node of this.#listeners.keys())
-        if (this.#logItemsOf(node).includes(reference)) this.#tell(node, [reference]);
+        if (this.#logItemsOf(node).includes(reference)) this.#notify(node, [reference]);
     this.#index.referenceChanged(reference, (node, item) => this.#touch(node, item, revision));
   }
 

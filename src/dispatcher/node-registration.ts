@@ -16,7 +16,7 @@ import { isJudgedLost, lacksAllocatable, mergeNodeStatus } from './status-merge.
  * change masters.
  */
 export function isRegistered(current: Node | undefined, hello: Node): boolean {
-  return current !== undefined && newLabels(current, hello) === undefined && !saysNews(current, hello.status);
+  return current !== undefined && newLabels(current, hello) === undefined && !changesStatus(current, hello.status);
 }
 
 /**
@@ -28,7 +28,7 @@ export async function registerNode(client: ApiClient, name: string, hello: Node,
   await retry(options, async () => {
     const current = (await find(client, name)) ?? (await create(client, name, hello));
     const labelled = await label(client, current, hello);
-    if (saysNews(labelled, hello.status)) await writeStatus(client, labelled, hello.status ?? {});
+    if (changesStatus(labelled, hello.status)) await writeStatus(client, labelled, hello.status ?? {});
   });
 }
 
@@ -72,7 +72,7 @@ export function needsRestore(current: NodeStatus | undefined, reported: NodeStat
 }
 
 /** Whether the report changes anything other than heartbeat times. */
-function saysNews(current: Node, reported: NodeStatus | undefined): boolean {
+function changesStatus(current: Node, reported: NodeStatus | undefined): boolean {
   if (!reported) return false;
   // The API server drops empty strings.
   const isKept = (name: string, value: unknown) => name !== 'lastHeartbeatTime' && value !== '';

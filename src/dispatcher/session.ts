@@ -69,8 +69,8 @@ export class Session {
   #greeted = false;
   #projectsCertificates = false;
   #isWelcome = false;
-  #toldMasters = '';
-  #toldRevocations: readonly RevokedIdentity[] | undefined;
+  #sentMasters = '';
+  #sentRevocations: readonly RevokedIdentity[] | undefined;
 
   constructor(call: SessionCall, options: SessionOptions) {
     const { nodeName, source, client, clock, logger } = options;
@@ -138,16 +138,16 @@ export class Session {
   tellMasters(): void {
     const addresses = [...this.#options.masters()];
     const text = addresses.join();
-    if (!this.#isWelcome || addresses.length === 0 || text === this.#toldMasters) return;
-    this.#toldMasters = text;
+    if (!this.#isWelcome || addresses.length === 0 || text === this.#sentMasters) return;
+    this.#sentMasters = text;
     this.#send({ message: { case: 'masters', value: { addresses } } }).catch((error: unknown) => this.fail(error));
   }
 
   /** Sends the revocations, but only after Welcome. Until then this master may be behind the agent's previous one. */
   tellRevocations(): void {
     const revoked = this.#options.revocations();
-    if (!this.#isWelcome || !revoked || revoked === this.#toldRevocations) return;
-    this.#toldRevocations = revoked;
+    if (!this.#isWelcome || !revoked || revoked === this.#sentRevocations) return;
+    this.#sentRevocations = revoked;
     const entries = revoked.map(({ name, cutoffMs }) => ({ name, cutoffMs: BigInt(Math.floor(cutoffMs)) }));
     this.#send({ message: { case: 'revocations', value: { entries } } }).catch((error: unknown) => this.fail(error));
   }

@@ -66,7 +66,7 @@ export function customResourceDefinitionController(context: ControllerContext): 
     }
     const left = resource ? await deleteAll(resource) : 0;
     if (left > 0) {
-      await tell(definition, left);
+      await reportRemaining(definition, left);
       return { requeueAfterMs: retryMs };
     }
     const metadata = { ...definition.metadata, finalizers: finalizers.filter((one) => one !== cleanupFinalizer) };
@@ -89,7 +89,7 @@ export function customResourceDefinitionController(context: ControllerContext): 
     return items.length;
   }
 
-  async function tell(definition: Definition, left: number): Promise<void> {
+  async function reportRemaining(definition: Definition, left: number): Promise<void> {
     const conditions = definition.status?.conditions ?? [];
     const condition = {
       type: 'Terminating',

@@ -50,7 +50,7 @@ export function daemonSetController(context: ControllerContext): Runnable {
       if (nodes.revision !== revision) plan = planNow();
     }
     for (const pod of plan.delete.filter(isFinished)) {
-      tellEnded(daemonSet, pod);
+      reportFinished(daemonSet, pod);
       if (pod.status?.phase === 'Failed') failures.failed(failureKey(nodeOf(pod) ?? ''), nowMs);
     }
     await loop.writeStatus(daemonSet, plan.status);
@@ -61,7 +61,7 @@ export function daemonSetController(context: ControllerContext): Runnable {
     return plan;
   });
 
-  function tellEnded(daemonSet: DaemonSet, pod: Pod): void {
+  function reportFinished(daemonSet: DaemonSet, pod: Pod): void {
     const where = `${pod.metadata?.name} on node ${nodeOf(pod)}`;
     if (pod.status?.phase === 'Failed')
       loop.recorder.record(daemonSet, 'Warning', 'FailedDaemonPod', `Pod ${where} has failed and is replaced`);

@@ -64,7 +64,7 @@ export function deploymentController(context: ControllerContext): Runnable {
         return create(deployment, action.replicaSet);
       case 'update':
         await sets.update(deployment, action.replicaSet);
-        tellScaled(deployment, name!, sizeOf(action.was), sizeOf(action.replicaSet));
+        reportScaled(deployment, name!, sizeOf(action.was), sizeOf(action.replicaSet));
         return false;
       case 'delete': {
         const preconditions = { uid, resourceVersion };
@@ -78,7 +78,7 @@ export function deploymentController(context: ControllerContext): Runnable {
     const { namespace, name } = set.metadata!;
     try {
       await sets.create(deployment, set);
-      tellScaled(deployment, name!, 0, sizeOf(set));
+      reportScaled(deployment, name!, 0, sizeOf(set));
       return false;
     } catch (error) {
       if (isNamespaceTerminating(error)) return false;
@@ -94,7 +94,7 @@ export function deploymentController(context: ControllerContext): Runnable {
     }
   }
 
-  function tellScaled(deployment: Deployment, name: string, from: number, to: number): void {
+  function reportScaled(deployment: Deployment, name: string, from: number, to: number): void {
     if (from === to) return;
     const direction = to > from ? 'up' : 'down';
     const message = `Scaled ${direction} replica set ${name} from ${from} to ${to}`;

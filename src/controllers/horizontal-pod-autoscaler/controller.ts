@@ -70,7 +70,7 @@ export class HorizontalPodAutoscalerController implements Runnable {
    */
   #pasts = new Map<string, Past>();
   /** The last reported warnings, by UID. */
-  #told = new Map<string, { readonly warnings: string; readonly atMs: number }>();
+  #reported = new Map<string, { readonly warnings: string; readonly atMs: number }>();
   /** Avoids rewriting a status from which an older API server drops the conditions' `observedGeneration`. */
   readonly #kept = new KeptStatuses();
   /** Keys of autoscalers that were created or edited since the last pass. */
@@ -127,7 +127,7 @@ export class HorizontalPodAutoscalerController implements Runnable {
     const autoscalers = all.filter(({ metadata }) => namespaces.has(metadata?.namespace));
     const uids = new Set(all.map(uidOf));
     this.#pasts = new Map([...this.#pasts].filter(([uid]) => uids.has(uid)));
-    this.#told = new Map([...this.#told].filter(([uid]) => uids.has(uid)));
+    this.#reported = new Map([...this.#reported].filter(([uid]) => uids.has(uid)));
     const found = await Promise.all(
       autoscalers.map((autoscaler) => this.#guard(autoscaler, () => this.#find(autoscaler))),
     );
@@ -240,10 +240,10 @@ export class HorizontalPodAutoscalerController implements Runnable {
   #warn(autoscaler: HorizontalPodAutoscaler, all: readonly Warning[]): void {
     const uid = uidOf(autoscaler);
     const warnings = JSON.stringify(all);
-    const told = this.#told.get(uid);
+    const reported = this.#reported.get(uid);
     const atMs = this.#nowMs;
-    if (told?.warnings === warnings && atMs - told.atMs < repeatMs) return;
-    this.#told.set(uid, { warnings, atMs });
+    if (reported?.warnings === warnings && atMs - reported.atMs < repeatMs) return;
+    this.#reported.set(uid, { warnings, atMs });
     for (const { reason, message } of all) this.#recorder.record(autoscaler, 'Warning', reason, message);
   }
 

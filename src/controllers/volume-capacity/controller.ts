@@ -54,11 +54,11 @@ export function volumeCapacityController(context: ControllerContext, call: CallD
         await remove(before);
         return undefined;
       }
-      if (!(await isTold(provisioner))) return { requeueAfterMs: lookAgainMs };
-      const told = await Promise.all(
-        alike(drivers.places(provisioner)).map((places) => turns.run(() => tell(storageClass, places, before))),
+      if (!(await reportsCapacity(provisioner))) return { requeueAfterMs: lookAgainMs };
+      const published = await Promise.all(
+        alike(drivers.places(provisioner)).map((places) => turns.run(() => publish(storageClass, places, before))),
       );
-      await remove(before.filter(({ metadata }) => !told.includes(metadata!.name!)));
+      await remove(before.filter(({ metadata }) => !published.includes(metadata!.name!)));
       return { requeueAfterMs: lookAgainMs };
     },
     {
@@ -67,7 +67,7 @@ export function volumeCapacityController(context: ControllerContext, call: CallD
     },
   );
 
-  async function isTold(driver: string): Promise<boolean> {
+  async function reportsCapacity(driver: string): Promise<boolean> {
     if (!(await drivers.isOurs(driver, 'provision'))) return false;
     return (await drivers.abilities(driver))?.controller.has(ControllerCan.GET_CAPACITY) === true;
   }
@@ -76,7 +76,7 @@ export function volumeCapacityController(context: ControllerContext, call: CallD
    * Publishes the capacity of one topology segment, which all `places` share. Resolves with the object's name. If the
    * query fails, the object is left unchanged.
    */
-  async function tell(
+  async function publish(
     storageClass: StorageClass,
     places: readonly DriverPlace[],
     before: readonly CSIStorageCapacity[],

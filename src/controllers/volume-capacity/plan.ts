@@ -14,7 +14,7 @@ const makerLabel = 'csi.storage.k8s.io/managed-by';
 const maker = 'trimast';
 
 /** Only this many significant bits are published. Otherwise every change in disk usage would cause an API write. */
-const toldBits = 7;
+const publishedBits = 7;
 
 export function capacityOf(
   { metadata, provisioner }: StorageClass,
@@ -40,7 +40,7 @@ export function capacityOf(
 
 /** Rounds down, so that the published capacity never exceeds the real one. */
 export function rounded(bytes: bigint): bigint {
-  const dropped = BigInt(Math.max(0, bytes.toString(2).length - toldBits));
+  const dropped = BigInt(Math.max(0, bytes.toString(2).length - publishedBits));
   return (bytes >> dropped) << dropped;
 }
 

@@ -57,9 +57,9 @@ export class PodControl {
       const create = () => this.#pods.createCopies(owner, pod, allowed);
       return window ? window.track(allowed, create) : create();
     });
-    for (const result of results) if (result.status === 'fulfilled') this.#tellCreated(owner, result);
+    for (const result of results) if (result.status === 'fulfilled') this.#reportCreated(owner, result);
     const failed = results.find(({ status }) => status === 'rejected');
-    if (failed) this.#tellCreated(owner, failed);
+    if (failed) this.#reportCreated(owner, failed);
   }
 
   /** Deletes the pods concurrently, and throws the first failure after all have settled. */
@@ -73,7 +73,7 @@ export class PodControl {
     const bytes = podBytes(pod);
     const count = Math.min(wanted, this.#budget.room(uid, bytes));
     if (count > 0) return this.#budget.reserve(uid, count, bytes, () => create(count));
-    this.#tell(owner, 'Warning', 'FailedCreate', `Error creating: ${tooManyPending}`);
+    this.#recordEvent(owner, 'Warning', 'FailedCreate', `Error creating: ${tooManyPending}`);
     throw new Error(tooManyPending);
   }
 
@@ -83,7 +83,7 @@ export class PodControl {
 
   async #create(owner: TypedObject, pod: Pod): Promise<void> {
     const [result] = await Promise.allSettled([this.#pods.create(owner, pod)]);
-    this.#tellCreated(owner, result);
+    this.#reportCreated(owner, result);
   }
 
   /**
@@ -91,9 +91,9 @@ export class PodControl {
    *
    * @throws the creation's error, unless the namespace is terminating
    */
-  #tellCreated(owner: TypedObject, result: PromiseSettledResult<Pod>): void {
+  #reportCreated(owner: TypedObject, result: PromiseSettledResult<Pod>): void {
     if (result.status === 'fulfilled') {
-      this.#tell(owner, 'Normal', 'SuccessfulCreate', `Created pod: ${result.value.metadata?.name}`);
+      this.#recordEvent(owner, 'Normal', 'SuccessfulCreate', `Created pod: ${result.value.metadata?.name}`);
       return;
     }
     const { reason } = result;
@@ -102,23 +102,23 @@ export class PodControl {
       if (this.#doomed.size > maxDoomed) this.#doomed.delete(this.#doomed.values().next().value!);
       return;
     }
-    this.#tell(owner, 'Warning', 'FailedCreate', `Error creating: ${textOf(reason)}`);
+    this.#recordEvent(owner, 'Warning', 'FailedCreate', `Error creating: ${textOf(reason)}`);
     throw reason;
   }
 
   async #delete(owner: TypedObject, pod: Pod): Promise<void> {
     try {
       await this.#pods.delete(owner, pod);
-      this.#tell(owner, 'Normal', 'SuccessfulDelete', `Deleted pod: ${pod.metadata?.name}`);
+      this.#recordEvent(owner, 'Normal', 'SuccessfulDelete', `Deleted pod: ${pod.metadata?.name}`);
     } catch (error) {
       // Conflict means that a new pod has taken the name.
       if (isReason(error, 'NotFound') || isReason(error, 'Conflict')) return;
-      this.#tell(owner, 'Warning', 'FailedDelete', `Error deleting: ${textOf(error)}`);
+      this.#recordEvent(owner, 'Warning', 'FailedDelete', `Error deleting: ${textOf(error)}`);
       throw error;
     }
   }
 
-  #tell(owner: TypedObject, type: 'Normal' | 'Warning', reason: string, message: string): void {
+  #recordEvent(owner: TypedObject, type: 'Normal' | 'Warning', reason: string, message: string): void {
     this.#recorder.record(owner, type, reason, message);
   }
 }

@@ -115,7 +115,7 @@ export class NetworkSource {
         ? [...this.#scope.podsOf(node)]
         : informer
             .list()
-            .filter((object) => isTold(resource, object))
+            .filter((object) => isSent(resource, object))
             .map((object) => itemOf(resource, object)),
     );
   }
@@ -142,7 +142,7 @@ export class NetworkSource {
     const object = this.#informers
       .get(resource as NetworkResource)
       ?.get(namespace === '' ? name : `${namespace}/${name}`);
-    if (!object || !isTold(resource as NetworkResource, object)) return undefined;
+    if (!object || !isSent(resource as NetworkResource, object)) return undefined;
     let bytes = this.#encoded.get(object);
     if (!bytes) {
       bytes = Buffer.from(JSON.stringify(object));
@@ -165,7 +165,7 @@ export class NetworkSource {
     const present = object ?? old!;
     const { namespace = '', name = '', resourceVersion } = present.metadata ?? {};
     const item = itemOf(resource, present);
-    if ((old && isTold(resource, old)) || (object && isTold(resource, object))) {
+    if ((old && isSent(resource, old)) || (object && isSent(resource, object))) {
       this.#touched.touch(item, Number(resourceVersion ?? 0));
       for (const listener of this.#listeners) listener(item);
     }
@@ -190,6 +190,6 @@ export class NetworkSource {
   }
 }
 
-function isTold(resource: NetworkResource, object: TypedObject): boolean {
+function isSent(resource: NetworkResource, object: TypedObject): boolean {
   return resource !== 'pods' || hasAddress(object as Pod);
 }

@@ -80,7 +80,7 @@ class Attacher {
         const isDone = await (deletionTimestamp ? this.#detach(attachment, volume) : this.#attach(attachment, volume!));
         return isDone ? undefined : 'not yet';
       },
-      failed: (error) => this.#tellFailure(attachment, volume, error.message),
+      failed: (error) => this.#reportFailure(attachment, volume, error.message),
     });
   }
 
@@ -174,7 +174,7 @@ class Attacher {
     return marked !== undefined && !isDeleting(marked);
   }
 
-  async #tellFailure(attachment: VolumeAttachment, volume: PersistentVolume | undefined, why: string): Promise<void> {
+  async #reportFailure(attachment: VolumeAttachment, volume: PersistentVolume | undefined, why: string): Promise<void> {
     const error = { message: why.slice(0, 1024), time: new Date(this.#context.clock.nowMs()).toISOString() };
     const isDetaching = attachment.metadata?.deletionTimestamp !== undefined;
     await this.#writeStatus(attachment, (status) => ({

@@ -129,13 +129,13 @@ class Binder {
     // A newly created volume may not be in the cache yet.
     if (plan.do === 'lose' && (await this.#hasItsVolume(claim))) return { requeueAfterMs: 1_000 };
     if (plan.do === 'lose') {
-      if (claim.status?.phase !== 'Lost') tell(this.#claimLoop, claim, plan.event);
+      if (claim.status?.phase !== 'Lost') recordEvent(this.#claimLoop, claim, plan.event);
       await this.#claimLoop.writeStatus(claim, unboundStatus(claim, 'Lost'));
       return undefined;
     }
     const asked =
       plan.provisioner === undefined ? claim : await this.#askProvisioner(claim, plan.provisioner, plan.node);
-    if (plan.event) tell(this.#claimLoop, claim, plan.event);
+    if (plan.event) recordEvent(this.#claimLoop, claim, plan.event);
     await this.#claimLoop.writeStatus(asked, unboundStatus(asked, 'Pending'));
     return { requeueAfterMs: repeatMs };
   }
@@ -151,7 +151,7 @@ class Binder {
     }
     const { phase = volume.status?.phase, event } = plan;
     if (phase === volume.status?.phase) return undefined;
-    if (event) tell(this.#volumeLoop, volume, event);
+    if (event) recordEvent(this.#volumeLoop, volume, event);
     const { reason: _, message: __, ...status } = volume.status ?? {};
     await this.#volumeLoop.writeStatus(volume, { ...status, phase, ...(event && { message: event.message }) });
     return undefined;
@@ -197,8 +197,8 @@ class Binder {
     const { annotations = {} } = claim.metadata!;
     const { provisioner: name, betaProvisioner, selectedNode } = volumeAnnotations;
     // Without a consumer the provisioner chooses the node.
-    const isNodeTold = node === undefined || annotations[selectedNode] === node;
-    if (annotations[name] === provisioner && isNodeTold) return claim;
+    const isNodeRecorded = node === undefined || annotations[selectedNode] === node;
+    if (annotations[name] === provisioner && isNodeRecorded) return claim;
     const where = node === undefined ? {} : { [selectedNode]: node };
     const asked = { ...annotations, ...where, [name]: provisioner, [betaProvisioner]: provisioner };
     return (await this.#writeClaim(claim, { ...claim, metadata: { ...claim.metadata, annotations: asked } })) ?? claim;
@@ -228,6 +228,10 @@ class Binder {
   }
 }
 
-function tell<T extends PersistentVolume | PersistentVolumeClaim>(loop: ControlLoop<T>, about: T, event: Told): void {
+function recordEvent<T extends PersistentVolume | PersistentVolumeClaim>(
+  loop: ControlLoop<T>,
+  about: T,
+  event: Told,
+): void {
   loop.recorder.record(about, event.type, event.reason, event.message);
 }

@@ -112,7 +112,7 @@ class Provisioner {
 
   runs(): Runnable {
     return this.#loop.runs(workers, (claim) => this.#reconcile(claim), {
-      concerns: (claim) => isWaiting(claim) || isToBeSent(claim) || isInTheMaking(claim),
+      concerns: (claim) => isWaiting(claim) || lacksContentNode(claim) || hasProvisioningFinalizer(claim),
     });
   }
 
@@ -120,15 +120,15 @@ class Provisioner {
     const storageClass = this.#classes.get(claimClass(claim));
     const { provisioner: driver = '', volumeBindingMode } = storageClass ?? {};
     const node = claim.metadata?.annotations?.[volumeAnnotations.selectedNode];
-    if (isInTheMaking(claim) && (claim.metadata?.deletionTimestamp || claim.spec?.volumeName))
+    if (hasProvisioningFinalizer(claim) && (claim.metadata?.deletionTimestamp || claim.spec?.volumeName))
       return this.#errands.begin(claim, {
         driver,
         node,
         work: () => this.#clear(claim, storageClass),
-        failed: (error) => this.#tellLeftover(claim, error),
+        failed: (error) => this.#reportCleanupFailure(claim, error),
       });
     if (volumeBindingMode === 'WaitForFirstConsumer' && node === undefined) {
-      if (isToBeSent(claim)) await this.#tellContentNode(claim, driver);
+      if (lacksContentNode(claim)) await this.#recordContentNode(claim, driver);
       return undefined;
     }
     if (!isWaiting(claim) || !storageClass || provisionerOf(claim) !== driver) return undefined;
@@ -145,7 +145,7 @@ class Provisioner {
     const { provisioner: driver } = storageClass;
     if (!(await this.#drivers.isOurs(driver, 'provision'))) {
       const problem = await this.#drivers.sidecarProblem(driver, 'provision');
-      if (problem) this.#tellFailure(claim, storageClass, new Error(problem));
+      if (problem) this.#reportFailure(claim, storageClass, new Error(problem));
       return { requeueAfterMs: lookAgainMs };
     }
     try {
@@ -154,19 +154,19 @@ class Provisioner {
     } catch (error) {
       if (!(error instanceof ContentNotReady)) throw error;
       this.#snapshotsToCome.follow();
-      this.#tellFailure(claim, storageClass, error);
+      this.#reportFailure(claim, storageClass, error);
       return { requeueAfterMs: lookAgainMs };
     }
   }
 
   async #handleFailure(claim: PersistentVolumeClaim, storageClass: StorageClass, error: Error): Promise<void> {
     const node = claim.metadata?.annotations?.[volumeAnnotations.selectedNode];
-    this.#tellFailure(claim, storageClass, error);
+    this.#reportFailure(claim, storageClass, error);
     const isGone = node !== undefined && !this.#drivers.hasNode(node);
-    if (hasNoRoom(error) || isGone) await this.#chooseAnotherNode(claim);
+    if (isResourceExhausted(error) || isGone) await this.#chooseAnotherNode(claim);
   }
 
-  #tellFailure(claim: PersistentVolumeClaim, { metadata }: StorageClass, { message }: Error): void {
+  #reportFailure(claim: PersistentVolumeClaim, { metadata }: StorageClass, { message }: Error): void {
     const why = `failed to provision volume with StorageClass "${metadata?.name}": ${message}`;
     this.#loop.recorder.record(claim, 'Warning', 'ProvisioningFailed', why);
   }
@@ -183,7 +183,7 @@ class Provisioner {
         await this.#make(claim, storageClass, order);
         return;
       } catch (error) {
-        if (!hasNoRoom(error) || order === orders.at(-1)) throw error;
+        if (!isResourceExhausted(error) || order === orders.at(-1)) throw error;
       }
     }
   }
@@ -287,7 +287,7 @@ class Provisioner {
       !metadata?.deletionTimestamp && !spec?.volumeName;
     const written = await this.#changeMetadata(asked, (claim) => {
       const { finalizers = [], annotations = {} } = claim.metadata!;
-      const isMarked = isInTheMaking(claim) && (node === undefined || annotations[selectedNode] === node);
+      const isMarked = hasProvisioningFinalizer(claim) && (node === undefined || annotations[selectedNode] === node);
       if (!needsVolume(claim) || isMarked) return undefined;
       return {
         finalizers: [...new Set([...finalizers, makingFinalizer])],
@@ -326,7 +326,7 @@ class Provisioner {
    * Reports a failed cleanup, and gives up after `giveUpMs`, so that a missing driver does not block the claim's
    * deletion forever.
    */
-  async #tellLeftover(claim: PersistentVolumeClaim, { message }: Error): Promise<void> {
+  async #reportCleanupFailure(claim: PersistentVolumeClaim, { message }: Error): Promise<void> {
     const sinceMs = Date.parse(claim.metadata?.deletionTimestamp ?? '');
     const why = `cannot delete a volume that may have been created for the claim: ${message}`;
     this.#loop.recorder.record(claim, 'Warning', 'ProvisioningCleanupFailed', why);
@@ -335,7 +335,7 @@ class Provisioner {
 
   async #unmark(known: PersistentVolumeClaim): Promise<void> {
     await this.#changeMetadata(known, (claim) =>
-      isInTheMaking(claim)
+      hasProvisioningFinalizer(claim)
         ? { finalizers: claim.metadata!.finalizers!.filter((one) => one !== makingFinalizer) }
         : undefined,
     );
@@ -371,7 +371,7 @@ class Provisioner {
    * Records the node that holds the source data on the claim, if it is already known, so that the scheduler can choose
    * that node.
    */
-  async #tellContentNode(claim: PersistentVolumeClaim, driver: string): Promise<void> {
+  async #recordContentNode(claim: PersistentVolumeClaim, driver: string): Promise<void> {
     const content = await contentOf(claim, driver, this.#sources).catch((error: unknown) => {
       if (error instanceof ContentNotReady) this.#snapshotsToCome.follow();
       // Other errors are reported when the volume is provisioned.
@@ -385,7 +385,7 @@ function provisionerOf({ metadata }: PersistentVolumeClaim): string | undefined 
   return metadata?.annotations?.[volumeAnnotations.provisioner];
 }
 
-function isInTheMaking({ metadata }: PersistentVolumeClaim): boolean {
+function hasProvisioningFinalizer({ metadata }: PersistentVolumeClaim): boolean {
   return metadata?.finalizers?.includes(makingFinalizer) === true;
 }
 
@@ -396,7 +396,7 @@ function isWaiting(claim: PersistentVolumeClaim): boolean {
 }
 
 /** Whether the claim has a data source whose node has not been recorded yet. */
-function isToBeSent(claim: PersistentVolumeClaim): boolean {
+function lacksContentNode(claim: PersistentVolumeClaim): boolean {
   const { metadata, spec } = claim;
   const isKnown = metadata?.annotations?.[volumeAnnotations.contentNode] !== undefined;
   return sourceOf(claim) !== undefined && !spec?.volumeName && !isKnown && metadata?.deletionTimestamp === undefined;
@@ -408,6 +408,6 @@ function distinct(places: readonly DriverPlace[]): DriverPlace['segments'][] {
 }
 
 /** gRPC's RESOURCE_EXHAUSTED. */
-function hasNoRoom(error: unknown): boolean {
+function isResourceExhausted(error: unknown): boolean {
   return (error as { readonly code?: unknown }).code === 8;
 }

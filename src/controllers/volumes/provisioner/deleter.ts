@@ -46,7 +46,7 @@ export function volumeDeleter(context: ControllerContext, call: CallDriver): Run
     async (volume) => {
       const { csi, persistentVolumeReclaimPolicy: policy } = volume.spec ?? {};
       if (!isEnding(volume) || !csi) return undefined;
-      if (policy !== 'Delete') return letGo(volume);
+      if (policy !== 'Delete') return removeFinalizer(volume);
       // The removal of its last attachment requeues the volume.
       if (attachments.byIndex('volume', volume.metadata!.name!).length > 0) return undefined;
       return errands.begin(volume, {
@@ -71,7 +71,7 @@ export function volumeDeleter(context: ControllerContext, call: CallDriver): Run
     const places = drivers.placesOf(volume);
     if (!(await isSurelyUnwanted(volume))) return false;
     await drivers.ask(csi!.driver, places, Controller.method.deleteVolume, { volumeId: csi!.volumeHandle, secrets });
-    await letGo(volume);
+    await removeFinalizer(volume);
     const { name = '', uid = '', deletionTimestamp } = volume.metadata!;
     if (!deletionTimestamp)
       await gone(client.delete(resources.persistentVolumes, { name }, { preconditions: { uid } }));
@@ -104,7 +104,7 @@ export function volumeDeleter(context: ControllerContext, call: CallDriver): Run
   }
 
   /** Removes the provisioner's finalizer from the PersistentVolume. */
-  async function letGo({ metadata }: PersistentVolume): Promise<undefined> {
+  async function removeFinalizer({ metadata }: PersistentVolume): Promise<undefined> {
     await rewrite<PersistentVolume>(client, resources.persistentVolumes, { name: metadata!.name! }, (volume) => {
       const { finalizers = [] } = volume.metadata!;
       if (volume.metadata?.uid !== metadata?.uid || !finalizers.includes(volumeFinalizer)) return undefined;

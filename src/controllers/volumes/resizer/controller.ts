@@ -67,7 +67,7 @@ export function volumeResizerController(context: ControllerContext, call: CallDr
           await grow(claim, volume, size);
           return undefined;
         },
-        failed: (error) => tellFailure(claim, size, error),
+        failed: (error) => reportFailure(claim, size, error),
       });
     },
     { concerns: isToGrow },
@@ -113,7 +113,7 @@ export function volumeResizerController(context: ControllerContext, call: CallDr
     }
   }
 
-  async function tellFailure(claim: PersistentVolumeClaim, size: Quantity, error: Error): Promise<void> {
+  async function reportFailure(claim: PersistentVolumeClaim, size: Quantity, error: Error): Promise<void> {
     const message = `resize volume "${claim.spec?.volumeName}" failed: ${error.message}`;
     loop.recorder.record(claim, 'Warning', 'VolumeResizeFailed', message);
     const isFinal = infeasible.has((error as Error & { readonly code?: unknown }).code);

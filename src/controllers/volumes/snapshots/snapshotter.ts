@@ -81,19 +81,19 @@ class Snapshotter {
       node: content.metadata?.labels?.[snapshotNodeLabel],
       work: async () => {
         if (!(await this.#drivers.isOurs(driver, 'snapshot'))) return { requeueAfterMs: lookAgainMs };
-        const isDone = await (isDeleting(content) ? this.#remove(content) : this.#bring(content));
+        const isDone = await (isDeleting(content) ? this.#remove(content) : this.#createOrLookUp(content));
         return isDone ? undefined : 'not yet';
       },
-      failed: (error) => this.#tellFailure(content, error),
+      failed: (error) => this.#reportFailure(content, error),
     });
   }
 
   /** Creates or looks up the snapshot, and resolves with whether it is ready to use. */
-  async #bring(content: VolumeSnapshotContent): Promise<boolean> {
+  async #createOrLookUp(content: VolumeSnapshotContent): Promise<boolean> {
     let isUsable = isReady(content);
     if (!isUsable) {
       const isTaken = content.spec.source.snapshotHandle === undefined;
-      const snapshot = isTaken ? await this.#take(content) : await this.#look(content);
+      const snapshot = isTaken ? await this.#take(content) : await this.#lookUp(content);
       const { snapshotId, creationTime, sizeBytes, readyToUse } = snapshot;
       await this.#writeStatus(content, (status) => {
         const { error: _, ...before } = status ?? {};
@@ -143,7 +143,7 @@ class Snapshotter {
   }
 
   /** Looks up a pre-provisioned snapshot. */
-  async #look(content: VolumeSnapshotContent): Promise<Snapshot> {
+  async #lookUp(content: VolumeSnapshotContent): Promise<Snapshot> {
     const { driver, source, volumeSnapshotClassName = '' } = content.spec;
     const snapshotId = source.snapshotHandle!;
     const abilities = await this.#drivers.abilities(driver);
@@ -249,7 +249,7 @@ class Snapshotter {
     if (written) this.#writes.created(content.metadata!.name!, written);
   }
 
-  async #tellFailure(content: VolumeSnapshotContent, error: Error): Promise<void> {
+  async #reportFailure(content: VolumeSnapshotContent, error: Error): Promise<void> {
     if (isDeleting(content)) {
       this.#loop.recorder.record(
         content,

@@ -43,7 +43,7 @@ class Takeover {
   /** By node: the revocation that this leader has observed, and when it first did. */
   readonly #known = new Map<string, { readonly epoch: string; readonly sinceMs: number }>();
   /** The lost nodes for which the VolumeStays event has already been handled. */
-  readonly #told = new Set<string>();
+  readonly #reported = new Set<string>();
 
   constructor(context: ControllerContext) {
     this.#context = context;
@@ -80,7 +80,7 @@ class Takeover {
     return this.#loop.runs(workers, (node) => this.#reconcile(node), {
       bury: async (name) => {
         this.#known.delete(name);
-        this.#told.delete(name);
+        this.#reported.delete(name);
       },
     });
   }
@@ -88,7 +88,7 @@ class Takeover {
   async #reconcile(cached: Node): Promise<ReconcileResult | undefined> {
     const name = keyOf(cached);
     const users = this.#pods.byIndex('withClaimsOn', name);
-    this.#tellOfStaying(cached, users);
+    this.#reportStaying(cached, users);
     if (recordOf(cached).state === 'open' && !(this.#isLost(cached) && users.some(isLeased))) return undefined;
     // Read the Node from the API server, because the cached lease record may be stale.
     const node = await gone(this.#client.get<Node>(resources.nodes, { name }));
@@ -156,12 +156,12 @@ class Takeover {
     if (revocation?.epoch !== epoch) {
       revocation = { epoch, sinceMs: this.#context.clock.monotonicMs() };
       this.#known.set(name, revocation);
-      this.#tellOfMoving(node, leased);
+      this.#reportMoving(node, leased);
     }
     return this.#context.clock.monotonicMs() - revocation.sinceMs;
   }
 
-  #tellOfMoving(node: Node, leased: readonly Leased[]): void {
+  #reportMoving(node: Node, leased: readonly Leased[]): void {
     const atMs = this.#context.clock.nowMs() + leaseMs + marginMs;
     const moving = leased.flatMap(({ pod }) => this.#volumesOf(pod));
     const message = becauseLost(keyOf(node), moving.map(keyOf), atMs);
@@ -170,11 +170,11 @@ class Takeover {
   }
 
   /** Reports the volumes that stay on a lost node, once per loss. */
-  #tellOfStaying(node: Node, users: readonly Pod[]): void {
+  #reportStaying(node: Node, users: readonly Pod[]): void {
     const name = keyOf(node);
-    if (!isSilent(node)) this.#told.delete(name);
-    else if (!this.#told.has(name)) {
-      this.#told.add(name);
+    if (!isSilent(node)) this.#reported.delete(name);
+    else if (!this.#reported.has(name)) {
+      this.#reported.add(name);
       const staying = users.filter((pod) => !isLeased(pod) && !isFinished(pod));
       const kept = staying.flatMap((pod) => this.#volumesOf(pod));
       if (kept.length === 0) return;
