@@ -1,4 +1,7 @@
 import type { Taint } from '../api/generated/types/core-v1.ts';
 
-/** On a node that is about to go: no pod comes, and load balancers leave it out. Known to many programs by this name. */
+/**
+ * Marks a node that is about to be removed: no pod is scheduled to it, and load balancers exclude it. Many tools
+ * recognize this key.
+ */
 export const leavingTaint: Taint = { key: 'ToBeDeletedByClusterAutoscaler', effect: 'NoSchedule' };

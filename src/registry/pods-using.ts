@@ -1,4 +1,4 @@
-/** Which pods use an image of the registry. Pure. */
+/** Pure functions that determine which pods use an image of the registry. */
 import type { Pod } from '../api/generated/types/core-v1.ts';
 import { normalizeReference } from '../lib/image-reference.ts';
 import { type Digest, isDigest } from './digest.ts';
@@ -14,10 +14,10 @@ const publicRegistries = new Set([
   'registry.k8s.io',
 ]);
 
-/** Every pod that has not ended. */
+/** Returns all pods that have not terminated. */
 export type UsingPods = () => readonly Pod[] | Promise<readonly Pod[]>;
 
-/** Full names of all images that pods name or run, and the digests in them. */
+/** Returns the full names of all images that the pods specify or run, and the digests in those names. */
 export function imagesInUse(pods: readonly Pod[]): Set<string> {
   const found = new Set<string>();
   for (const pod of pods)
@@ -30,14 +30,17 @@ export function imagesInUse(pods: readonly Pod[]): Set<string> {
   return found;
 }
 
-/** A pod that names or runs an image of a repository. */
+/** A pod that specifies or runs an image of a repository. */
 export interface Use {
   readonly pod: Pod;
   /** A tag or a digest. */
   readonly reference: string;
 }
 
-/** The registry has many names, some of which only a proxy knows, so every host counts but the public registries. */
+/**
+ * Matches any host except the public registries, because this registry has many host names and some are known only to a
+ * proxy.
+ */
 export function usesOf(pods: readonly Pod[], repository: Repository): Use[] {
   const paths = [fullName(repository), ...(repository.namespace === 'default' ? [repository.name] : [])];
   return pods.flatMap((pod) =>
@@ -50,7 +53,7 @@ export function usesOf(pods: readonly Pod[], repository: Repository): Use[] {
   );
 }
 
-/** `NAMESPACE/NAME` of a pod that was given one of these tags, or runs one of these digests. */
+/** Returns `NAMESPACE/NAME` of a pod that specifies or runs one of these tags or digests. */
 export function findUser(
   pods: readonly Pod[],
   repository: Repository,
@@ -61,14 +64,14 @@ export function findUser(
   return use && `${use.pod.metadata?.namespace}/${use.pod.metadata?.name}`;
 }
 
-/** The digests that the pod's node reports to have pulled for it under this repository's name. */
+/** Returns the digests of this repository that the pod's node reports to have pulled for the pod. */
 export function pulledDigests({ status }: Pod, repository: Repository): Digest[] {
   return usesOf([{ status } as Pod], repository)
     .map(({ reference }) => reference)
     .filter(isDigest);
 }
 
-/** As the pod names them, and as the node says what they are; none of a pod that has ended. */
+/** Returns the images in the pod's spec and the image IDs in its status. A terminated pod has none. */
 function imagesOf({ spec, status }: Pod): string[] {
   if (status?.phase === 'Succeeded' || status?.phase === 'Failed') return [];
   const containers = [

@@ -80,11 +80,11 @@ test('while some of those that it has preempted are still there, a pod preempts 
   core.setWaiting(pod('high', '2', { priority: 5 }));
   const { victims, nominatedNode } = core.next() as Unplaced;
   expect(victims).toHaveLength(2);
-  // Their status says first why they go.
+  // A victim's status is updated with the reason before the victim is deleted.
   for (const { name } of victims) core.setBound(low(name, nominatedNode));
   core.removePod(victims[0]!.key);
   expect(core.next()).toMatchObject({ nominatedNode, victims: [] });
-  // Had the other one not been deleted, it would be chosen again.
+  // If the deletion of the other victim fails, that victim is chosen again.
   core.spare(victims[1]!.key);
   expect(core.next()).toMatchObject({ nominatedNode, victims: [{ key: victims[1]!.key }] });
   core.removePod(victims[1]!.key);

@@ -1,4 +1,4 @@
-/** From API objects to what the scheduler keeps. */
+/** Converts API objects to the scheduler's internal representation. */
 
 import type { Node, Pod } from '../api/generated/types/core-v1.ts';
 import { deviceClaimsOf } from '../api/meta/device-claims.ts';
@@ -10,24 +10,24 @@ import { claimsOf, readShape, relabelled, requiredFeaturesOf, volumeImagesOf } f
 import { resizedRequests } from './resized-requests.ts';
 import type { NodeFacts, PodInfo, PodShape } from './types.ts';
 
-/** Shapes that are remembered: one for each workload, or for each pod that is like no other. */
+/** The maximum number of cached shapes. Each workload and each unique pod has one shape. */
 const maxShapes = 10_000;
 
 export function podKey(pod: Pod): string {
   return `${pod.metadata?.namespace ?? ''}/${pod.metadata?.name ?? ''}`;
 }
 
-/** Reads pods; identical ones get the same shape, so that what is found out about one counts for all. */
+/** Converts pods to PodInfo. Identical pods share a shape, so that a result computed for one applies to all. */
 export class PodReader {
   readonly #shapes = new Map<string, PodShape>();
   readonly #isAlone: (shape: PodShape) => boolean;
 
-  /** `isAlone`: while such a pod waits, nothing that was found out about another one counts for it. */
+  /** `isAlone` selects the pods that cannot reuse results of other pods while pending. Each gets its own shape. */
   constructor(isAlone: (shape: PodShape) => boolean = () => false) {
     this.#isAlone = isAlone;
   }
 
-  /** `earlier`: of a bound pod, the shape that it had, if {@link keepsSpec} says so. */
+  /** `earlier` is a bound pod's previous shape. Pass it only if {@link keepsSpec} returns true. */
   read(pod: Pod, earlier?: PodShape): PodInfo {
     const { metadata, spec, status } = pod;
     const shape = earlier && !this.#isAlone(earlier) ? this.#shapeAfter(pod, earlier) : this.#shapeOf(pod);
@@ -54,7 +54,7 @@ export class PodReader {
     return this.#remembered(ownId, () => ({ ...common, id: ownId }));
   }
 
-  /** A binding adds the labels of its node's zone. */
+  /** Updates the shape for changed labels. A binding adds the zone labels of the node to the pod. */
   #shapeAfter(pod: Pod, earlier: PodShape): PodShape {
     const labels = pod.metadata?.labels ?? {};
     if (sameLabels(labels, earlier.labels)) return earlier;
@@ -74,8 +74,8 @@ export class PodReader {
 }
 
 /**
- * Nothing but its labels can give it another shape than it had, as when it is bound or its status changes. Its generation counts
- * other changes of the spec; older API servers give pods none.
+ * Whether only the pod's labels can have changed its shape, as after a binding or a status update. Other spec changes
+ * increment the generation, which older API servers do not set on pods.
  */
 export function keepsSpec(pod: Pod, old: Pod, shape: PodShape): boolean {
   const { metadata, spec } = pod;
@@ -86,10 +86,10 @@ export function keepsSpec(pod: Pod, old: Pod, shape: PodShape): boolean {
   );
 }
 
-/** Ends the labels in the id of a shape; JSON has none. */
+/** Terminates the labels in a shape ID. Compact JSON contains no newline. */
 const afterLabels = '\n';
 
-/** All that a shape is made from, as text. */
+/** Serializes all inputs of a shape. */
 function shapeId(pod: Pod): string {
   const { metadata, spec } = pod;
   const container = ({ image, resources, ports, restartPolicy }: NonNullable<Pod['spec']>['containers'][number]) => [
@@ -126,7 +126,7 @@ export function toPodInfo(pod: Pod): PodInfo {
   return new PodReader().read(pod);
 }
 
-/** A pod that has ended uses nothing any more. */
+/** Whether the pod has terminated, and therefore uses no resources. */
 export function isFinished(pod: Pod): boolean {
   return pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed';
 }

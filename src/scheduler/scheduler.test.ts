@@ -16,7 +16,7 @@ afterEach(() => {
   for (const controller of controllers.splice(0)) controller.abort();
 });
 
-/** Resolves when the scheduler has ended. */
+/** Resolves when the scheduler has stopped. */
 function start(client: FakeApiClient): Promise<void> {
   const controller = new AbortController();
   controllers.push(controller);
@@ -128,7 +128,7 @@ test('pods that come together are bound together, however long it takes to decid
   const client = new FakeApiClient();
   for (let i = 0; i < 20; i++) await join(client, node(`node-${i}`));
   for (let i = 0; i < 50; i++) await client.create(resources.pods, pod(`pod-${i}`));
-  // Every slice is over after one pod, and no time passes.
+  // Each time slice ends after one pod, and the clock is frozen.
   const due = vi.spyOn(Slices.prototype, 'due', 'get').mockReturnValue(true);
   const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now());
   onTestFinished(() => {
@@ -284,7 +284,7 @@ test('who takes over binds its first pod without waiting for a backlog', async (
   const informers = new InformerSet({ client, signal, logger: silentLogger });
   const known = new KnownCluster({ informers });
   await client.create(resources.pods, pod('first'));
-  // No time passes, so the backlog would be waited for without an end.
+  // The clock is frozen, so a wait for the backlog would never end.
   const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now());
   onTestFinished(() => clock.mockRestore());
   const backlog = new Slices({ isBacklog: true });

@@ -11,7 +11,7 @@ const calls: string[] = [];
 let answer: LoadBalancers['ensure'];
 let its: Harness;
 let clock: ManualClock;
-/** Until nothing more can come of what the leader before has asked for. */
+/** The time after which a request of the previous leader can no longer take effect. */
 const lateMs = 20_000;
 
 const service = () => its.client.find<Service>(resources.services, key);

@@ -24,7 +24,7 @@ const waiting = (cpu: string): Pod => ({
 let world: Harness;
 afterEach(() => world.stop());
 
-/** A cloud that does what it is told, but for what `fails` throws. */
+/** Starts the controller with a fake cloud in which every call succeeds unless `fails` throws. */
 function start(groups: NodeGroup[], fails: (call: string) => void = () => undefined, find?: MachineFinder) {
   const clock = new ManualClock();
   world = harness(clock);
@@ -120,7 +120,7 @@ it('the Node of the last machine goes when its agent is silent, though nobody el
   world.client.change<Node>(resources.nodes, { name: 'n' }, ({ status }) => {
     status!.conditions![0]!.status = 'Unknown';
   });
-  // Not of the group, whoever has closed it.
+  // This Node has the taint but does not belong to the group, so it must stay.
   const spec = { taints: [{ key: 'ToBeDeletedByClusterAutoscaler', effect: 'NoSchedule' }] };
   const status = { conditions: [{ type: 'Ready', status: 'Unknown' }] };
   world.client.seed<Node>(resources.nodes, { apiVersion: 'v1', kind: 'Node', metadata: { name: 'own' }, spec, status });

@@ -21,7 +21,7 @@ it('a machine that does not join in time is lost, and its group comes after the 
     { id: 'a', lost: 1, problem: '1 of its machines have not joined within 15 minutes' },
   ]);
   expect(history.lostMachines(15 * minuteMs)).toEqual([{ group: 'a', providerId: 'a2' }]);
-  // It rests for a minute only, but stays the last one until a machine joins.
+  // The group backs off for only a minute, but stays last until a machine joins.
   expect(at(17, [nodeOf('a1')])[1]).not.toHaveProperty('problem');
   expect(at(18, [nodeOf('a1'), nodeOf('a2')])).toMatchObject([{ id: 'a', lost: 0 }, { id: 'b' }]);
 });

@@ -42,7 +42,7 @@ it('finds the size at which all pods fit, by the rules of the scheduler', async 
   const pods = Array.from({ length: 9 }, (_, i) => waiting(`p${i}`));
   expect(await sizesFor([pool], pods)).toEqual({ pool: 3 });
   expect(await sizesFor([{ ...pool, maxSize: 2 }], pods)).toEqual({ pool: 2 });
-  // Those in the making count.
+  // Machines that are still being created count as capacity.
   expect(await sizesFor([{ ...pool, size: 2 }], pods)).toEqual({ pool: 3 });
   expect(await sizesFor([{ ...pool, size: 3 }], pods)).toEqual({});
   const alone = { labelSelector: { matchLabels: { app: 'a' } }, topologyKey: 'kubernetes.io/hostname' };
@@ -137,7 +137,7 @@ it('200 pods wait for room: machines come in one step, and go when the pods have
   await pass(60_000);
   expect(grown).toEqual([50]);
 
-  // One stays: its node does, too.
+  // One pod remains, so its node must remain too.
   const [last] = pods;
   for (const { metadata } of pods.slice(1))
     client.remove(resources.pods, { namespace: 'default', name: metadata!.name! });

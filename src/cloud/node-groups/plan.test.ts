@@ -42,7 +42,7 @@ it('leaves room for the pods that DaemonSets will put on each new machine', asyn
   ];
   expect(await sizes([pool], many(4))).toEqual({ pool: 1 });
   expect(await sizes([pool], many(4), { daemonSets })).toEqual({ pool: 2 });
-  // One that has joined a moment ago does not have them yet.
+  // A node that has just joined does not run its DaemonSet pods yet.
   const fresh = node(0, { metadata: { creationTimestamp: now } });
   expect(await sizes([{ ...pool, ...having(0) }], many(4), { daemonSets, nodes: [fresh] })).toEqual({ pool: 2 });
 });

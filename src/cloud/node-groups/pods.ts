@@ -1,17 +1,17 @@
-/** What node groups ask of pods. Pure. */
+/** Pure predicates on pods for node group scaling. */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { isFinished } from '../../scheduler/pod-info.ts';
 import { schedulerName } from '../../scheduler/pod-shape.ts';
 
-/** A pod that ends by then leaves its room to those that wait. */
+/** The capacity of a pod that terminates within this time counts as available to pending pods. */
 const soonMs = 60_000;
 
-/** It is on its node whoever else is: made there by a DaemonSet, or by the node itself. */
+/** Whether the pod belongs to its node: a DaemonSet or the Node itself owns it. */
 export function isOfNode({ metadata }: Pod): boolean {
   return metadata?.ownerReferences?.some(({ kind }) => kind === 'DaemonSet' || kind === 'Node') ?? false;
 }
 
-/** The scheduler has found no place for it, and sees none coming free. */
+/** Whether the scheduler has marked the pod unschedulable and has nominated no node for it. */
 export function waitsForRoom(pod: Pod): boolean {
   const { metadata, spec, status } = pod;
   const scheduled = status?.conditions?.find(({ type }) => type === 'PodScheduled');
@@ -25,12 +25,12 @@ export function waitsForRoom(pod: Pod): boolean {
   );
 }
 
-/** Of those that run, only pods that are on each node anyway. */
+/** Whether every unfinished pod belongs to its node, as DaemonSet and static pods do. */
 export function isEmpty(pods: readonly Pod[]): boolean {
   return pods.every((pod) => isFinished(pod) || isOfNode(pod));
 }
 
-/** It has been told to end, and has no more time than that. One that should have ended long ago may stay for ever. */
+/** Whether the pod's deletion deadline is within `soonMs` of now. A pod that is long overdue may never terminate. */
 export function endsSoon({ metadata }: Pod, nowMs: number): boolean {
   return Math.abs(Date.parse(metadata?.deletionTimestamp ?? '') - nowMs) < soonMs;
 }

@@ -1,4 +1,4 @@
-/** Which CPUs the static policy gives to which container. Pure. */
+/** Pure functions that assign CPUs to containers under the static policy. */
 import type { Container } from '../../api/generated/types/core-v1.ts';
 import { milliCpu, podQos } from '../pod/qos.ts';
 import { isSidecar, type WantedPod } from '../pod/types.ts';
@@ -7,7 +7,7 @@ import type { Cpu } from './topology.ts';
 /** CPU ids by container name. */
 export type PodCpus = Readonly<Record<string, readonly number[]>>;
 
-/** How many CPUs the container gets for itself. As in kubelet, a pod with pod-level resources gets none. */
+/** Returns the number of exclusive CPUs for the container. As in kubelet, a pod with pod-level resources gets none. */
 export function exclusiveCount(pod: WantedPod, { resources }: Container): number {
   const { requests, limits } = pod.spec.resources ?? {};
   if (Object.keys({ ...requests, ...limits }).length > 0 || podQos(pod) !== 'Guaranteed') return 0;
@@ -22,7 +22,7 @@ export function exclusiveCount(pod: WantedPod, { resources }: Container): number
 export function pickForPod(pod: WantedPod, free: readonly Cpu[]): PodCpus | undefined {
   const { initContainers = [], containers } = pod.spec;
   const picked: Record<string, number[]> = {};
-  /** Left behind by init containers that have finished. */
+  /** The CPUs of init containers that have finished. */
   let reusable: readonly Cpu[] = [];
   let left = free;
   for (const container of [...initContainers, ...containers]) {

@@ -1,4 +1,4 @@
-/** Which devices a pod asks for. Pure. */
+/** Pure functions that determine which devices a pod requests. */
 import type { Container, Pod } from '../../api/generated/types/core-v1.ts';
 import { isExtendedResource } from '../../api/meta/extended-resources.ts';
 import { toResources } from '../../api/meta/pod-resources.ts';
@@ -21,7 +21,7 @@ export function extendedRequests(pod: WantedPod, { resources }: Container): [str
   return [...toResources(Object.fromEntries(extended))].filter(([, count]) => count > 0);
 }
 
-/** The devices of plugins that the pod's status lists. They count where the checkpoint has been lost. */
+/** Returns the device-plugin devices in the pod's status. They are used if the checkpoint has been lost. */
 export function reportedDevices({ status }: Pod): { container: string; resource: string; ids: string[] }[] {
   const containers = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
   return containers.flatMap(({ name: container, allocatedResourcesStatus = [] }) =>
@@ -31,7 +31,7 @@ export function reportedDevices({ status }: Pod): { container: string; resource:
   );
 }
 
-/** In the order in which they start. */
+/** Returns the pod's containers in start order. */
 export function startOrder({ spec }: WantedPod): Container[] {
   return [...(spec.initContainers ?? []), ...spec.containers];
 }

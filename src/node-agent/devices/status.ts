@@ -1,4 +1,4 @@
-/** What devices add to a pod's status. Pure. */
+/** Pure functions for the device-related parts of a pod's status. */
 import type { ContainerStatus, PodStatus } from '../../api/generated/types/core-v1.ts';
 import type { WantedPod } from '../pod/types.ts';
 import { startOrder } from './requests.ts';

@@ -5,7 +5,10 @@ import { nodeMaySetLabel } from '../../api/meta/node-labels.ts';
 
 const EFFECTS = ['NoSchedule', 'PreferNoSchedule', 'NoExecute'];
 
-/** Each is `KEY[=VALUE]:EFFECT`, as for `kubectl taint`. @throws Error */
+/**
+ * Parses taints of the form `KEY[=VALUE]:EFFECT`, as `kubectl taint` does.
+ * @throws Error for an invalid or duplicate taint
+ */
 export function parseTaints(texts: readonly string[] = []): Taint[] {
   const seen = new Set<string>();
   return texts.map((text) => {
@@ -20,7 +23,7 @@ export function parseTaints(texts: readonly string[] = []): Taint[] {
   });
 }
 
-/** Why the API would refuse a Node that registers with this label. */
+/** Returns the reason why the API would reject a Node that registers with this label, if any. */
 export function labelProblem(key: string, value: string): string | undefined {
   const problem = nodeMaySetLabel(key)
     ? (validQualifiedName(key) ?? validLabelValue(value))

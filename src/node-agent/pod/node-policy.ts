@@ -1,4 +1,4 @@
-/** What the node's settings and kernel add to a container's spec. Pure. */
+/** Pure functions that apply the node's settings and kernel features to a container's spec. */
 import type { Container } from '../../api/generated/types/core-v1.ts';
 import { podRequests, toResources } from '../../api/meta/pod-resources.ts';
 import type { CgroupFeatures } from '../cgroups/features.ts';
@@ -23,11 +23,11 @@ export interface NodePolicy extends PolicySettings {
   readonly memoryBytes: number;
   readonly swapBytes: number;
   readonly hugePages: readonly HugePagePool[];
-  /** Absent: every container runs on all CPUs. */
+  /** If absent, every container runs on all CPUs. */
   readonly cpus?: CpuManager | undefined;
 }
 
-/** `resources`: what follows from the pod's spec alone. */
+/** Adds the node's policy to `resources`, which are derived from the pod's spec alone. */
 export function resourcesOnNode(
   resources: ContainerResources,
   pod: WantedPod,
@@ -68,7 +68,7 @@ function swapLimit({ memoryLimitBytes }: ContainerResources, pod: WantedPod, con
   return { unified: { 'memory.swap.max': String(swapShare(pod, container, policy)) } };
 }
 
-/** A Burstable container gets the share of the swap that its request has of the memory. */
+/** A Burstable container's share of swap equals its memory request's share of the node's memory. */
 function swapShare(pod: WantedPod, { resources }: Container, policy: NodePolicy): number {
   if (policy.swapBehavior !== 'LimitedSwap' || podQos(pod) !== 'Burstable' || isCritical(pod)) return 0;
   const request = bytes(resources?.requests?.memory);
@@ -76,7 +76,7 @@ function swapShare(pod: WantedPod, { resources }: Container, policy: NodePolicy)
   return Math.floor(Math.min(1, request / policy.memoryBytes) * policy.swapBytes);
 }
 
-/** The containers of a pod that asks for none are limited by the pod's cgroup. */
+/** If a pod requests no huge pages, the pod's cgroup limits its containers. */
 function hugePages({ spec }: WantedPod, { resources }: Container, policy: NodePolicy) {
   if (!policy.cgroups.hasHugetlb) return {};
   const requests = podRequests(spec);

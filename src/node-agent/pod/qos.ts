@@ -1,4 +1,4 @@
-/** The pod's quality-of-service class and what follows from it. Pure. */
+/** Pure functions for a pod's quality-of-service class and the cgroup values derived from it. */
 
 import type { Container } from '../../api/generated/types/core-v1.ts';
 import { type QosClass, qosClass } from '../../api/kinds/pod/qos.ts';
@@ -14,7 +14,7 @@ const MAX_CPU_SHARES = 262_144;
 
 const GUARANTEED_OOM_SCORE = -997;
 
-/** The class that the API recorded counts, so that a running pod never moves to another cgroup. */
+/** Prefers the class in the pod's status, so that a running pod never moves to another cgroup. */
 export function podQos(pod: WantedPod): QosClass {
   return (pod.status?.qosClass as QosClass | undefined) ?? qosClass(pod);
 }
@@ -31,7 +31,7 @@ export function cpuShares(milli: number): number {
   return Math.min(MAX_CPU_SHARES, Math.max(MIN_CPU_SHARES, Math.floor((milli * 1024) / 1000)));
 }
 
-/** 0 for none. */
+/** Returns 0 if there is no CPU limit. */
 export function cpuQuotaUs(milli: number): number {
   return milli === 0 ? 0 : Math.max(MIN_CPU_QUOTA_US, Math.floor((milli * CPU_PERIOD_US) / 1000));
 }

@@ -262,7 +262,7 @@ describe('PodWorker', () => {
     };
     start(testPod({ volumes: [{ name: 'v', configMap: { name: 'config', optional: true } }] }), { storage });
     await until(() => atOnce === 1);
-    // While the volumes are first made.
+    // Changes the ConfigMap while the volumes are first being prepared.
     change({ data: { a: '1' } });
     await until(() => shown.at(-1) === '1');
     for (const a of ['2', '3', '4']) change({ data: { a } });

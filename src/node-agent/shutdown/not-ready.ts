@@ -1,11 +1,11 @@
-/** What a node that shuts down reports of itself and of its pods. Pure. */
+/** Pure functions for the status that a node reports for itself and its pods during shutdown. */
 import type { PodStatus } from '../../api/generated/types/core-v1.ts';
 import { timestampOf } from '../../api/meta/timestamp.ts';
 
-/** In kubelet's words, which other controllers look for. */
+/** Uses kubelet's exact wording, which other controllers match. */
 export const SHUTTING_DOWN = { reason: 'KubeletNotReady', message: 'node is shutting down' } as const;
 
-/** Takes the pod out of its Services' endpoints. Its containers still run. */
+/** Marks the pod not ready, which removes it from its Services' endpoints. Its containers keep running. */
 export function notReadyForShutdown(status: PodStatus, nowMs: number): PodStatus {
   const notReady = {
     status: 'False',

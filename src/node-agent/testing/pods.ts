@@ -61,7 +61,7 @@ export function ended(
   return runtimeContainer(name, { state: 'exited', exitCode, startedAtMs: finishedAtMs - 100, finishedAtMs, ...more });
 }
 
-/** A ready sandbox, ready volumes, images that are there, and nothing else. */
+/** Returns an observation with a ready sandbox, ready volumes, present images and no containers. */
 export function observation(more: Partial<ObservedPod> = {}): ObservedPod {
   return {
     sandboxes: [testSandbox()],

@@ -1,4 +1,4 @@
-/** The part of a volume that a mount shows. */
+/** Resolves the sub-path of a volume that a mount exposes. */
 import type { VolumeMount } from '../../api/generated/types/core-v1.ts';
 import { expandReferences } from '../pod/env.ts';
 

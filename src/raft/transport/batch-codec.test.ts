@@ -1,4 +1,4 @@
-/** The codec written by hand against the generated one, both ways, over arbitrary batches. */
+/** Checks the hand-written codec against the generated one, in both directions, with random batches. */
 import { create, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import { expect, test } from 'vitest';
 import { ExchangeRequestSchema, ForwardRefusal_Reason } from '../../gen/trimast/raft/v1/raft_pb.ts';
@@ -27,7 +27,7 @@ const types: readonly MessageType[] = [
 const [from, to] = [3, 5];
 
 const pick = <T>(prng: Prng, all: readonly T[]): T => all[prng.uint32() % all.length]!;
-/** Small, around the borders of a varint's bytes, and large. */
+/** Returns small and large numbers near powers of two, where the length of a varint changes. */
 const number = (prng: Prng) => {
   const bits = prng.uint32() % 53;
   return Math.max(0, 2 ** bits + (prng.uint32() % 3) - 1);
@@ -121,7 +121,7 @@ function generated({ messages, forwards, refusals }: Received) {
   return create(ExchangeRequestSchema, init);
 }
 
-/** Views become arrays of their own, so that only content is compared. */
+/** Copies typed-array views into plain arrays, so that only the content is compared. */
 function plain(value: unknown): unknown {
   if (value instanceof Uint8Array || Array.isArray(value)) return Array.from(value, plain);
   if (typeof value !== 'object' || value === null) return value;

@@ -1,6 +1,6 @@
 /**
- * Core messages to and from the generated form of trimast.raft.v1, for the header of a snapshot transfer; what travels all the time is encoded by
- * batch-codec.ts. Who sends and who receives is a matter of the stream.
+ * Converts core messages to and from the generated trimast.raft.v1 form, for the header of a snapshot transfer. Regular
+ * traffic is encoded by batch-codec.ts. The sender and receiver are not encoded, because the stream identifies them.
  */
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import {
@@ -33,15 +33,15 @@ const fromWireType = new Map<number, MessageType>(
 );
 
 export const wireTypeOf = (type: MessageType): number => toWireType[type];
-/** Undefined: of a newer version. */
+/** Returns undefined for a message type of a newer version. */
 export const typeOfWire = (code: number): MessageType | undefined => fromWireType.get(code);
 
-/** The pack that was encoded last: a leader sends the same entries to one follower after the other. */
+/** Caches the last encoded pack, because a leader sends the same entries to each follower in turn. */
 let lastPack:
   | { readonly first: Entry; readonly last: Entry; readonly count: number; readonly bytes: Uint8Array }
   | undefined;
 
-/** Entries are never changed and stand in log order: where first, last and number are the same, all are. */
+/** Entries are immutable and in log order, so two lists with the same first entry, last entry and length are equal. */
 export function packOf(entries: readonly Entry[]): Uint8Array {
   const [first, last, count] = [entries[0], entries.at(-1), entries.length];
   if (!first || !last) return new Uint8Array(0);
@@ -79,8 +79,8 @@ function snapshotFromWire({ snapshotIndex, snapshotTerm, snapshotConfiguration }
 }
 
 /**
- * Undefined for a type that this version does not know: it is skipped, as if it were lost.
- * @throws EntryCorruptError, or Error for a configuration that cannot be read
+ * Returns undefined for a type that this version does not know. Such a message is skipped, as if it were lost.
+ * @throws EntryCorruptError, or Error for a configuration that cannot be decoded
  */
 export function messageFromWire(wire: RaftMessage, from: number, to: number): Message | undefined {
   const type = fromWireType.get(wire.type);

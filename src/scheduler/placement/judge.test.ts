@@ -8,7 +8,7 @@ const hostname = 'kubernetes.io/hostname';
 const labelSelector = { matchLabels: { app: 'x' } };
 const required = { requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey: zone, labelSelector }] };
 
-/** Two nodes in zone a, one with a taint in zone b; two pods of one cpu. */
+/** A scenario with two nodes in zone a, one tainted node in zone b, and two pods of one CPU each. */
 function scenario(spec: Partial<PodSpec>): Scenario {
   const node = (name: string, zoneName: string, tainted = false) => ({
     metadata: { name, labels: { [hostname]: name, [zone]: zoneName } },

@@ -1,18 +1,21 @@
-/** Plays a scenario to a scheduler, and notes what it does. */
+/** Replays a scenario against a scheduler and records its decisions. */
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { Journal } from './journal.ts';
 import { podOf, podsOf, type Scenario, type Workload } from './scenario.ts';
 
-/** A cluster with a scheduler. It tells the journal of each pod that gets a node or goes. */
+/** A cluster with a scheduler. It reports each pod that is bound or removed to the journal. */
 export interface Target {
   addNodes(nodes: readonly Node[]): void | Promise<void>;
-  /** Makes the workload's ReplicaSet, with which nobody does anything. @returns its uid */
+  /**
+   * Creates the workload's ReplicaSet, which no controller acts on.
+   * @returns its UID
+   */
   addOwner(workload: Workload): string | Promise<string>;
-  /** Ends when the pod has a node, or is known to fit nowhere for now. */
+  /** Resolves when the pod is bound or is known to be unschedulable for now. */
   create(pod: Pod): void | Promise<void>;
   cordon(node: string): void | Promise<void>;
   remove(pod: Pod): void | Promise<void>;
-  /** Ends when nobody who waits will get a node without a change. */
+  /** Resolves when no pending pod can be scheduled without a further change. */
   settle(): void | Promise<void>;
 }
 

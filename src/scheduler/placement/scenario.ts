@@ -1,4 +1,4 @@
-/** What happens to a cluster, as data: any scheduler can be put before it. */
+/** Describes a sequence of cluster changes as data, so that it can be replayed against any scheduler. */
 import type { Node, Pod, PodSpec } from '../../api/generated/types/core-v1.ts';
 import { Prng } from '../../lib/prng.ts';
 
@@ -11,9 +11,9 @@ export interface Workload {
 }
 
 export type Step =
-  /** Pods of all workloads come in turns, each when the one before has been decided. */
+  /** Creates the pods of all workloads round-robin, each after the previous pod has been decided. */
   | { readonly create: readonly Workload[] }
-  /** The node is cordoned, and its pods come again as new ones. */
+  /** Cordons the node and recreates its pods as new pods. */
   | { readonly drain: string };
 
 export interface Scenario {
@@ -22,14 +22,17 @@ export interface Scenario {
   readonly steps: readonly Step[];
 }
 
-/** The same nodes, joined in the `order`th of many orders. Among equal nodes schedulers go by that order, and one choice can change the end. */
+/**
+ * Returns the scenario with its nodes shuffled by the seed `order`. Schedulers break ties by node order, and one choice
+ * can change the final placement.
+ */
 export function reordered(scenario: Scenario, order: number): Scenario {
   const prng = new Prng(order);
   const drawn = scenario.nodes.map((node) => ({ node, lot: prng.uint32() }));
   return { ...scenario, nodes: drawn.sort((a, b) => a.lot - b.lot).map(({ node }) => node) };
 }
 
-/** `owner`: uid of the workload's ReplicaSet. */
+/** `owner` is the UID of the workload's ReplicaSet. */
 export function podOf({ name, cpu, memory, spec }: Workload, index: number, owner: string): Pod {
   const controller = { apiVersion: 'apps/v1', kind: 'ReplicaSet', name, uid: owner, controller: true };
   const containers = [{ name: 'main', image: 'app:1', resources: { requests: { cpu, memory } } }];
@@ -41,7 +44,7 @@ export function podOf({ name, cpu, memory, spec }: Workload, index: number, owne
   };
 }
 
-/** In the order in which they come. */
+/** Returns the pods of the workloads in creation order. */
 export function podsOf(workloads: readonly Workload[]): { workload: Workload; index: number }[] {
   const rounds = Math.max(...workloads.map(({ count }) => count));
   return Array.from({ length: rounds }, (_, index) =>

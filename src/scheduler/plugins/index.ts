@@ -1,4 +1,4 @@
-/** The default plugins, in the order of kube-scheduler's, with its weights. */
+/** The default plugins, with kube-scheduler's order and weights. */
 import type { NodeAffinity } from '../../api/generated/types/core-v1.ts';
 import type { ApiClient } from '../../client/types.ts';
 import type { Enabled } from '../framework/framework.ts';
@@ -29,19 +29,19 @@ export interface PluginOptions
     VolumeBindingOptions,
     InterPodAffinityOptions,
     DynamicResourcesOptions {
-  /** Of DefaultBinder. Absent: nothing will be bound. */
+  /** For DefaultBinder. If absent, no pod is bound. */
   readonly client?: Pick<ApiClient, 'bind'> | undefined;
-  /** Of NodeResourcesFit. */
+  /** For NodeResourcesFit. */
   readonly scoringStrategy?: ScoringStrategy | undefined;
-  /** Of NodeResourcesFit: resources that others look after. */
+  /** For NodeResourcesFit: resources that other components manage. */
   readonly ignoredResources?: readonly string[] | undefined;
-  /** The same by the domain in their names. */
+  /** For NodeResourcesFit: ignores all resources whose names have one of these domains. */
   readonly ignoredResourceGroups?: readonly string[] | undefined;
-  /** Of NodeResourcesBalancedAllocation. */
+  /** For NodeResourcesBalancedAllocation. */
   readonly balancedResources?: readonly string[] | undefined;
-  /** Of NodeAffinity. */
+  /** For NodeAffinity. */
   readonly addedAffinity?: NodeAffinity | undefined;
-  /** Of PodTopologySpread. */
+  /** For PodTopologySpread. */
   readonly defaultConstraints?: readonly DefaultConstraint[] | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** OTLP against a receiver over HTTP, and against grpc-js' server; requests are decoded by the generated contracts. */
+/** Tests OTLP against an HTTP receiver and a grpc-js server. The generated protobuf code decodes the requests. */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import * as grpc from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
@@ -143,7 +143,7 @@ describe('over HTTP', () => {
 
   test.each([
     { status: 413 },
-    // The OpenTelemetry collector, beyond its `max_request_body_size`.
+    // The OpenTelemetry collector's response to a body above its `max_request_body_size`.
     { status: 400, body: 'http: request body too large' },
   ])(
     'one that takes less at a time, and says %j, gets halves, and only what failed is to be sent again',

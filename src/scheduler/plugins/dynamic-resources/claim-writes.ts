@@ -1,4 +1,4 @@
-/** What the scheduler writes into ResourceClaims. */
+/** The scheduler's writes to ResourceClaims. */
 import type { Pod, PodExtendedResourceClaimStatus } from '../../../api/generated/types/core-v1.ts';
 import type {
   AllocationResult,
@@ -20,12 +20,12 @@ import type { PodInfo } from '../../types.ts';
 
 export type ClaimClient = Pick<ApiClient, 'get' | 'create' | 'update' | 'patch' | 'delete'>;
 
-/** Lost races before the pod is decided anew. */
+/** The number of write conflicts after which the pod is scheduled again. */
 const maxAttempts = 5;
 
 /**
- * Gives the claim its devices, unless it has them, and these consumers. Resolves to what it is then.
- * @throws ApiError; Conflict where it has gone another way since `known`
+ * Writes the allocation, unless the claim already has it, and adds the consumers. Resolves to the updated claim.
+ * @throws ApiError; Conflict if the claim was deleted, deallocated or allocated differently since `known`
  */
 export async function writeReservation(
   client: ClaimClient,
@@ -64,7 +64,7 @@ async function reserve(
 ): Promise<ResourceClaim> {
   const missing = consumers.filter(({ uid }) => !isReservedFor(claim, uid));
   if (missing.length === 0) return claim;
-  // Before the devices, so that a claim never goes while it has them.
+  // Adds the finalizer before the allocation, so that an allocated claim cannot be deleted.
   const finalizers = [...(claim.metadata?.finalizers ?? []), allocationFinalizer];
   const kept =
     claim.status?.allocation || isProtected(claim)
@@ -74,7 +74,10 @@ async function reserve(
   return await client.update(resources.resourceClaims, { ...kept, status }, 'status');
 }
 
-/** Takes devices and consumers from the claim, unless it has changed: then whoever waits for it is tried again anyway. */
+/**
+ * Removes the claim's allocation and consumers. A conflict is ignored, because a change to the claim requeues its
+ * pending pods anyway.
+ */
 export async function deallocate(client: ClaimClient, claim: ResourceClaim): Promise<void> {
   try {
     await client.update(resources.resourceClaims, { ...claim, status: {} }, 'status');
@@ -83,7 +86,7 @@ export async function deallocate(client: ClaimClient, claim: ResourceClaim): Pro
   }
 }
 
-/** The API server lets it be replaced, but not removed. */
+/** The API server allows this status to be replaced, but not removed. */
 export async function writeExtendedStatus(
   client: ClaimClient,
   { namespace, name, uid }: PodInfo,
@@ -93,7 +96,10 @@ export async function writeExtendedStatus(
   await client.patch(resources.pods, { namespace, name }, 'merge', patch, 'status');
 }
 
-/** Of a pod that waits. @throws ApiError; Conflict if a binding whose answer was lost has succeeded */
+/**
+ * Deletes the extended-resource claims of a pending pod.
+ * @throws ApiError; Conflict if a binding whose response was lost has succeeded
+ */
 export async function deleteExtendedClaims(
   client: ClaimClient,
   pod: PodInfo,

@@ -7,14 +7,14 @@ import type { NodeInfo, PodShape } from '../../types.ts';
 const noMatch = finalRefusal("node(s) didn't match Pod's node affinity/selector");
 const notOfProfile = finalRefusal("node(s) didn't match scheduler-enforced node affinity");
 
-/** `nodeSelector` and required node affinity; both must hold. */
+/** Whether the node satisfies both the `nodeSelector` and the required node affinity. */
 export function wantsNode({ nodeSelector, requiredNodes }: PodShape, node: NodeInfo): boolean {
   return matchesLabels(nodeSelector, node.labels) && (!requiredNodes || matchesAnyTerm(requiredNodes, node));
 }
 
 /**
- * Where the labels of nodes matter; nodes that match more of what is preferred, by weight, score higher. `added` counts
- * for every pod of the profile, beside its own.
+ * Filters nodes by their labels, and scores them by the total weight of the preferred terms that they match. `added`
+ * applies to every pod of the profile, in addition to the pod's own affinity.
  */
 export function nodeAffinity(added: NodeAffinity = {}): Plugin {
   const required = added.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms;
@@ -41,7 +41,7 @@ export function nodeAffinity(added: NodeAffinity = {}): Plugin {
   });
 }
 
-/** The names of the only nodes that are possible, if each alternative gives names: as pods of DaemonSets do. */
+/** Returns the only possible nodes if every term selects nodes by name, as in DaemonSet pods. */
 function namedNodes({ requiredNodes }: PodShape): string[] | undefined {
   const names: string[] = [];
   for (const { matchFields } of requiredNodes ?? []) {

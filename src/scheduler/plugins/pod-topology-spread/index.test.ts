@@ -77,7 +77,7 @@ test('pods that the same Services select are spread where no replica controller 
   const place = (parts: object, ...selectors: Record<string, string>[]) => {
     const world = new TestCluster({ a: zone('1'), b: zone('1'), c: zone('2') });
     for (const [index, selector] of selectors.entries()) world.cluster.setService('default', `s${index}`, selector);
-    // They make other nodes than c more attractive by what is free there.
+    // These pods leave more free capacity on the other nodes than on c.
     world.running('c', { labels: { app: 'other' }, ...asking('1', '2Gi') });
     world.running('a', { labels: { app: 'x', part: 'db' } }).running('b', { labels: { app: 'x' } });
     return world.place(parts);
@@ -87,7 +87,7 @@ test('pods that the same Services select are spread where no replica controller 
   expect(place(part, { app: 'x' })).toBe('c');
   expect(place({ ...part, owner: 'set', ownerKind: 'StrimziPodSet' }, { app: 'x' })).toBe('c');
   expect(place({ ...part, owner: 'set' }, { app: 'x' })).not.toBe('c');
-  // Those of other pods, and those without a selector, say nothing.
+  // Services that select other pods or have no selector have no effect.
   expect(place(part, { app: 'y' }, {})).not.toBe('c');
 });
 

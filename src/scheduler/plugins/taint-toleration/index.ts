@@ -16,8 +16,8 @@ export function toleratesNode(pod: PodInfo, node: NodeInfo): boolean {
 }
 
 /**
- * NoSchedule and NoExecute taints keep away what does not tolerate them; nodes with fewer PreferNoSchedule taints are
- * preferred.
+ * Rejects nodes with untolerated NoSchedule or NoExecute taints, and prefers nodes with fewer untolerated
+ * PreferNoSchedule taints.
  */
 export const taintToleration = definePlugin<undefined, true>({
   name: 'TaintToleration',

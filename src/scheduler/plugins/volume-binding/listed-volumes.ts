@@ -11,11 +11,11 @@ export interface Listed {
   readonly storageClasses: readonly StorageClass[];
   readonly drivers?: readonly CSIDriver[];
   readonly capacities?: readonly CSIStorageCapacity[];
-  /** Absent: nodes take any number of volumes. */
+  /** If absent, nodes accept any number of volumes. */
   readonly csiNodes?: readonly CSINode[];
 }
 
-/** What was listed once: to look at, not to decide on. */
+/** Returns a view of objects that were listed once. It is meant for inspection, not for scheduling decisions. */
 export function listedVolumes(listed: Listed): VolumeView {
   const { claims, volumes, storageClasses, drivers = [], capacities = [], csiNodes = [] } = listed;
   const claimsByKey = new Map(claims.map((claim) => [keyOf(claim), claim]));
