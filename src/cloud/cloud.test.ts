@@ -26,7 +26,7 @@ const nodes = [node('a'), node('b'), node('c')];
 const none = new Set<string>();
 
 describe('pools', () => {
-  it('are blocks without their ends, or what lies between two addresses', () => {
+  it('cover a CIDR block without its first and last address, or an address range', () => {
     expect(parsePool('192.0.2.0/30')).toMatchObject({ size: 2n });
     const pool = parsePool('192.0.2.9 - 192.0.2.10');
     expect(freeAddress([pool], 'IPv4', new Set())).toBe('192.0.2.9');
@@ -41,14 +41,14 @@ describe('pools', () => {
     ]);
   });
 
-  it('that make no sense are refused', () => {
+  it('are rejected if malformed', () => {
     for (const wrong of ['', 'x', '192.0.2.1', '192.0.2.9-192.0.2.1', '192.0.2.1-fd00::1', '1.1.1.1-1.1.1.2-1.1.1.3'])
       expect(() => parsePool(wrong)).toThrow(RangeError);
   });
 });
 
 describe('the holder of an address', () => {
-  it('stays as long as it can, and is one of the healthy nodes', () => {
+  it('is a healthy node, and does not change while it stays eligible', () => {
     const first = chooseHolder(service('web'), nodes, [], none, undefined)!;
     expect(chooseHolder(service('web'), nodes, [], none, first)).toBe(first);
     const other = chooseHolder(service('web'), nodes, [], new Set([first]), first)!;
@@ -59,7 +59,7 @@ describe('the holder of an address', () => {
     expect(chooseHolder(service('web'), [], [], none, 'a')).toBeUndefined();
   });
 
-  it('is none that others do not reach, unless there is no other', () => {
+  it('is not a node that other nodes cannot reach, unless no other node is available', () => {
     const holder = (cutOff: string[], present: string) =>
       chooseHolder(service('web'), nodes, [], none, present, new Set(cutOff));
     expect(holder(['a'], 'a')).not.toBe('a');
@@ -67,7 +67,7 @@ describe('the holder of an address', () => {
     expect(holder(['a', 'b', 'c'], 'a')).toBe('a');
   });
 
-  it('has endpoints where traffic must stay on the node', () => {
+  it('has local endpoints if externalTrafficPolicy is Local', () => {
     const local = service('web', { externalTrafficPolicy: 'Local' });
     expect(chooseHolder(local, nodes, [slice('b')], none, 'a')).toBe('b');
     expect(chooseHolder(local, nodes, [], none, 'a')).toBeUndefined();
@@ -84,7 +84,7 @@ describe('the bare-metal provider', () => {
     createBareMetalProvider({ pools: [parsePool('192.0.2.1-192.0.2.2')], silent: () => none }).loadBalancers;
   const around = (...services: Service[]) => ({ nodes, endpointSlices: [], services });
 
-  it('gives each Service an address of its own, keeps it, and takes back what is released', async () => {
+  it('gives each Service a stable address of its own, and reuses released addresses', async () => {
     const provider = make();
     const ips = async (it: Service) => (await provider.ensure(it, around(it))).ingress.map(({ ip }) => ip).join();
     expect(await ips(service('a'))).toBe('192.0.2.1');
@@ -97,14 +97,14 @@ describe('the bare-metal provider', () => {
     expect(await ips(service('c'))).toBe('192.0.2.1');
   });
 
-  it('goes by what Services show after it was started anew', async () => {
+  it('respects the addresses in Service statuses after a restart', async () => {
     const shown: Service = { ...service('a'), status: { loadBalancer: { ingress: [{ ip: '192.0.2.1' }] } } };
     const { ingress, annotations } = await make().ensure(service('b'), around(shown));
     expect(ingress).toEqual([{ ip: '192.0.2.2', ipMode: 'VIP' }]);
     expect(nodes.map(({ metadata }) => metadata!.name)).toContain(annotations![holderAnnotation]);
   });
 
-  it('heeds wishes, or says why not', async () => {
+  it('assigns a requested address, or reports why it cannot', async () => {
     const provider = make();
     const wish = (name: string, address: string) => {
       const it = service(name, {}, { [wishAnnotation]: address });
@@ -136,7 +136,7 @@ describe('HolderProbe', () => {
     return { clock, seen, round };
   };
 
-  it('calls a holder silent after two missed answers, and hears it again', async () => {
+  it('marks a holder silent after two missed probes, and clears the mark when it responds', async () => {
     const { seen, round } = start();
     expect(await round()).toBe('');
     seen.there = false;
@@ -145,7 +145,7 @@ describe('HolderProbe', () => {
     expect([await round(), seen.changes]).toEqual(['', 2]);
   });
 
-  it('leaves a host whose agent has ended ten seconds for the next agent', async () => {
+  it('allows ten seconds for an agent to restart when its host refuses the connection', async () => {
     const { clock, seen, round } = start();
     seen.there = 'refused';
     expect([await round(), await round(), await round()]).toEqual(['', '', '']);
@@ -153,7 +153,7 @@ describe('HolderProbe', () => {
     expect([await round(), await round()]).toEqual(['', 'a']);
   });
 
-  it('tells when others do not reach a node any more', async () => {
+  it('signals one change when a node becomes unreachable for other nodes', async () => {
     const { seen, round } = start();
     await round();
     seen.cutOff = new Set(['a']);

@@ -22,8 +22,10 @@ test.each([
   ['not when it has ended', pod('10.0.0.1:6443/team/app:1', '', 'Succeeded'), undefined],
   ['not another repository', pod('10.0.0.1:6443/team/app2:1'), undefined],
   ['not another registry without a port', pod('docker.io/team/app:1'), undefined],
-])('an image is used: %s', (_, one, user) => expect(findUser([one], repository, [digest], ['1'])).toBe(user));
+])('findUser decides whether a pod uses an image: %s', (_, one, user) =>
+  expect(findUser([one], repository, [digest], ['1'])).toBe(user),
+);
 
-test('no tag is the tag latest', () => {
+test('an image reference without a tag uses the tag latest', () => {
   expect(findUser([pod('10.0.0.1:6443/team/app')], repository, [], ['latest'])).toBe('team/web');
 });

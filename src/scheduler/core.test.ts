@@ -31,7 +31,7 @@ function setUp(nodes: Record<string, string>) {
   return { core, clock, looks: () => looks };
 }
 
-test('identical pods that fit nowhere cost one look at the nodes, until something changes that concerns them', () => {
+test('identical unschedulable pods cost one scan of the nodes, until a relevant change occurs', () => {
   const { core, clock, looks } = setUp({ a: '1' });
   for (let i = 0; i < 100; i++) core.setWaiting(pod(`big-${i}`, '2'));
   for (let i = 0; i < 100; i++)
@@ -46,7 +46,7 @@ test('identical pods that fit nowhere cost one look at the nodes, until somethin
   expect(core.next()).toMatchObject({ nodeName: 'b' });
 });
 
-test('an event that cannot cure the refusal wakes nobody', () => {
+test('an event that cannot make a pod schedulable does not requeue it', () => {
   const { core, clock } = setUp({ a: '1' });
   core.setWaiting(pod('picky', '1', { nodeSelector: { disk: 'ssd' } }));
   core.next();
@@ -57,7 +57,7 @@ test('an event that cannot cure the refusal wakes nobody', () => {
   expect(core.next()).toMatchObject({ nodeName: 'c' });
 });
 
-test('each of several equal pods preempts for itself, and gets what it preempted', () => {
+test('each of several identical pods preempts its own victim and gets the freed node', () => {
   const { core } = setUp({ a: '1', b: '1' });
   for (const nodeName of ['a', 'b']) core.setBound(pod(`low-${nodeName}`, '1', { nodeName }));
   for (const name of ['one', 'two']) core.setWaiting(pod(name, '1', { priority: 5 }));
@@ -72,7 +72,7 @@ test('each of several equal pods preempts for itself, and gets what it preempted
   expect(core.next()).toMatchObject({ nodeName: 'b', pod: { priority: 5 } });
 });
 
-test('while some of those that it has preempted are still there, a pod preempts no others', () => {
+test('a pod preempts no further pods while some of its victims still exist', () => {
   const { core } = setUp({ a: '2', b: '2' });
   const low = (name: string, nodeName: string) => pod(name, '1', { nodeName });
   for (const name of ['one', 'two'])
@@ -91,7 +91,7 @@ test('while some of those that it has preempted are still there, a pod preempts 
   expect(core.next()).toMatchObject({ nodeName: nominatedNode });
 });
 
-test('who has preempted is tried before others of its priority that came later', () => {
+test('a preemptor is tried before later pods of the same priority', () => {
   const { core } = setUp({ a: '1' });
   core.setBound(pod('low', '1', { nodeName: 'a' }));
   for (const name of ['first', 'second']) core.setWaiting(pod(name, '1', { priority: 5, nodeSelector: {} }));
@@ -100,7 +100,7 @@ test('who has preempted is tried before others of its priority that came later',
   expect(core.next()).toMatchObject({ pod: { name: 'first' }, nodeName: 'a' });
 });
 
-test('identical pods follow each other as long as there is room', () => {
+test('identical pods are scheduled in sequence while capacity remains', () => {
   const { core, clock, looks } = setUp({ a: '1' });
   for (let i = 0; i < 50; i++) core.setWaiting(pod(`big-${i}`, '2'));
   while (core.next());
@@ -115,7 +115,7 @@ test('identical pods follow each other as long as there is room', () => {
   expect(core.next()).toMatchObject({ nodeName: 'b' });
 });
 
-test('a place that is given back goes to whoever waits for it', () => {
+test('a released reservation goes to a pending pod', () => {
   const { core, clock } = setUp({ a: '1' });
   core.setWaiting(pod('first', '1'));
   core.setWaiting(pod('second', '1'));
@@ -140,7 +140,7 @@ const member = (name: string, cpu: string) =>
     spec: { containers: [{ name: 'c', resources: { requests: { cpu } } }] },
   });
 
-test('pods of a group get nodes together or not at all, and keep nobody out meanwhile', () => {
+test('the pods of a group are scheduled together or not at all, and block no other pod while they wait', () => {
   const { core, clock } = setUp({ a: '2' });
   const drain = () => {
     const outcomes = [];

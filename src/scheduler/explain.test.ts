@@ -14,7 +14,7 @@ const pod = (name: string, cpu: string, nodeName?: string): Pod => ({
 });
 const nodes = [node('small', '1'), node('large', '4'), node('busy', '4'), node('away', '4', { unschedulable: true })];
 
-test('who fits is scored by plugin, best first; who does not is told by whom and why', () => {
+test("lists feasible nodes best first with each plugin's score, and rejected nodes with the plugin and reason", () => {
   const explanation = explainPod(pod('web', '2'), { nodes, pods: [pod('db', '1', 'busy')], namespaces: [] });
   expect(explanation.summary).toBe('shop/web waits. 2/4 nodes are available.');
   expect(explanation.nodes.map(({ name }) => name)).toEqual(['large', 'busy', 'away', 'small']);
@@ -26,13 +26,13 @@ test('who fits is scored by plugin, best first; who does not is told by whom and
   expect(small).toEqual({ name: 'small', refusedBy: 'NodeResourcesFit', reasons: ['Insufficient cpu'] });
 });
 
-test('a pod that has a node is not in its own way', () => {
+test("a bound pod's own requests do not count against its node", () => {
   const there = pod('web', '4', 'large');
   const explanation = explainPod(there, { nodes: [node('large', '4')], pods: [there], namespaces: [] });
   expect(explanation.summary).toBe('shop/web is on large. If it were decided now: 1/1 nodes are available.');
 });
 
-test("a pod is judged by the cluster's own rules, those of the scheduler that it names", () => {
+test("uses the cluster's configuration for the scheduler profile that the pod names", () => {
   const text = `
 apiVersion: kubescheduler.config.k8s.io/v1
 kind: KubeSchedulerConfiguration
@@ -55,7 +55,7 @@ profiles:
   );
 });
 
-test('a gated pod says what it waits for', () => {
+test('names the scheduling gates of a gated pod', () => {
   const gated = pod('web', '1');
   gated.spec!.schedulingGates = [{ name: 'example.com/quota' }];
   expect(explainPod(gated, { nodes, pods: [], namespaces: [] }).summary).toContain(

@@ -32,7 +32,7 @@ it.each<[string, Partial<PodSpec>]>([
       },
     },
   ],
-])('a pod with %s that gets other labels has the shape of one that always had them', (_, wishes) => {
+])('a relabeled pod with %s has the same shape as a pod created with those labels', (_, wishes) => {
   const reader = new PodReader();
   const { shape } = reader.read(podWith(wishes, { app: 'web' }));
   for (const labels of [{ app: 'web' }, { app: 'web', [zone]: 'one' }, { app: 'other' }]) {
@@ -43,14 +43,14 @@ it.each<[string, Partial<PodSpec>]>([
   }
 });
 
-it('bound pods share a shape, also those that had their own while they waited', () => {
+it('bound pods share a shape, including pods that had their own shape while pending', () => {
   const reader = new PodReader(() => true);
   const { shape } = reader.read(podWith({}, {}));
   const bound = podWith({}, {}, 'node');
   expect(reader.read(bound, shape).shape).toBe(reader.read(bound).shape);
 });
 
-it('another generation or owner may mean another shape', () => {
+it('keepsSpec is false when the generation or owner changes', () => {
   const old = podWith({}, {});
   const { shape } = toPodInfo(old);
   const owner = { apiVersion: 'v1', kind: 'Job', name: 'job', uid: 'job', controller: true };

@@ -18,23 +18,23 @@ function resized(wanted: string, granted: string, actual: string, more: PodStatu
 
 const held = (pod: Pod) => toPodInfo(pod).shape.requests.cpu;
 
-test('a pod holds the most of what it wants, was granted and has', () => {
+test('a pod reserves the maximum of its desired, allocated and actual requests', () => {
   expect([resized('3', '1', '1'), resized('1', '2', '2'), resized('1', '1', '2')].map(held)).toEqual([
     3000, 2000, 2000,
   ]);
 });
 
-test('an infeasible resize holds nothing more', () => {
+test('an infeasible resize reserves no extra resources', () => {
   const conditions = [{ type: 'PodResizePending', status: 'True', reason: 'Infeasible' }];
   expect(held(resized('64', '1', '1', { conditions }))).toBe(1000);
 });
 
-test('pod-level requests are held until the resize is done', () => {
+test('pod-level requests stay reserved until the resize completes', () => {
   const pod = resized('1', '1', '1', { allocatedResources: { cpu: '2' }, resources: cpu('4') });
   expect(held({ ...pod, spec: { ...pod.spec!, resources: cpu('2') } })).toBe(4000);
 });
 
-test('the status that ends a resize frees the room', () => {
+test('the status update that completes a resize frees the capacity', () => {
   const reader = new PodReader();
   const [shrinking, done] = [resized('1', '1', '2'), resized('1', '1', '1')];
   expect(keepsSpec(done, shrinking, reader.read(shrinking).shape)).toBe(false);

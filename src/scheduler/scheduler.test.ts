@@ -43,7 +43,7 @@ const pod = (name: string, cpu?: string, spec: Partial<PodSpec> = {}): Pod => ({
 const nodeOf = async (client: FakeApiClient, name: string) =>
   (await client.get<Pod>(resources.pods, { namespace: 'default', name })).spec?.nodeName;
 
-test('pods that wait and pods that come are bound, spread over the nodes', async () => {
+test('binds existing and new pods, and spreads them over the nodes', async () => {
   const client = new FakeApiClient();
   for (const name of ['a', 'b']) await join(client, node(name));
   for (let i = 0; i < 3; i++) await client.create(resources.pods, pod(`early-${i}`));
@@ -56,7 +56,7 @@ test('pods that wait and pods that come are bound, spread over the nodes', async
   }, patience);
 });
 
-test('a pod that fits nowhere says why, and is bound when a node joins', async () => {
+test('an unschedulable pod reports the reason, and is bound when a node joins', async () => {
   const client = new FakeApiClient();
   await join(client, node('small', '1'));
   void start(client);
@@ -83,7 +83,7 @@ test('a pod that fits nowhere says why, and is bound when a node joins', async (
   );
 });
 
-test('of two reasons that come close after each other the later one stays, however slow the first write is', async () => {
+test('the later of two unschedulable reasons wins, even if the first status write is slow', async () => {
   const client = new FakeApiClient();
   await join(client, node('small', '1'));
   const first = Promise.withResolvers<void>();
@@ -105,7 +105,7 @@ test('of two reasons that come close after each other the later one stays, howev
   await expect.poll(said, { timeout: 5_000 }).toBe(later);
 });
 
-test('metrics say how long each plugin takes', async () => {
+test('metrics report the duration of each plugin', async () => {
   const client = new FakeApiClient();
   for (const name of ['a', 'b']) await join(client, node(name));
   await join(client, node('small', '500m'));
@@ -124,7 +124,7 @@ test('metrics say how long each plugin takes', async () => {
   expect(since('InterPodAffinity', 'PreFilter', 'Skip')).toBe(1);
 });
 
-test('pods that come together are bound together, however long it takes to decide them', async () => {
+test('pods that arrive together are bound together, however long scheduling takes', async () => {
   const client = new FakeApiClient();
   for (let i = 0; i < 20; i++) await join(client, node(`node-${i}`));
   for (let i = 0; i < 50; i++) await client.create(resources.pods, pod(`pod-${i}`));
@@ -146,7 +146,7 @@ test('pods that come together are bound together, however long it takes to decid
   expect(turns.size).toBe(1);
 });
 
-test('a bound pod counts anew when it is resized or relabelled', async () => {
+test("a bound pod's accounting is updated when it is resized or relabeled", async () => {
   const client = new FakeApiClient();
   const abort = new AbortController();
   controllers.push(abort);
@@ -171,7 +171,7 @@ test('a bound pod counts anew when it is resized or relabelled', async () => {
   }
 });
 
-test('room that a deleted pod leaves is used', async () => {
+test('reuses the capacity of a deleted pod', async () => {
   const client = new FakeApiClient();
   await join(client, node('only', '1'));
   void start(client);
@@ -186,7 +186,7 @@ test('room that a deleted pod leaves is used', async () => {
   await expect.poll(() => nodeOf(client, 'second')).toBe('only');
 });
 
-test('pods of another scheduler and gated pods are left alone', async () => {
+test('ignores pods of another scheduler and gated pods', async () => {
   const client = new FakeApiClient();
   await join(client, node('a'));
   await client.create(resources.pods, pod('other', undefined, { schedulerName: 'mine' }));
@@ -198,7 +198,7 @@ test('pods of another scheduler and gated pods are left alone', async () => {
   expect(await nodeOf(client, 'gated')).toBeUndefined();
 });
 
-test('a pod of higher priority takes the place of a lower one, and is nominated until that has left', async () => {
+test('a higher-priority pod preempts a lower-priority pod, and is nominated until the victim is gone', async () => {
   const client = new FakeApiClient();
   await join(client, node('only', '1'));
   void start(client);
@@ -220,7 +220,7 @@ test('a pod of higher priority takes the place of a lower one, and is nominated 
   expect(await nodeOf(client, 'late')).toBeUndefined();
 });
 
-test('a binding that fails frees the place and is tried again', async () => {
+test('a failed binding releases the reservation and is retried', async () => {
   const client = new FakeApiClient();
   await join(client, node('only', '1'));
   let failures = 1;
@@ -244,7 +244,7 @@ test('the next pods are bound while a binding hangs', async () => {
   await expect.poll(() => nodeOf(client, 'next'), patience).toBe('only');
 });
 
-test('it ends with its term, although a binding hangs', async () => {
+test('stops at the end of its term even if a binding hangs', async () => {
   const client = new FakeApiClient();
   await join(client, node('only'));
   client.intercept = ({ verb }) => (verb === 'bind' ? new Promise<void>(() => undefined) : undefined);
@@ -255,7 +255,7 @@ test('it ends with its term, although a binding hangs', async () => {
   await ended;
 });
 
-test('who takes over has known the cluster, and learns first what the last leader bound', async () => {
+test("a new leader starts with a warm cache, and first catches up with the previous leader's bindings", async () => {
   const client = new FakeApiClient();
   for (const name of ['a', 'b']) await join(client, node(name, '1'));
   await client.create(resources.pods, pod('first', '1'));
@@ -275,7 +275,7 @@ test('who takes over has known the cluster, and learns first what the last leade
   expect(client.calls.filter(({ verb }) => verb === 'bind')).toHaveLength(2);
 });
 
-test('who takes over binds its first pod without waiting for a backlog', async () => {
+test('a new leader binds its first pod without waiting for a backlog', async () => {
   const client = new FakeApiClient();
   await join(client, node('a'));
   const controller = new AbortController();

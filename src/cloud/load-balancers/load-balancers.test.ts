@@ -45,8 +45,8 @@ beforeEach(() => {
 });
 afterEach(() => its.stop());
 
-describe('a load balancer outside of the cluster', () => {
-  it('is made once, holds its Service, and goes before it', async () => {
+describe('an external load balancer', () => {
+  it('is created once, adds a finalizer to its Service, and is released before the Service is deleted', async () => {
     const { metadata } = await create();
     await its.client.until(() => shown()?.[0] === '192.0.2.1');
     expect(service()?.metadata?.finalizers).toEqual([cleanupFinalizer]);
@@ -57,7 +57,7 @@ describe('a load balancer outside of the cluster', () => {
     expect(calls).toEqual(['ensure', `release ${metadata!.uid}`]);
   });
 
-  it('is removed once more when a call that failed can have no more effect, before the Service goes', async () => {
+  it('is released again once a failed call can no longer take effect, before the Service is deleted', async () => {
     answer = async () => {
       throw new CloudError('no answer', { isPassing: true });
     };
@@ -74,7 +74,7 @@ describe('a load balancer outside of the cluster', () => {
     expect(calls).toEqual([released]);
   });
 
-  it('goes when the Service wants none any more', async () => {
+  it('is released when the Service changes to another type', async () => {
     await create();
     await its.client.until(() => shown() !== undefined);
     its.client.change<Service>(resources.services, key, ({ spec }) => {
@@ -84,7 +84,7 @@ describe('a load balancer outside of the cluster', () => {
     expect(calls).toEqual(['ensure', `release ${service()!.metadata!.uid}`]);
   });
 
-  it('follows the Service and the set of nodes, not their health', async () => {
+  it('is updated when the Service or the set of nodes changes, but not when node health changes', async () => {
     await create();
     await its.client.until(() => shown() !== undefined);
     const node: Node = { apiVersion: 'v1', kind: 'Node', metadata: { name: 'n' } };
@@ -103,13 +103,13 @@ describe('a load balancer outside of the cluster', () => {
     expect(calls.length).toBe(3);
   });
 
-  it('is not made for the class of another provider', async () => {
+  it("is not created for another provider's loadBalancerClass", async () => {
     await create({ loadBalancerClass: 'example.com/other' });
     await its.client.idle();
     expect(calls).toEqual([]);
   });
 
-  it('has its failures told in the words of the cloud', async () => {
+  it("reports the cloud's error message in an event", async () => {
     answer = async () => {
       throw new CloudError('the quota is used up');
     };
@@ -128,12 +128,12 @@ describe('planBalancer', () => {
   const plan = (spec: Service['spec'], metadata: Service['metadata'] = {}, others: Partial<Claim> = {}) =>
     planBalancer({ metadata, spec: { type: 'LoadBalancer', ...spec } }, { ...claim, ...others });
 
-  it('goes by the class, and without one by what the provider takes', () => {
+  it('selects Services by class, and lets the provider decide for Services without a class', () => {
     expect([plan({ loadBalancerClass: 'c' }), plan({ loadBalancerClass: 'd' })]).toEqual(['ensure', 'nothing']);
     expect([plan({}), plan({}, { name: 'held' })]).toEqual(['ensure', 'nothing']);
   });
 
-  it('releases what it holds, and nothing of others', () => {
+  it('releases its own load balancers and not those of other providers', () => {
     const finalizers = [cleanupFinalizer];
     expect(plan({ type: 'ClusterIP' }, { finalizers })).toBe('release');
     expect(plan({ type: 'ClusterIP' })).toBe('nothing');

@@ -84,7 +84,7 @@ test('Services of other controllers are left alone', () => {
   expect(isNodeBalanced(service('web', [80], { loadBalancerClass: 'trimast.io/node' }), withPool)).toBe(true);
 });
 
-test('a port stays with the Service that has it, and passes on when that is deleted', async () => {
+test('a port stays with the Service that holds it, and passes to the next Service when the holder is deleted', async () => {
   await its.client.create(resources.services, service('z', [80]));
   await its.client.create(resources.services, service('a', [80, 443]));
   await its.client.until(() => grantOf(find('a')) !== undefined);
@@ -95,7 +95,7 @@ test('a port stays with the Service that has it, and passes on when that is dele
   expect(find('a').status?.conditions).toHaveLength(1);
 });
 
-test('the same conflict on several nodes is one event', async () => {
+test('the same conflict on several nodes produces one event', async () => {
   await its.client.create(resources.services, service('git', [22]));
   for (const number of [1, 2]) {
     await register(node(number, [], { program: ['TCP/22'] }));
@@ -104,7 +104,7 @@ test('the same conflict on several nodes is one event', async () => {
   expect(await warnings()).toEqual([[expect.stringContaining('TCP/22 is in use by a program of the host on n1'), 1]]);
 });
 
-test('a new pool moves no Service, and turning the feature off takes everything back', async () => {
+test('adding a pool moves no Service, and disabling the feature revokes all grants', async () => {
   await register(node(1, ['TCP/80']));
   await its.client.create(resources.services, service('web', [80]));
   await its.client.until(() => find('web').status?.loadBalancer?.ingress?.length === 1);
@@ -115,7 +115,7 @@ test('a new pool moves no Service, and turning the feature off takes everything 
   expect(find('web').status).toEqual({ loadBalancer: {} });
 });
 
-test('with the feature off, a Service that stays pending is told why', async () => {
+test('with the feature disabled, a Service that stays pending gets an event with the reason', async () => {
   settings = { ...defaults, isEnabled: false };
   const old = service('old', [80]);
   its.client.seed(resources.services, {

@@ -58,7 +58,7 @@ function start(groups: NodeGroup[], fails: (call: string) => void = () => undefi
   return { calls, pass, events };
 }
 
-it('a group that cannot grow keeps no other one from helping, and the pod says why', async () => {
+it('falls back to another group when one cannot grow, and records events for both', async () => {
   const { calls, pass, events } = start([groupOf('spot'), groupOf('sure')], (call) => {
     if (call.startsWith('spot')) throw new Error('no machines of this type left');
   });
@@ -71,7 +71,7 @@ it('a group that cannot grow keeps no other one from helping, and the pod says w
   ]);
 });
 
-it('a pod that no group can help says so once, with what each group says', async () => {
+it("records one event with each group's reason for a pod that fits no group", async () => {
   const { calls, pass, events } = start([groupOf('small'), groupOf('full', { maxSize: 0 })]);
   world.client.seed(resources.pods, waiting('8'));
   await pass(10_000, 12);
@@ -81,7 +81,7 @@ it('a pod that no group can help says so once, with what each group says', async
   ]);
 });
 
-it('a machine that never joins goes, and the pods get one of another group', async () => {
+it('removes a machine that never joins, and grows another group for the pods', async () => {
   const { calls, pass } = start(
     [groupOf('lame', { size: 1, providerIds: ['c://1'] }), groupOf('sound')],
     undefined,
@@ -95,7 +95,7 @@ it('a machine that never joins goes, and the pods get one of another group', asy
   expect(calls.slice(0, 2)).toEqual(['sound grows to 1', 'lame loses c://1']);
 });
 
-it('a machine whose agent does not name its cloud is no lost one', async () => {
+it('does not treat a machine as lost because its Node has no provider ID', async () => {
   const { calls, pass } = start(
     [groupOf('pool', { size: 1, providerIds: ['c://1'] })],
     undefined,
@@ -111,7 +111,7 @@ const nodeOf = (name: string, providerID: string): Node => ({
   status: { allocatable: room, conditions: [{ type: 'Ready', status: 'True' }] },
 });
 
-it('the Node of the last machine goes when its agent is silent, though nobody else is heard', async () => {
+it('deletes the Node of the last machine when its agent goes silent, even if no other node is ready', async () => {
   const { calls, pass } = start([groupOf('pool', { size: 1, providerIds: ['c://1'] })]);
   world.client.seed<Node>(resources.nodes, nodeOf('n', 'c://1'));
   await pass(30_000, 25);
@@ -128,7 +128,7 @@ it('the Node of the last machine goes when its agent is silent, though nobody el
   expect(world.client.all(resources.nodes).map(({ metadata }) => metadata!.name)).toEqual(['own']);
 });
 
-it('a machine on which a master runs stays, and another one goes', async () => {
+it('keeps a machine that runs a master, and removes another one', async () => {
   const { calls, pass } = start([groupOf('pool', { size: 2, minSize: 1, providerIds: ['c://1', 'c://2'] })]);
   for (const number of [1, 2]) {
     const node = nodeOf(`n${number}`, `c://${number}`);
@@ -144,7 +144,7 @@ it('a machine on which a master runs stays, and another one goes', async () => {
   expect(calls).toEqual(['pool loses c://2']);
 });
 
-it('a machine that cannot be removed keeps no other one', async () => {
+it('a machine that cannot be removed does not block the removal of others', async () => {
   const providerIds = ['c://1', 'c://2'];
   const { calls, pass, events } = start([groupOf('pool', { size: 2, providerIds })], (call) => {
     if (call.endsWith('c://1')) throw new Error('it is locked');
@@ -189,7 +189,7 @@ it('a machine that holds a volume stays when its Node is deleted', async () => {
   expect(calls).toEqual(['pool loses c://2']);
 });
 
-it('a machine stays while it holds a volume that the restored cluster does not know', async () => {
+it('a machine stays while it holds a volume that is unknown to the restored cluster', async () => {
   const providerIds = ['c://1', 'c://2'];
   const { calls, pass, events } = start([groupOf('pool', { size: 2, providerIds })]);
   for (const id of providerIds) world.client.seed<Node>(resources.nodes, nodeOf(id.slice(4), id));

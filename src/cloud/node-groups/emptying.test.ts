@@ -50,7 +50,7 @@ async function planOf(
   };
 }
 
-it('empties as many nodes as the others have room for, together', async () => {
+it('drains at once as many nodes as the remaining nodes have capacity for', async () => {
   const nodes = ['a', 'b', 'c', 'd'].map(node);
   const pods = nodes.map(({ metadata }, i) => pod(metadata!.name!, `p${i}`));
   const { goes, stays } = await planOf(nodes, pods);
@@ -69,17 +69,17 @@ it.each([
     [],
     'pod default/p is not to be moved (cluster-autoscaler.kubernetes.io/safe-to-evict)',
   ],
-])('leaves a node alone whose pod has %s, and says so', async (_, metadata, budgets, why) => {
+])('does not drain a node whose pod has %s, and reports the reason', async (_, metadata, budgets, why) => {
   const pods = [pod('a', 'p', metadata), pod('b', 'q', { cpu: '2', labels: {} })];
   expect(await planOf([node('a'), node('b')], pods, budgets)).toEqual({ goes: [], stays: { a: why } });
 });
 
-it('goes on with a node whose budget is spent by its own pods', async () => {
+it('continues to drain a node whose own pods used up the disruption budget', async () => {
   const pods = [pod('a', 'p'), pod('b', 'q', { cpu: '2' })];
   expect((await planOf([node('a'), node('b')], pods, [budget('web', 0)], 9, ['a'])).goes).toEqual(['a']);
 });
 
-it('pods leave as their budget spares them, and without one each controller loses one at a time', () => {
+it('evicts as many pods as the budget allows, or one pod per controller at a time without a budget', () => {
   const pods = ['p', 'q', 'r'].map((name) => pod('a', name));
   const leaving = (all: Pod[], budgets: PodDisruptionBudget[]) =>
     nextToLeave([node('a')], all, budgets, nowMs).map(({ metadata }) => metadata!.name);

@@ -9,7 +9,7 @@ const groupOf = (id: string, size: number, ...machines: string[]): NodeGroup => 
 });
 const nodeOf = (providerID: string): Node => ({ metadata: { name: providerID }, spec: { providerID } });
 
-it('a machine that does not join in time is lost, and its group comes after the others', () => {
+it('a machine that does not join in time counts as lost, and its group is tried last', () => {
   const history = new GroupHistory();
   const [a, b] = [groupOf('a', 2, 'a1', 'a2'), groupOf('b', 0)];
   const at = (minute: number, nodes: readonly Node[]) => history.observe([a, b], nodes, minute * minuteMs);
@@ -26,14 +26,14 @@ it('a machine that does not join in time is lost, and its group comes after the 
   expect(at(18, [nodeOf('a1'), nodeOf('a2')])).toMatchObject([{ id: 'a', lost: 0 }, { id: 'b' }]);
 });
 
-it('machines that the cloud never makes are lost, too; new ones have their own time', () => {
+it('machines that the cloud never creates count as lost, each after its own timeout', () => {
   const history = new GroupHistory();
   const lostAt = (minute: number, size: number) =>
     history.observe([groupOf('a', size)], [], minute * minuteMs)[0]!.lost;
   expect([lostAt(0, 1), lostAt(10, 3), lostAt(16, 3), lostAt(25, 3)]).toEqual([0, 0, 1, 3]);
 });
 
-it('a group that fails again rests longer', () => {
+it('a group that fails again backs off for longer', () => {
   const history = new GroupHistory();
   const problemAt = (minute: number) => history.observe([groupOf('a', 0)], [], minute * minuteMs)[0]!.problem;
   history.failed('a', 'quota', 0);

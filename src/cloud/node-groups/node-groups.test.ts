@@ -56,7 +56,7 @@ it('finds the size at which all pods fit, by the rules of the scheduler', async 
   ).toEqual({ pool: 4 });
 });
 
-it('counts on nodes that have just joined, and not on those that have left their group', async () => {
+it('counts the capacity of nodes that have just joined, but not of nodes that have left their group', async () => {
   const group = { ...pool, size: 1, providerIds: ['c://0'] };
   const nowMs = Date.parse('2026-01-01T00:10:00Z');
   const sizesWith = async (key: string, groups = [group], createdAt = '2026-01-01T00:09:00Z') => {
@@ -81,20 +81,20 @@ it('counts on nodes that have just joined, and not on those that have left their
   });
 });
 
-it('takes the group whose machines suit, and none for a pod that fits nowhere', async () => {
+it('chooses the group whose machines fit the pod, and no group for a pod that fits none', async () => {
   const disks = { ...pool, id: 'disks', labels: { disk: 'ssd' } };
   expect(await sizesFor([pool, disks], [waiting('p', { nodeSelector: { disk: 'ssd' } })])).toEqual({ disks: 1 });
   expect(await sizesFor([pool, disks], [waiting('p', { nodeSelector: { disk: 'tape' } })])).toEqual({});
 });
 
-it('a node with pods of DaemonSets only is empty', () => {
+it('a node with only DaemonSet pods and finished pods is empty', () => {
   const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'DaemonSet', name: 'd', uid: 'd' }];
   const daemon = { ...pod('d'), metadata: { name: 'd', ownerReferences } };
   const ended = { ...pod('e'), status: { phase: 'Succeeded' } };
   expect([isEmpty([daemon, ended]), isEmpty([daemon, pod('p')])]).toEqual([true, false]);
 });
 
-it('200 pods wait for room: machines come in one step, and go when the pods have ended, but never with a pod', async () => {
+it('adds machines for 200 pending pods in one step, and removes each machine only after its pods have ended', async () => {
   const clock = new ManualClock();
   const { client, context, stop } = harness(clock);
   const { signal } = end;

@@ -31,7 +31,7 @@ const plan = (groups: KnownGroup[], pods: Pod[], more: Partial<Surroundings> = {
   planGrowth(groups, { nodes: [], namespaces: [], nowMs, pods, ...more }, new Slices());
 const sizes = async (...given: Parameters<typeof plan>) => Object.fromEntries((await plan(...given)).sizes);
 
-it('leaves room for the pods that DaemonSets will put on each new machine', async () => {
+it('reserves capacity for DaemonSet pods on each new machine', async () => {
   const daemonSet = (name: string, spec: PodSpec): DaemonSet => ({
     metadata: { namespace: 'kube-system', name, uid: name },
     spec: { selector: {}, template: { spec } },
@@ -47,7 +47,7 @@ it('leaves room for the pods that DaemonSets will put on each new machine', asyn
   expect(await sizes([{ ...pool, ...having(0) }], many(4), { daemonSets, nodes: [fresh] })).toEqual({ pool: 2 });
 });
 
-it('waits for what a new node gets only after it has joined: devices, and the end of taints of its drivers', async () => {
+it('waits for a new node to report its devices and for its drivers to remove their taints', async () => {
   const gpus = { ...pool, ...having(0), allocatable: { ...room, 'nvidia.com/gpu': '2' } };
   const taints = [{ key: 'ebs.csi.aws.com/agent-not-ready', effect: 'NoExecute' }];
   const pods = many(2, asks('1', { 'nvidia.com/gpu': '1' }));
@@ -59,7 +59,7 @@ it('waits for what a new node gets only after it has joined: devices, and the en
   expect(await sizes([gpus], pods, { nodes: [fresh] })).toEqual({});
 });
 
-it('believes a machine that is there, and not what the cloud says of the next one', async () => {
+it("uses an existing machine as the template in preference to the cloud's description", async () => {
   const group = { ...pool, ...having(0), labels: { disk: 'ssd' }, allocatable: { ...room, cpu: '64' } };
   expect(await sizes([group], many(1, { ...asks('1'), nodeSelector: { disk: 'ssd' } }), { nodes: [node(0)] })).toEqual(
     {},
@@ -69,7 +69,7 @@ it('believes a machine that is there, and not what the cloud says of the next on
   expect(await sizes([{ ...pool, ...having(0, 1) }], many(9), { nodes: [closed, node(1)] })).toEqual({ pool: 4 });
 });
 
-it('counts on the room of pods that are about to end, not on that of those that do not', async () => {
+it('counts on the capacity of pods that terminate soon, but not of slow or stuck pods', async () => {
   const ending = (deletionTimestamp: string): Pod => ({
     metadata: { namespace: 'default', name: 'old', uid: 'old', deletionTimestamp },
     spec: { ...asks('4'), nodeName: 'n0' },
@@ -98,7 +98,7 @@ it('fills zones evenly in one step', async () => {
   expect(await sizes([zone('a'), zone('b')], pods, { nodes: [full] })).toEqual({ a: 3, b: 3 });
 });
 
-it('goes past a group that cannot grow, and says of each pod that stays what every group says', async () => {
+it("skips a group that cannot grow, and reports each group's reason for every unplaced pod", async () => {
   const small = { ...pool, id: 'small', maxSize: 1, ...having(0) };
   const broken = { ...pool, id: 'broken', problem: 'quota exceeded' };
   const full = [node(0, { status: { allocatable: { ...room, cpu: '0' } } })];
@@ -117,7 +117,7 @@ it('goes past a group that cannot grow, and says of each pod that stays what eve
   ]);
 });
 
-it('does not count on machines that were lost', async () => {
+it('does not count lost machines as capacity', async () => {
   expect(await sizes([{ ...pool, size: 1 }], many(4))).toEqual({});
   expect(await sizes([{ ...pool, size: 1, lost: 1 }], many(4))).toEqual({ pool: 2 });
 });

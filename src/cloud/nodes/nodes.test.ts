@@ -24,7 +24,7 @@ const machine: Machine = {
 };
 
 describe('planNode', () => {
-  it('gives a new Node all that is known of its machine, under the old names too', () => {
+  it('initializes a new Node from its machine, including the legacy labels', () => {
     const plan = planNode(node(undefined, { labels: { present: 'old' } }), machine);
     expect(plan).toEqual({
       addresses: [external, internal('10.0.0.9'), internal('10.0.0.1'), hostname],
@@ -42,7 +42,7 @@ describe('planNode', () => {
     });
   });
 
-  it('puts the address first at which the agent listens, without others of its type', () => {
+  it("lists the agent's listen address first, and omits other addresses of that type", () => {
     const annotations = { [providedAddressAnnotation]: '10.0.0.1' };
     expect(planNode(node(undefined, { annotations }), machine).addresses).toEqual([
       internal('10.0.0.1'),
@@ -55,13 +55,13 @@ describe('planNode', () => {
     });
   });
 
-  it('leaves a Node waiting while the cloud does not know enough, and says why', () => {
+  it("leaves a Node uninitialized while the cloud's data is incomplete, and reports the reason", () => {
     expect(planNode(node(), undefined).problem).toContain('does not know');
     expect(planNode(node(), { node: 'n', state: 'gone' }).problem).toContain('no such machine');
     expect(planNode(node(), { node: 'n', state: 'running' }).problem).toContain('no provider id');
   });
 
-  it('changes only the addresses of a Node that is in use, and only to some', () => {
+  it('updates only the addresses of an initialized Node, and never to an empty list', () => {
     const used = node({ providerID: 'c://1' });
     expect(planNode(used, machine)).toEqual({ addresses: expect.arrayContaining([external, hostname]) });
     expect(planNode(used, { ...machine, addresses: [] })).toEqual({});

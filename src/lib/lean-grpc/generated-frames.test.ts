@@ -175,7 +175,7 @@ test('any frames get well-formed responses, however they are split, and leave no
   expect([...outcomes]).toEqual(expect.arrayContaining(['open', 'closed', 'status 0', 'status 12', 'status 13']));
 });
 
-test('a call that arrives during a drain is refused, and running calls go on', () => {
+test('rejects a call that arrives during a drain, and completes running calls', () => {
   const { connection, state, sent } = connect();
   const data = message(Buffer.from('x'));
   connection.receive(frame(frameType.headers, flag.endHeaders, 1, head('/t/Echo')));

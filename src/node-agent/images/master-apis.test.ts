@@ -10,16 +10,16 @@ const slice = (published?: string): EndpointSlice => ({
   ports: [{ port: 6443 }],
 });
 
-test('a list that was written at the join does not hide the current names', () => {
+test('combines the hosts recorded at join time with the currently published hosts', () => {
   const hosts = registryHosts(['10.0.0.1:6443'], slice('10.0.0.9:6443,api.example:6443,10.0.0.2:6443'));
   expect(hosts).toEqual(['10.0.0.2:6443', '10.0.0.1:6443', '10.0.0.9:6443', 'api.example:6443']);
 });
 
-test('a leader that publishes no names leaves the masters', () => {
+test("falls back to the masters' addresses if the leader publishes no hosts", () => {
   expect(registryHosts(undefined, slice())).toEqual(['10.0.0.2:6443']);
   expect(registryHosts(['10.0.0.1:6443'], undefined)).toEqual(['10.0.0.1:6443']);
 });
 
-test('a published entry that is no HOST:PORT is ignored', () => {
+test('ignores a published entry that is not HOST:PORT', () => {
   expect(registryHosts([], slice('../x:1,docker.io,,_default'))).toEqual(['10.0.0.2:6443']);
 });

@@ -148,7 +148,7 @@ describe('serviceEnv', () => {
     expect(serviceEnv(services, 'ns', false).get('KUBERNETES_SERVICE_HOST')).toBe('10.1.0.1');
   });
 
-  it('is used by references, replaced by what the container sets itself, and waited for', () => {
+  it("supplies values for references, is overridden by the container's env, and must be known first", () => {
     const container = testContainer('app', {
       env: [
         { name: 'URL', value: 'https://$(KUBERNETES_SERVICE_HOST)' },
@@ -180,7 +180,7 @@ describe('envFileValue', () => {
     expect(() => envFileValue(line, 'A')).toThrow('line 1');
   });
 
-  it('gives a container its variable', () => {
+  it('provides the value for a fileKeyRef', () => {
     const fileKeyRef = { volumeName: 'v', path: 'vars', key: 'A' };
     const container = testContainer('app', { env: [{ name: 'X', valueFrom: { fileKeyRef } }] });
     const read = (content: string | undefined) =>

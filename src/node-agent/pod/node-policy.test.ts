@@ -48,7 +48,7 @@ describe('swap', () => {
     expect(linuxResources(specOf(own, policy, spec).resources).unified).toEqual({ 'memory.swap.max': String(bytes) });
   });
 
-  it('is never used on cgroup v1, and not mentioned to a kernel that does not count it', () => {
+  it('is disabled on cgroup v1, and not configured on a kernel without swap accounting', () => {
     const on = (hasSwap: boolean) =>
       linuxOf(burstable, { ...limited, cgroups: { isV2: false, hasSwap, hasHugetlb: false } });
     expect(on(true)?.resources?.memorySwapLimitInBytes).toBe(BigInt(3 * gi));

@@ -338,7 +338,7 @@ describe('PodWorker', () => {
     await until(() => runtime.calls.includes('start app 1'));
   });
 
-  it('deletes gracefully: terminated status first, nothing left, then gone', async () => {
+  it('a graceful deletion reports the terminated status and cleans up before the pod is reported gone', async () => {
     const pod = testPod();
     start(pod);
     await until(() => last()?.phase === 'Running');

@@ -4,7 +4,7 @@ import { metrics } from '../../lib/metrics/registry.ts';
 import { testPod } from '../testing/pods.ts';
 import { TerminationCounter } from './terminations.ts';
 
-test('TerminationCounter counts each run once, except those of before the start of the agent', () => {
+test('TerminationCounter counts each container run once, and ignores runs that ended before the agent started', () => {
   const ended = (containerID: string) => ({ terminated: { containerID, exitCode: 139, reason: 'Error' } });
   const status = (states: object) => ({ containerStatuses: [{ name: 'app', ...states } as ContainerStatus] });
   const pod = { ...testPod(), status: status({ lastState: ended('a') }) };

@@ -128,7 +128,7 @@ function plain(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, plain(one)]));
 }
 
-test('what it writes, the generated code reads, and the other way round', () => {
+test("the hand-written and the generated codec decode each other's output", () => {
   for (let seed = 1; seed <= 300; seed++) {
     const batch = randomBatch(new Prng(seed));
     const expected = generated(batch);
@@ -138,14 +138,14 @@ test('what it writes, the generated code reads, and the other way round', () => 
   }
 });
 
-test('a Hello is no batch', () => {
+test('decodeBatch returns undefined for a Hello message', () => {
   const self = { clusterId: 'c', memberId: 1, name: 'm', address: 'a:1', configurationIndex: 4, lifelinePort: 0 };
   const hello = create(ExchangeRequestSchema, { message: { case: 'hello', value: helloTo(self, 2) } });
   const encoded = toBinary(ExchangeRequestSchema, hello);
   expect(decodeBatch(encoded, 1, 2)).toBeUndefined();
 });
 
-test('types and fields of a newer version are skipped; a batch that is cut short is refused', () => {
+test('skips message types and fields of a newer version, and rejects a truncated batch', () => {
   const known = generated({ messages: [message({ type: 'vote', from, to, term: 9 })], forwards: [], refusals: [] });
   const newer = generated({ messages: [message({ type: 'vote', from, to, term: 9 })], forwards: [], refusals: [] });
   const value = newer.message.value as { messages: { type: number }[] };

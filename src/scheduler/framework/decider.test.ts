@@ -38,7 +38,7 @@ function decide(cluster: Cluster, wanted: Pod) {
   return node ? { nodeName: node.name } : { nodeName: undefined, message: explainRefusal(diagnosis!) };
 }
 
-test('resources: a node that is full is refused, one with room is taken', () => {
+test('resources: rejects a full node and chooses one with free capacity', () => {
   const cache = cluster({ a: {}, b: {} }, [['a', asking('1500m')]]);
   expect(decide(cache, pod(asking('600m')))).toEqual({ nodeName: 'b' });
   expect(decide(cache, pod(asking('2500m', '1Gi')))).toEqual({
@@ -68,7 +68,7 @@ test('resources: an init container counts with the sidecars before it, not with 
   });
 });
 
-test('taints: only a pod that tolerates goes there', () => {
+test('taints: a tainted node accepts only pods that tolerate the taint', () => {
   const cache = cluster({ a: { taints: [{ key: 'k', value: 'v', effect: 'NoSchedule' }] } });
   expect(decide(cache, pod({}))).toMatchObject({
     message: '0/1 nodes are available: 1 node(s) had untolerated taint(s).',
@@ -79,7 +79,7 @@ test('taints: only a pod that tolerates goes there', () => {
   });
 });
 
-test('cordon: an unschedulable node is left out', () => {
+test('cordon: an unschedulable node is skipped', () => {
   const cache = cluster({ a: { unschedulable: true }, b: {} }, [['b', asking('1')]]);
   expect(decide(cache, pod({}))).toEqual({ nodeName: 'b' });
 });
@@ -99,7 +99,7 @@ test('nodeSelector and required affinity must both hold', () => {
   });
 });
 
-test('host ports: a taken port refuses, unless protocol or address differ', () => {
+test('host ports: a port in use rejects the node, unless the protocol or address differs', () => {
   const port = (hostPort: number, extra = {}): Partial<PodSpec> => ({
     containers: [{ name: 'c', ports: [{ containerPort: 80, hostPort, ...extra }] }],
   });
@@ -137,7 +137,7 @@ const term = { topologyKey: 'kubernetes.io/hostname', labelSelector: { matchLabe
 const apart = { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } };
 const together = { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } };
 
-test('pod anti-affinity: one per domain, and it counts in both directions', () => {
+test('pod anti-affinity: allows one pod per domain, and applies in both directions', () => {
   const cache = cluster({ a: {}, b: {} }, [['a', { affinity: apart }]]);
   expect(decide(cache, pod({ affinity: apart }))).toEqual({ nodeName: 'b' });
   expect(decide(cache, pod({}))).toEqual({ nodeName: 'b' });
@@ -147,7 +147,7 @@ test('pod anti-affinity: one per domain, and it counts in both directions', () =
   });
 });
 
-test('pod affinity: beside a matching pod; the first of its kind goes anywhere; another namespace does not count', () => {
+test('pod affinity: follows a matching pod, lets the first pod go anywhere, and ignores other namespaces', () => {
   const cache = cluster({ a: {}, b: {} }, [['b', asking('1500m')]]);
   expect(decide(cache, pod({ affinity: together }))).toEqual({ nodeName: 'b' });
   expect(decide(cluster({ a: {} }), pod({ affinity: together }))).toEqual({ nodeName: 'a' });
@@ -158,7 +158,7 @@ test('pod affinity: beside a matching pod; the first of its kind goes anywhere; 
   expect(decide(cache, elsewhere)).toMatchObject({ nodeName: undefined });
 });
 
-test('ten equal pods over two equal nodes land five and five', () => {
+test('ten identical pods are spread evenly over two identical nodes', () => {
   const cache = cluster({ a: {}, b: {} });
   const decider = deciderOf(cache);
   for (let i = 0; i < 10; i++) {
@@ -168,6 +168,6 @@ test('ten equal pods over two equal nodes land five and five', () => {
   expect(cache.nodes.map((node) => node.pods.size)).toEqual([5, 5]);
 });
 
-test('no nodes at all is said so', () => {
+test('reports that no nodes are available in an empty cluster', () => {
   expect(decide(cluster({}), pod({}))).toEqual({ nodeName: undefined, message: 'no nodes available to schedule pods' });
 });

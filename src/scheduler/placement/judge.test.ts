@@ -53,7 +53,7 @@ test.each<[what: string, spec: Partial<PodSpec>, journal: string[], broken: stri
   expect(judge(scenario(spec), journal).broken).toEqual(broken);
 });
 
-test('it says how many have a node, and how evenly they use the cluster', () => {
+test('reports the number of placed pods, the skew and the deviation in resource usage', () => {
   const { placed, skew, deviation } = judge(scenario({ tolerations: [{ operator: 'Exists' }] }), ['0>1 1>2', '']);
   expect(placed).toBe(2);
   expect(skew).toEqual({ host: 1, zone: 0 });

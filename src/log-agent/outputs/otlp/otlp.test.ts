@@ -43,7 +43,7 @@ const partial = (rejected: number) =>
     partialSuccess: { rejectedLogRecords: BigInt(rejected), errorMessage: 'too old' },
   });
 
-test('an event has time, severity, text, trace and attributes; its source is the resource', () => {
+test("encodes time, severity, text, trace and attributes, with the record's source as the resource", () => {
   const fields = {
     level: 'WARN',
     trace_id: 'ab'.repeat(16),
@@ -92,7 +92,7 @@ test('an event has time, severity, text, trace and attributes; its source is the
   });
 });
 
-test('a msg that is no text is the body', () => {
+test('uses a non-string msg field as the body', () => {
   const request = new LogsEncoder().encode(sampleRecords(1, { text: '', fields: { msg: 7 } }), 7n);
   const { resourceLogs } = fromBinary(ExportLogsServiceRequestSchema, request);
   expect(resourceLogs[0]!.scopeLogs[0]!.logRecords[0]!.body?.value.value).toBe(7n);
@@ -108,7 +108,7 @@ describe('over HTTP', () => {
     send({ url: receiver.url, protocol: 'http', ...config }, records);
   const got = () => receiver.received.map(({ body }) => fromBinary(ExportLogsServiceRequestSchema, body));
 
-  test('batches go compressed to /v1/logs, large ones in parts', async () => {
+  test('sends compressed batches to /v1/logs, and splits large batches', async () => {
     const records = sampleRecords(20);
     await sendHere(records, { token: 'secret', maxRequestBytes: 2_000 });
     expect(receiver.received[0]).toMatchObject({
@@ -136,7 +136,7 @@ describe('over HTTP', () => {
     ],
     [{ status: 401 }, { isTemporary: true, retryAfterMs: 30_000 }],
     [{ body: toBinary(ExportLogsServiceResponseSchema, partial(1)) }, { isTemporary: false, refusedCount: 1 }],
-  ])('the answer %j means %j', async (answer, expected) => {
+  ])('maps the response %j to %j', async (answer, expected) => {
     receiver.usual = () => answer;
     await expect(sendHere(sampleRecords(2))).rejects.toMatchObject(expected);
   });
@@ -145,13 +145,10 @@ describe('over HTTP', () => {
     { status: 413 },
     // The OpenTelemetry collector's response to a body above its `max_request_body_size`.
     { status: 400, body: 'http: request body too large' },
-  ])(
-    'one that takes less at a time, and says %j, gets halves, and only what failed is to be sent again',
-    async (answer) => {
-      receiver.answers.push(answer, { status: 200 }, { status: 503 });
-      await expect(sendHere(sampleRecords(5))).rejects.toMatchObject({ isTemporary: true, again: [3, 4] });
-    },
-  );
+  ])('halves the batch after the too-large response %j, and retries only the failed records', async (answer) => {
+    receiver.answers.push(answer, { status: 200 }, { status: 503 });
+    await expect(sendHere(sampleRecords(5))).rejects.toMatchObject({ isTemporary: true, again: [3, 4] });
+  });
 });
 
 describe('over gRPC', () => {
@@ -181,7 +178,7 @@ describe('over gRPC', () => {
   });
   afterEach(() => server.forceShutdown());
 
-  test('batches arrive over one connection, and above the limit of the server in parts', async () => {
+  test("sends batches over one connection, and splits those above the server's limit", async () => {
     const records = sampleRecords(5_000, { text: 'x'.repeat(1_000) });
     await send({ url, maxRequestBytes: 64 << 20 }, records);
     expect(got.length).toBeGreaterThan(1);
@@ -221,12 +218,12 @@ describe('over gRPC', () => {
       { isTemporary: true, retryAfterMs: 30_000 },
     ],
     [partial(2), { isTemporary: false, refusedCount: 2, message: expect.stringMatching(/too old/) }],
-  ])('the answer %# keeps or drops the batch', async (answer, expected) => {
+  ])('response %# decides whether the batch is retried or dropped', async (answer, expected) => {
     answers.push(answer, answer, answer);
     await expect(send({ url }, sampleRecords(2))).rejects.toMatchObject(expected);
   });
 
-  test('one that comes back gets a new connection', async () => {
+  test('reconnects after the server has shut down', async () => {
     const output = new OtlpOutput({ type: 'otlp', url }, { node: 'here' });
     outputs.push(output);
     await output.send(sampleRecords(1), 'a', signal);

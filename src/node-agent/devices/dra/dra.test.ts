@@ -70,7 +70,7 @@ describe('claims', () => {
     expect(node.devices.holders()).toEqual([]);
   });
 
-  it('must be reserved for the pod, and made for it if they come from a template', async () => {
+  it('must be reserved for the pod, and created for it if they come from a template', async () => {
     const driver = await register();
     await expect(run(podWith('three'))).rejects.toThrow('ResourceClaim "gpu" is not reserved for this pod');
     const pod = podWith('one', undefined, { resourceClaimTemplateName: 'template' });

@@ -15,7 +15,7 @@ const together = (...terms: PodAffinityTerm[]) => ({
   affinity: { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: terms } },
 });
 
-test('refusals have the words of the rule that is broken', () => {
+test('a rejection names the violated rule', () => {
   const full = new TestCluster({ a: {} }).running('a', {});
   expect(full.decide(apart(term()))).toBe("0/1 nodes are available: 1 node(s) didn't match pod anti-affinity rules.");
   const shy = new TestCluster({ a: {} }).running('a', apart(term()));
@@ -25,7 +25,7 @@ test('refusals have the words of the rule that is broken', () => {
   );
 });
 
-test('namespaceSelector: pods of the namespaces with these labels count, and no others', () => {
+test('namespaceSelector: only pods in namespaces with matching labels count', () => {
   const world = new TestCluster({ a: {}, b: {} })
     .running('a', { namespace: 'shop' })
     .running('b', { namespace: 'dev' });
@@ -40,7 +40,7 @@ test('namespaceSelector: pods of the namespaces with these labels count, and no 
   expect(near({ team: 'three' })).toBe('b');
 });
 
-test('namespaceSelector of a pod that is there keeps away pods of those namespaces', () => {
+test("the namespaceSelector of an existing pod's anti-affinity repels pods of the matching namespaces", () => {
   const world = new TestCluster({ a: {} }).running(
     'a',
     apart(term({ namespaceSelector: { matchLabels: { team: 'one' } } })),
@@ -51,13 +51,13 @@ test('namespaceSelector of a pod that is there keeps away pods of those namespac
   expect(world.decide({ namespace: 'dev' })).toBe('a');
 });
 
-test('an empty namespaceSelector means all namespaces; namespaces are added to it', () => {
+test('an empty namespaceSelector matches all namespaces, and namespaces matches the listed ones', () => {
   const world = new TestCluster({ a: {}, b: {} }).running('b', { namespace: 'other' });
   expect(world.decide({ ...together(term({ namespaceSelector: {} })), labels: {} })).toBe('b');
   expect(world.decide({ ...together(term({ namespaces: ['other'] })), labels: {} })).toBe('b');
 });
 
-test('matchLabelKeys: only pods with the same value as the new one count; mismatchLabelKeys: only those with another', () => {
+test("matchLabelKeys counts only pods with the new pod's value, and mismatchLabelKeys only pods with another value", () => {
   const world = new TestCluster({ a: {}, b: {} })
     .running('a', { labels: { app: 'x', version: '1' } })
     .running('b', { labels: { app: 'x', version: '2' } });
@@ -74,12 +74,12 @@ test('one pod has to match all required terms', () => {
   expect(world.decide({ ...wanted, labels: {} })).toBe('b');
 });
 
-test('the first of pods that want to be together still needs a node that has the label', () => {
+test('the first pod of a group with self-affinity still needs a node with the topology label', () => {
   const world = new TestCluster({ a: {}, b: { labels: { zone: '1' } } });
   expect(world.decide(together(term({ topologyKey: 'zone' })))).toBe('b');
 });
 
-test('preferences, of the new pod and of those that are there, decide among nodes that fit', () => {
+test('preferred terms of the new pod and of existing pods rank the feasible nodes', () => {
   const prefer = (weight: number) => [{ weight, podAffinityTerm: term() }];
   const near = { affinity: { podAffinity: { preferredDuringSchedulingIgnoredDuringExecution: prefer(50) } } };
   const far = { affinity: { podAntiAffinity: { preferredDuringSchedulingIgnoredDuringExecution: prefer(50) } } };

@@ -23,7 +23,7 @@ const using = (...names: string[]): { volumes: Volume[] } => ({
   volumes: names.map((claimName) => ({ name: claimName, persistentVolumeClaim: { claimName } })),
 });
 
-test('a node takes no more volumes of a driver than it can, and one that pods share counts once', () => {
+test("enforces a node's volume limit for a driver, and counts a shared volume once", () => {
   const made: StorageClass = {
     metadata: { name: 'made' },
     provisioner: driver,

@@ -16,7 +16,7 @@ const spread = (parts: Partial<TopologySpreadConstraint> = {}) => ({
 const zones = () => ({ a: { labels: { zone: '1' } }, b: { labels: { zone: '2' } } });
 const refused = "0/2 nodes are available: 2 node(s) didn't match pod topology spread constraints.";
 
-test('a domain holds at most maxSkew more than the emptiest', () => {
+test('a domain has at most maxSkew more pods than the emptiest domain', () => {
   const world = new TestCluster(zones()).running('a', {});
   expect(world.place(spread())).toBe('b');
   world.running('a', {}, {});
@@ -24,7 +24,7 @@ test('a domain holds at most maxSkew more than the emptiest', () => {
   expect(world.decide(spread({ maxSkew: 3 }))).not.toBe(refused);
 });
 
-test('a pod that the selector does not mean is not counted itself', () => {
+test('a pod that does not match its own selector is not counted', () => {
   const world = new TestCluster(zones()).running('a', {});
   world.cluster.setNode({ ...world.cluster.node('b')!, unschedulable: true });
   expect(world.decide({ ...spread(), labels: { app: 'other' } })).toBe('a');
@@ -37,13 +37,13 @@ test('matchLabelKeys: only pods with the same value count', () => {
   expect(world.decide({ ...spread({ matchLabelKeys: ['hash'] }), labels: { app: 'x', hash: 'new' } })).toBe('a');
 });
 
-test('minDomains: with fewer domains, the emptiest counts as empty', () => {
+test('minDomains: with fewer domains, the global minimum is zero', () => {
   const world = new TestCluster(zones()).running('a', {}).running('b', {});
   expect(world.decide(spread({ minDomains: 2 }))).not.toBe(refused);
   expect(world.decide(spread({ minDomains: 3 }))).toBe(refused);
 });
 
-test('nodeTaintsPolicy: domains that the pod does not tolerate count, unless Honor says otherwise', () => {
+test('nodeTaintsPolicy: domains with untolerated taints count, unless the policy is Honor', () => {
   const taints = [{ key: 'k', effect: 'NoSchedule' }];
   const world = new TestCluster({ a: { labels: { zone: '1' } }, b: { labels: { zone: '2' }, taints } });
   world.running('a', {});
@@ -51,7 +51,7 @@ test('nodeTaintsPolicy: domains that the pod does not tolerate count, unless Hon
   expect(world.decide(spread({ nodeTaintsPolicy: 'Honor' }))).toBe('a');
 });
 
-test('nodeAffinityPolicy: domains where the pod may not go do not count, unless Ignore says otherwise', () => {
+test("nodeAffinityPolicy: domains that the pod's affinity excludes do not count, unless the policy is Ignore", () => {
   const world = new TestCluster(zones()).running('a', {});
   const nodeSelector = { zone: '1' };
   expect(world.decide({ ...spread(), nodeSelector })).toBe('a');
@@ -60,19 +60,19 @@ test('nodeAffinityPolicy: domains where the pod may not go do not count, unless 
   );
 });
 
-test('a node without the label is refused, and that is said', () => {
+test('rejects a node without the topology label and reports the reason', () => {
   expect(new TestCluster({ a: {} }).decide(spread())).toBe(
     "0/1 nodes are available: 1 node(s) didn't match pod topology spread constraints (missing required label).",
   );
 });
 
-test('ScheduleAnyway prefers the emptier domain, whatever the nodes of the other have free', () => {
+test('ScheduleAnyway prefers the emptier domain, regardless of free capacity in the other domain', () => {
   const world = new TestCluster({ ...zones(), c: { labels: { zone: '1' } } }).running('a', {}, {}, {});
   const soft = spread({ whenUnsatisfiable: 'ScheduleAnyway' });
   for (let i = 0; i < 3; i++) expect(world.place(soft)).toBe('b');
 });
 
-test('pods that the same Services select are spread where no replica controller has them', () => {
+test('pods that the same Services select are spread if no replica controller owns them', () => {
   const zone = (name: string) => ({ labels: { 'topology.kubernetes.io/zone': name } });
   const place = (parts: object, ...selectors: Record<string, string>[]) => {
     const world = new TestCluster({ a: zone('1'), b: zone('1'), c: zone('2') });
