@@ -1,9 +1,9 @@
-/** Simulated time: events run in order of their time, and of their making where times are equal. */
+/** Simulated time. Events run in time order, and in creation order if their times are equal. */
 interface Event {
   readonly atMs: number;
   readonly sequence: number;
   readonly run: () => void;
-  /** Whose turn it is then; undefined: nobody's. */
+  /** The lane in which the event runs, or undefined to run it outside any lane. */
   readonly lane: Enterable | undefined;
 }
 
@@ -13,7 +13,7 @@ export interface Enterable {
 
 export class EventQueue {
   nowMs = 0;
-  /** Events that ran. */
+  /** The number of events that have run. */
   count = 0;
   #sequence = 0;
   #heap: Event[] = [];
@@ -31,7 +31,7 @@ export class EventQueue {
     heap[child] = event;
   }
 
-  /** Runs the next event if it comes before `endMs`; false: none does. */
+  /** Runs the next event if it is due by `endMs`. Otherwise advances the time to `endMs` and returns false. */
   step(endMs: number): boolean {
     const heap = this.#heap;
     const first = heap[0];

@@ -2,7 +2,10 @@
 import { failoverLimitMs, fsyncsMs, type Lasting, roundTripsMs } from './lasting.ts';
 import { SimulationThread } from './runner.ts';
 
-/** Each cell gets `seeds` kills, as many freezes, and one steady run. Prints a line for each, and returns the failures. */
+/**
+ * Runs `seeds` kills, `seeds` freezes and one steady run for each cell. Prints one line per cell, and returns the
+ * failures.
+ */
 export async function runGrid(seeds: number, steadyMs: number, print: (line: string) => void): Promise<string[]> {
   const thread = new SimulationThread();
   const failures: string[] = [];

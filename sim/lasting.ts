@@ -1,6 +1,6 @@
 /**
- * Liveness while faults last. Disks and links are slow from the first start on. The cluster must elect a leader, keep
- * it, and resume writes within a deadline after one more fault strikes, with nothing healed.
+ * Checks liveness under lasting faults. Disks and links are slow from the start. The cluster must elect a leader, keep
+ * it, and resume writes within a deadline after one more fault, without any healing.
  */
 import { Prng } from '../src/lib/prng.ts';
 import { call } from './clients/connection.ts';
@@ -12,7 +12,10 @@ import type { World } from './world.ts';
 export const fsyncsMs: readonly number[] = [1, 50, 250, 1_000];
 export const roundTripsMs: readonly number[] = [0, 40, 150];
 
-/** What happens to the leader. `deaf` and `mute` cut its links in one direction; `black-hole` loses its large packets. */
+/**
+ * The faults that hit the leader. `deaf` and `mute` cut its links in one direction. `black-hole` drops its large
+ * packets.
+ */
 const strikes = ['kill', 'freeze', 'deaf', 'mute', 'black-hole', 'transfer'] as const;
 
 export interface Lasting {
@@ -20,14 +23,17 @@ export interface Lasting {
   readonly fsyncMs: number;
   readonly roundTripMs: number;
   readonly strike: (typeof strikes)[number];
-  /** For this long before the strike there must be no election. */
+  /** The time before the fault during which no election may occur. */
   readonly steadyMs: number;
-  /** `mixed`: some are fast. `sudden`: all are fast until the strike, so no member has measured them. */
+  /**
+   * `mixed`: some disks are fast. `sudden`: all disks are fast until the fault, so no member has measured their
+   * latency.
+   */
   readonly disks: 'equal' | 'mixed' | 'sudden';
 }
 
 const everySeeds = 10;
-/** Time in which a leader notices that it cannot commit, beyond what disks and links take. */
+/** The time that a leader needs to notice that it cannot commit, in addition to disk and link latency. */
 const stallMs = 2_500;
 
 export function drawLasting(seed: number): Lasting | undefined {
@@ -44,7 +50,7 @@ export function drawLasting(seed: number): Lasting | undefined {
   };
 }
 
-/** The longest time without a write that is promised after the leader is killed or frozen. */
+/** The promised maximum write outage after the leader is killed or frozen. */
 export function failoverLimitMs({ fsyncMs, roundTripMs }: Pick<Lasting, 'fsyncMs' | 'roundTripMs'>): number {
   return 1_000 + 10 * (fsyncMs + roundTripMs);
 }
@@ -71,7 +77,7 @@ export function lastingScenario(drawn: Scenario, { replicas }: Lasting): Scenari
 export class LastingRun {
   readonly #world: World;
   readonly #lasting: Lasting;
-  /** By member: when the newest acknowledged write through it was sent. */
+  /** For each member, when the newest acknowledged write through it was sent. */
   readonly #sentMs = new Map<Member, number>();
   #writes = 0;
 
@@ -80,7 +86,7 @@ export class LastingRun {
     this.#lasting = lasting;
   }
 
-  /** Returns the time from the strike until a write that was sent after it succeeded through every other member. */
+  /** Returns the time from the fault until a new write has succeeded through every other member. */
   run(): number | undefined {
     const world = this.#world;
     const { roundTripMs, strike, disks, replicas } = this.#lasting;

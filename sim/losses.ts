@@ -1,6 +1,6 @@
 /**
- * What machines lose, and what comes of machines that are made anew or copied. At most a minority has lost its data at a time, or a majority only seems to
- * have: its disks are back later, and whatever began without them shows.
+ * Simulates data loss, and machines that are recreated or cloned. At most a minority really loses its data at a time. A
+ * majority may appear to, but gets its disks back later, which exposes any cluster that started without them.
  */
 import { Prng } from '../src/lib/prng.ts';
 import { memberOf } from '../src/raft/core/configuration.ts';
@@ -8,21 +8,23 @@ import type { Member } from './process/member.ts';
 import type { World } from './world.ts';
 
 export interface Losses {
-  /** Mean times between strikes; 0: not in this seed. */
+  /** The mean times between faults. 0 disables the fault for this seed. */
   readonly diskEveryMs: number;
   readonly anewEveryMs: number;
   readonly copyEveryMs: number;
-  /** A member is to keep nothing of the log that it has applied. */
+  /** The mean time between requests that a member erase the log entries that it has applied. */
   readonly forgetEveryMs: number;
-  /** Whoever has data left may go on alone in a new epoch. */
+  /** Whether a member that still has data may continue alone in a new epoch. */
   readonly recovers?: boolean;
-  /** Machines are restored from snapshots, one at a time, while the others run: nothing else goes wrong in such a seed. */
+  /**
+   * Whether machines are restored from snapshots, one at a time, while the others run. Such a seed has no other faults.
+   */
   readonly setsBack?: boolean;
 }
 
 export const noLosses: Losses = { diskEveryMs: 0, anewEveryMs: 0, copyEveryMs: 0, forgetEveryMs: 0 };
 
-/** From numbers of its own: seeds without losses stay what they were. */
+/** Uses separate generators, so that the draw does not affect seeds without losses. */
 export function drawLosses(seed: number): Losses {
   const forgetting = new Prng((seed ^ 0xf0_49_e7) >>> 0);
   const forgetEveryMs = forgetting.chance(0.15) ? forgetting.pick([60, 200]) : 0;
@@ -39,7 +41,7 @@ export function drawLosses(seed: number): Losses {
 
 export class Loser {
   readonly #world: World;
-  /** Disks are away. */
+  /** Whether a fault that removes or rolls back disks is in progress. */
   #unplugged = false;
 
   constructor(world: World) {
@@ -51,7 +53,7 @@ export class Loser {
     this.#repeat(setsBack ? 250 : 0, 5, () => this.#setBack());
     this.#repeat(forgetEveryMs, 10, () => this.#forget());
     this.#repeat(diskEveryMs, 3, () => this.#loseDisks());
-    // Nobody serves meanwhile: once is enough.
+    // Runs only once, because no member serves requests during this fault.
     this.#repeat(anewEveryMs, 1, () => this.#makeAnew());
     this.#repeat(copyEveryMs, 3, () => this.#copy());
   }
@@ -78,7 +80,7 @@ export class Loser {
     });
   }
 
-  /** All vote, with the disks that they have. */
+  /** Whether every member is a voter with its current disk. */
   #allWhole(): boolean {
     const { consensus, members } = this.#world;
     const configuration = consensus.committedConfiguration();
@@ -101,8 +103,8 @@ export class Loser {
   }
 
   /**
-   * A majority has what is written meanwhile, just so; one of it forgets that, and those who never had it look for another leader. All of them reach the one
-   * that forgets.
+   * A bare quorum stores new entries. One member of that quorum is then rolled back, and the members that never had the
+   * entries look for a new leader. All of them can reach the rolled-back member.
    */
   #setBack(): void {
     const { prng, members, events, network, nemesis } = this.#world;
@@ -123,7 +125,7 @@ export class Loser {
       );
       victim!.setBack(snapshot);
       events.at(prng.integer(1, 10), () => victim!.start());
-      // It has said what it knows, and is silent: the others may want another leader.
+      // Pauses the leader after it has contacted the restarted member, so that the others may start an election.
       events.at(prng.integer(35, 60), () => leader.pause(prng.integer(200, 600)));
     });
     events.at(prng.integer(600, 900), () => {
@@ -132,7 +134,7 @@ export class Loser {
     });
   }
 
-  /** Everyone goes down; a majority starts from its first configuration, on empty disks, for a while. */
+  /** Crashes all members, then temporarily starts a majority on empty disks with the initial configuration. */
   #makeAnew(): void {
     const { prng, members, events } = this.#world;
     if (!this.#allWhole()) return;
@@ -152,12 +154,12 @@ export class Loser {
     });
   }
 
-  /** A copy of a member's machine says that the member is here now. */
+  /** A clone of a member's machine claims that the member has moved to the clone's address. */
   #copy(): void {
     const { prng, members, events } = this.#world;
     const member = prng.pick(members);
     const core = member.life?.thread.loop?.core;
-    // One without entries cannot be told from its copy, and has nothing to lose.
+    // A member without entries is indistinguishable from its clone, and has no data to lose.
     if (!core || core.log.lastIndex() === 0) return;
     const moved = { lastIndex: core.log.lastIndex(), lastTerm: core.log.lastTerm() };
     this.#world.note(() => `NEMESIS starts a copy of member ${member.id}, which has entries up to ${moved.lastIndex}`);

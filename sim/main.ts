@@ -36,9 +36,9 @@ const options = {
   threads: { type: 'string' },
   help: { type: 'boolean', short: 'h' },
 } as const;
-/** The mistake of the self-test shows in almost every seed. */
+/** The self-test's mutant fails in almost every seed. */
 const selfTestSeeds = 5;
-/** Stories of failed seeds that are told in full. */
+/** The number of failed seeds whose trace is printed. */
 const maxStories = 3;
 const totalKeys = [
   'events',
@@ -96,7 +96,7 @@ async function runMany(first: number, count: number, failFast: boolean, blind: b
       `${(count / ((user + system) / 1e6)).toFixed(1)} seeds per second of one core`,
   );
   console.log(`  ${totalKeys.map((key) => `${key} ${totals[key]}`).join(', ')}`);
-  // A run that did nothing proves nothing, and neither does one whose checks do not work.
+  // A run is invalid if nothing happened in it, or if its checks do not work.
   if (totals.operations === 0 || totals.elections === 0 || totals.watched === 0) {
     console.log('INVALID: nothing was acknowledged, elected or watched');
     return 1;
@@ -104,7 +104,7 @@ async function runMany(first: number, count: number, failFast: boolean, blind: b
   return (await selfTest(blind)) && failed.length === 0 ? 0 : 1;
 }
 
-/** A run counts only if the same checks find a mistake that is known to be there. */
+/** A run is valid only if the same checks detect a known bug. */
 async function selfTest(blind: boolean): Promise<boolean> {
   const known = mutants.find(({ name }) => name === 'entries-not-synced')!;
   const { foundAfter, tried } = await hunt(known, selfTestSeeds, { blind });

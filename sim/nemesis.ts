@@ -1,4 +1,4 @@
-/** Does harm: at random times, and where it hurts most. Everything that it does is in the story. */
+/** Injects faults at random times and at critical moments, and records them in the trace. */
 import type { Message } from '../src/raft/core/types.ts';
 import type { MembershipChange } from '../src/raft/types.ts';
 import type { Member } from './process/member.ts';
@@ -8,7 +8,7 @@ export class Nemesis {
   readonly #world: World;
   active = true;
   crashes = 0;
-  /** Cut off for now: where it is worth watching. */
+  /** The follower that is currently isolated. Watchers prefer to connect to it. */
   leftBehind: Member | undefined;
   #damaged = 0;
 
@@ -31,7 +31,7 @@ export class Nemesis {
     this.#repeat(nemeses.falseRumourEveryMs, () => this.#tellGone(this.#anyMember(), 1));
   }
 
-  /** A message leaves a member. */
+  /** Called when a member sends a message. */
   sent(member: Member, { type, reject, entries, to }: Message): void {
     if (!this.active) return;
     const { prng, events, scenario } = this.#world;
@@ -44,7 +44,7 @@ export class Nemesis {
     }
   }
 
-  /** What the leader has just appended reaches one member only, whose disk takes long over it. */
+  /** Lets the leader's new entries reach only one member, and may slow that member's disk. */
   #onlyTo(leader: Member, to: number): void {
     const { network, members, events, scenario, prng } = this.#world;
     const follower = this.#world.member(to)!;
@@ -59,7 +59,9 @@ export class Nemesis {
     });
   }
 
-  /** A leader has shortened the member's log: what is marked on its disk must follow. */
+  /**
+   * Called when a leader has truncated the member's log. A crash then tests that the tail mark on disk was lowered too.
+   */
   cut(member: Member): void {
     if (!this.active) return;
     const { prng, events, scenario } = this.#world;
@@ -68,7 +70,7 @@ export class Nemesis {
       events.at(prng.integer(0, 2 * member.disk.delayMs + 3), () => this.crash(member, 'after its log was cut'));
   }
 
-  /** The member is told that its proposals did not come into the log; `again` tells it once more. */
+  /** Called when the member's proposals are refused. `again` delivers the refusal once more. */
   refusing(member: Member, again: () => void): void {
     if (!this.active) return;
     const { prng, events, scenario } = this.#world;
@@ -89,7 +91,7 @@ export class Nemesis {
     if (prng.chance(0.3)) this.#world.prober.probe(member, 40, 6);
   }
 
-  /** The membership is about to change its majorities: the moment to part them. */
+  /** Called when a leader enters a joint configuration, which is the critical moment for a partition. */
   joint(leader: Member): void {
     if (!this.active) return;
     const { prng, events, network } = this.#world;
@@ -104,7 +106,10 @@ export class Nemesis {
     });
   }
 
-  /** The leader has appended the configuration without itself: from now on only its own log may win an election. */
+  /**
+   * Called when the leader has appended a configuration without itself. From then on, only its own log may be able to
+   * win an election.
+   */
   leaving(leader: Member): void {
     if (!this.active) return;
     const { prng, events, network, members, scenario } = this.#world;
@@ -117,7 +122,7 @@ export class Nemesis {
     });
   }
 
-  /** Everything works again from now on. */
+  /** Stops injecting faults. */
   end(): void {
     this.active = false;
   }
@@ -129,14 +134,17 @@ export class Nemesis {
     this.crashes++;
     member.crash();
     this.#tellGone(member, 0.8);
-    // The majority that makes up for a damaged disk must stay the same.
+    // Disk damage requires a fixed membership, so that the same quorum can compensate for it.
     if (scenario.nemeses.diskDamage && scenario.nemeses.membershipEveryMs === 0) this.#damage(member);
     events.at(prng.integer(1, scenario.nemeses.downMs), () => {
       if (!member.running && !member.retired && this.active) member.start();
     });
   }
 
-  /** Others see its process gone, as refused connections tell them: some of them, sooner or later, perhaps when it is back. */
+  /**
+   * Notifies some peers that the member's process is gone, as refused connections would. The notice may arrive after
+   * the restart.
+   */
   #tellGone(member: Member, probability: number): void {
     const { prng, events, members, network, scenario } = this.#world;
     if (scenario.nemeses.falseRumourEveryMs === 0) return;
@@ -170,7 +178,7 @@ export class Nemesis {
     for (const member of members.slice(spared)) this.crash(member, 'with others');
   }
 
-  /** At most as many disks as the others can make up for. */
+  /** Damages at most a minority of the disks. */
   #damage(member: Member): void {
     const { prng, members, consensus } = this.#world;
     if (this.#damaged >= Math.floor((members.length - 1) / 2) || member.damaged || !prng.chance(0.8)) return;
@@ -218,7 +226,7 @@ export class Nemesis {
       if (way !== 'out') network.cut(id, leader.id);
     }
     this.#world.note(() => `NEMESIS cuts leader ${leader.id} off (${way})`);
-    // By now somebody else may lead, and the old one not know it.
+    // By this time another member may be leader without the old leader knowing.
     events.at(150, () => this.#world.prober.probe(leader, 350, 12));
     events.at(prng.integer(50, 900), () => {
       if (this.active) network.healLinks();
@@ -240,7 +248,7 @@ export class Nemesis {
     });
   }
 
-  /** The leader keeps at most a minority; now and then it then crashes, and its links heal. */
+  /** Leaves the leader connected to at most a minority. Later the links heal, and the leader may crash. */
   #cutFromMany(leader: Member): void {
     const { prng, network, members, events } = this.#world;
     const others = members.filter((member) => member !== leader);
@@ -284,7 +292,7 @@ export class Nemesis {
     this.#anyMember().onRaftLane((thread) => thread.loop?.transferLeadership(target));
   }
 
-  /** Asks a member for a change; the leader decides whether it may be. */
+  /** Requests a random membership change through a member. The leader decides whether to accept it. */
   #changeMembership(): void {
     const { prng, members, consensus } = this.#world;
     const { incoming, learners } = consensus.committedConfiguration();

@@ -1,4 +1,4 @@
-/** The simulated network: delays, losses, doubles, cut links. Everything random comes from the run's generator. */
+/** The simulated network: delays, drops, duplicates and cut links. All randomness comes from the run's generator. */
 import type { Prng } from '../src/lib/prng.ts';
 import type { EventQueue } from './event-queue.ts';
 
@@ -6,11 +6,11 @@ export interface NetworkFaults {
   readonly dropProbability: number;
   readonly duplicateProbability: number;
   readonly slowProbability: number;
-  /** Most deliveries take 1 ms to this. */
+  /** The maximum delay of a normal delivery. The minimum is 1 ms. */
   readonly maxDelayMs: number;
-  /** Some take up to this. */
+  /** The maximum delay of a slow delivery. */
   readonly slowDelayMs: number;
-  /** False: what is sent on a link arrives in order, as on one stream. */
+  /** If false, messages on a link arrive in order, as on a single stream. */
   readonly reorders: boolean;
 }
 
@@ -29,10 +29,10 @@ export class Network {
   faults: NetworkFaults;
   /** Added to every delivery. */
   latencyMs = 0;
-  /** The member whose large packets are lost, as behind an MTU black hole; 0: none. */
+  /** The member whose large packets are dropped, as by an MTU black hole, or 0 for none. */
   blackHole = 0;
   readonly #cut = new Set<number>();
-  /** Arrival time of the last delivery of a link, where order is kept. */
+  /** The arrival time of each link's last delivery, used to preserve order. */
   readonly #lastArrivalMs = new Map<number, number>();
 
   constructor(events: EventQueue, prng: Prng, faults: NetworkFaults) {
@@ -69,7 +69,7 @@ export class Network {
     this.blackHole = 0;
   }
 
-  /** `reliable`: for what rides on a stream of its own; it may be lost with the link, but comes at most once. */
+  /** `reliable` marks a message on its own stream. It may be lost, but is never duplicated. */
   deliver(from: number, to: number, reliable: boolean, arrive: () => void): void {
     const { dropProbability, duplicateProbability } = this.faults;
     if (this.isCut(from, to) || (dropProbability > 0 && this.#prng.chance(dropProbability))) return;

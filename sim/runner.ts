@@ -1,4 +1,4 @@
-/** Runs seeds on all cores, and hunts mutants: product sources with one known mistake, which the simulator must find. */
+/** Runs seeds on all cores, and tests mutants: product sources with one known bug that the simulator must find. */
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
 import type { Mutant } from './mutants/mutant.ts';
@@ -6,10 +6,10 @@ import type { Patch } from './runtime/hooks.ts';
 import type { Task, TaskResult, WorkerOptions } from './worker.ts';
 import type { RunOptions, RunResult } from './world.ts';
 
-/** Seeds that a worker gets at a time. */
+/** The number of seeds in one worker task. */
 const taskSeeds = 10;
 
-/** One thread with the product (and its mistake) loaded. */
+/** A worker thread that has loaded the product, with the given patches applied. */
 export class SimulationThread {
   readonly #worker: Worker;
 
@@ -49,7 +49,7 @@ export interface SeedRun {
   readonly patches?: readonly Patch[];
   readonly stopAtFailure?: boolean;
   readonly threads?: number;
-  /** As they come; not in order. */
+  /** Called as results arrive, not in seed order. */
   readonly onResult: (result: RunResult) => void;
 }
 
@@ -78,7 +78,7 @@ export async function runSeeds(run: SeedRun): Promise<void> {
 
 export interface Hunt {
   readonly mutant: Mutant;
-  /** How many seeds it took; undefined: it survived `tried` of them. */
+  /** The number of seeds until the first failure. Undefined if the mutant survived all `tried` seeds. */
   readonly foundAfter: number | undefined;
   readonly tried: number;
   readonly failure: string | undefined;
@@ -88,8 +88,8 @@ export interface Hunt {
 export const maxMutantSeeds = 1_000;
 
 /**
- * Runs seeds from `first` on against the mutant until one fails.
- * @throws Error when the mutant cannot be applied, or only breaks the program instead of making a mistake
+ * Runs seeds, starting at `first`, against the mutant until one fails.
+ * @throws Error if the mutant cannot be applied, or crashes the program instead of violating an invariant
  */
 export async function hunt(
   mutant: Mutant,
@@ -106,7 +106,7 @@ export async function hunt(
       tried += results.length;
       const last = results.at(-1)!;
       if (last.failure === undefined) continue;
-      // A mistake that the simulator judges, not a program that no longer runs.
+      // A programming error means that the mutant is broken, not that the simulator detected it.
       if (/^error: (Type|Reference|Syntax|Range)Error/.test(last.failure))
         throw new Error(`mutant "${mutant.name}" does not run: ${last.failure}`);
       return { mutant, foundAfter: tried, tried, failure: last.failure, seed: last.seed };
@@ -117,7 +117,7 @@ export async function hunt(
   }
 }
 
-/** All of them, one per core at a time. */
+/** Tests all mutants, one per core at a time. */
 export async function huntAll(
   mutants: readonly Mutant[],
   maxSeeds: number,

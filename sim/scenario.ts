@@ -1,6 +1,6 @@
 /**
- * What one seed is about. Swarm testing: each seed turns on a random part of the faults, with random strength, and leaves the others off; a run with
- * everything on at once reaches less, because faults hide each other's effects.
+ * The parameters of one seed. This is swarm testing: each seed enables a random subset of the faults, with random
+ * intensity. A run with all faults enabled covers less, because faults mask each other's effects.
  */
 import type { Prng } from '../src/lib/prng.ts';
 import type { NetworkFaults } from './network.ts';
@@ -14,44 +14,50 @@ export interface Scenario {
   readonly limits: { readonly maxMessageBytes: number; readonly maxInflightMessages: number };
   readonly snapshotEveryEntries: number;
   readonly keptEntries: number;
-  /** What does not fit the store's memory for values lies in a file; here that is nearly all. */
+  /** The store keeps values that exceed its memory budget in a file. With this option, that is nearly all values. */
   readonly valuesOnDisk: boolean;
   readonly clients: number;
   readonly keys: number;
-  /** Some transactions write two keys. What is used together must be judged together, which makes a long history hard to judge. */
+  /**
+   * Some transactions write two keys. Such keys must be checked together, which makes a long history expensive to
+   * check.
+   */
   readonly pairs: boolean;
   readonly thinkMs: number;
   readonly timeoutMs: number;
   readonly watchers: number;
-  /** Clients that hold leases; with any, the run is long enough for leases to end. */
+  /** The number of clients that hold leases. If there are any, the run is long enough for leases to expire. */
   readonly leaseHolders: number;
   /** Monotonic clocks run at rates between 1 / this and this. */
   readonly clockSkew: number;
   readonly diskDelayMs: number;
   readonly borderDelayMs: number;
-  /** The API thread's event loop has other things to do between its turns. */
+  /** The API thread's event loop has other work between its turns. */
   readonly busyApi: boolean;
   /** How long a learner must have been caught up before it is promoted. */
   readonly autopilotStableMs: number;
   readonly nemeses: Nemeses;
 }
 
-/** Mean time between strikes in milliseconds, or probability of a strike when the occasion comes; 0: not in this seed. */
+/**
+ * Each number is the mean time between faults in milliseconds, or the probability of a fault when its trigger occurs. 0
+ * disables the fault for this seed.
+ */
 export interface Nemeses {
   readonly crashEveryMs: number;
   readonly powerLossEveryMs: number;
   readonly crashAfterVote: number;
   readonly crashAfterElection: number;
   readonly crashAfterAppend: number;
-  /** Somebody whose log was shortened by a leader. */
+  /** Crashes a member whose log a leader has truncated. */
   readonly crashAfterCut: number;
-  /** Somebody whose proposals were refused; the refusal comes again in its next life. */
+  /** Crashes a member whose proposals were refused. The refusal is delivered again after its restart. */
   readonly crashAfterRefusal: number;
   /** A new leader can reach only a part of the others for a while (the beginning of figure 8 of the Raft paper). */
   readonly cutNewLeader: number;
   readonly partitionEveryMs: number;
   readonly isolateLeaderEveryMs: number;
-  /** A follower is cut off until a snapshot is all that can bring it back, while somebody watches on it. */
+  /** Isolates a follower that serves a watch until it needs a snapshot to catch up. */
   readonly leaveBehindEveryMs: number;
   readonly pauseEveryMs: number;
   readonly slowDiskEveryMs: number;
@@ -59,16 +65,19 @@ export interface Nemeses {
   readonly compactEveryMs: number;
   readonly clockJumpEveryMs: number;
   readonly membershipEveryMs: number;
-  /** A leader that has just appended its own leaving, and told nobody yet. */
+  /** Crashes a leader that has appended its own removal but has not replicated it yet. */
   readonly crashLeaving: number;
-  /** Members hear that another's process is gone: when it is, and as often when it is not. 0: never, as if every host were cut off without a word. */
+  /**
+   * Members are notified that a peer's process has died: when it is true, and equally often when it is false. 0
+   * disables all notifications, as if every host failed silently.
+   */
   readonly falseRumourEveryMs: number;
   readonly diskDamage: boolean;
-  /** How long a crashed member stays down, at most. */
+  /** The maximum time for which a crashed member stays down. */
   readonly downMs: number;
 }
 
-/** Nothing goes wrong. */
+/** No faults. */
 export const quietNemeses: Nemeses = {
   crashEveryMs: 0,
   powerLossEveryMs: 0,
@@ -96,13 +105,14 @@ export const quietNemeses: Nemeses = {
 export function drawScenario(prng: Prng): Scenario {
   const some = (probability: number, choices: readonly number[]) => (prng.chance(probability) ? prng.pick(choices) : 0);
   const leaseHolders = some(0.1, [3, 6]);
-  // A new leader gives every lease its time again, so none ends where leaders change all the time.
+  // A new leader resets the TTL of every lease, so no lease expires while leaders change constantly.
   const steady = leaseHolders > 0 && prng.chance(0.6);
   const strike = (probability: number, choices: readonly number[]) => (steady ? 0 : some(probability, choices));
   const diskDamage = prng.chance(0.3);
   const leaveBehindEveryMs = strike(0.2, [300, 600]);
   const membershipEveryMs = strike(0.35, [100, 300]);
-  // Two are the fewest that can wait for each other, and the first to: who leaves is half of the majority.
+  // Two members are the smallest cluster that can deadlock, and the most likely to, because a leaving member is half of
+  // the quorum.
   const sizes = membershipEveryMs > 0 ? [2, 2, 2] : [1, 2];
   const replicas = prng.pick([...sizes, 3, 3, 3, 3, 3, 3, 3, 4, 5, 5, prng.pick([5, 7])]);
   return {
@@ -125,7 +135,7 @@ export function drawScenario(prng: Prng): Scenario {
     snapshotEveryEntries: prng.pick(leaveBehindEveryMs > 0 ? [5, 15] : [5, 15, 40, 1_000]),
     keptEntries: prng.pick(leaveBehindEveryMs > 0 ? [0, 3] : [0, 3, 10, 100]),
     valuesOnDisk: prng.chance(0.15),
-    // A lease takes seconds: what happens between renewals is what the other seeds are about.
+    // Lease runs last seconds, so they use few clients. Other seeds cover ordinary traffic.
     clients: prng.pick(leaseHolders > 0 ? [1, 2] : [2, 3, 5]),
     keys: prng.pick([1, 3, 6]),
     pairs: prng.chance(0.2),
@@ -133,13 +143,13 @@ export function drawScenario(prng: Prng): Scenario {
     timeoutMs: prng.pick([100, 400, 2_000]),
     watchers: prng.pick([1, 2]),
     clockSkew: some(0.3, [1.02, 1.3]) || 1,
-    // A renewal and the end of its lease meet where a commit takes long.
+    // Slow commits make a renewal race with the expiry of its lease.
     diskDelayMs: prng.pick(leaseHolders > 0 ? [1, 15, 60, 100] : [0, 1, 1, 4, 15]),
     borderDelayMs: prng.pick([0, 0, 1, 10]),
     busyApi: prng.chance(0.35),
     autopilotStableMs: prng.pick([0, 100]),
     nemeses: {
-      // Damage is found at a restart.
+      // Disk damage is detected only at a restart, so it needs crashes.
       crashEveryMs: strike(diskDamage ? 1 : 0.5, [150, 400, 1_000]),
       powerLossEveryMs: strike(0.25, [400, 1_200]),
       crashAfterVote: strike(0.25, [0.1, 0.5]),

@@ -21,7 +21,7 @@ test('seeds 1 to 200 and those that found something keep every invariant, make p
   expect(failures(results)).toEqual([]);
   const sum = (key: 'operations' | 'crashes' | 'elections' | 'watched' | 'reads') =>
     results.reduce((total, result) => total + result[key], 0);
-  // The run really ran: writes were acknowledged in spite of crashes and changes of leader.
+  // Guards against an empty run: writes were acknowledged despite crashes and leader changes.
   expect(sum('operations')).toBeGreaterThan(2_000);
   expect(sum('crashes')).toBeGreaterThan(170);
   expect(sum('elections')).toBeGreaterThan(200);

@@ -1,4 +1,7 @@
-/** A worker thread of the runner: loads the product with the given mistake (or none) and runs seeds until it is told to end. */
+/**
+ * A worker thread of the runner. It loads the product with the given patches, if any, and runs seeds until it is
+ * terminated.
+ */
 import { parentPort, workerData } from 'node:worker_threads';
 import { assert } from '../src/lib/assert.ts';
 import { installHooks, type Patch } from './runtime/hooks.ts';
@@ -26,7 +29,7 @@ port.on('message', ({ seeds, options, stopAtFailure }: Task) => {
   const results: RunResult[] = [];
   for (const seed of seeds) {
     const result = runSeed(seed, options);
-    // The same seed gives the same run: its story costs nothing until somebody wants it.
+    // Runs are deterministic, so a failed seed is repeated with tracing, and passing seeds do not pay for a trace.
     results.push(result.failure !== undefined && !options.trace ? runSeed(seed, { ...options, trace: true }) : result);
     if (result.failure !== undefined && stopAtFailure) break;
   }

@@ -1,6 +1,6 @@
 /**
- * One run: members, network, clients and faults, all from one seed. First the safety phase, with faults; then everything is healed and the
- * cluster must make progress and agree, byte by byte.
+ * One simulation run, in which one seed determines members, network, clients and faults. The safety phase injects
+ * faults. Then all faults are healed, and the cluster must make progress and converge to byte-identical replicas.
  */
 import { AssertionError } from '../src/lib/assert.ts';
 import { Prng } from '../src/lib/prng.ts';
@@ -33,15 +33,15 @@ const livenessMs = 12_000;
 /** Twenty times what the busiest runs need. */
 const maxEvents = 400_000;
 const steadyEventsPerMs = 10;
-/** States that the search for a linear order may visit; a history beyond it is counted, not judged. */
+/** The maximum number of states for the linearizability search. A history that needs more counts as undecided. */
 const maxLinearizabilityStates = 4_000;
 
 export interface RunOptions {
-  /** Keep the story. Changes nothing of the run. */
+  /** Records a trace in `story`. It does not affect the run. */
   readonly trace?: boolean;
-  /** Look at nothing: for the canary, which proves that the checks are what finds mistakes. */
+  /** Disables all checks. The canary test uses this to prove that the checks are what detects bugs. */
   readonly blind?: boolean;
-  /** In place of what the seed draws. */
+  /** Overrides the lasting faults that the seed would draw. */
   readonly lasting?: Lasting;
 }
 
@@ -57,16 +57,16 @@ export interface RunResult {
   readonly watched: number;
   readonly crashes: number;
   readonly undecided: number;
-  /** Of a run with lasting faults: from the strike until writes resumed. */
+  /** For a run with lasting faults, the time from the fault until writes resumed. */
   readonly outageMs: number | undefined;
   readonly story: readonly string[];
 }
 
-/** What became of one process life's proposals, by sequence. */
+/** The outcomes of the proposals from one process start, by sequence number. */
 interface ProposalOutcomes {
-  /** Told to be certainly not in the log. */
+  /** The proposals that were reported as definitely not in the log. */
   readonly refused: Set<number>;
-  /** With their index. */
+  /** The committed proposals, with their log index. */
   readonly committed: Map<number, number>;
 }
 
@@ -94,10 +94,10 @@ export class World implements Judge {
   #origins = 0;
   #epochs = 1;
   #begun: { readonly by: number; readonly epoch: number } | undefined;
-  /** By origin. */
+  /** Keyed by origin. */
   readonly #proposals = new Map<number, ProposalOutcomes>();
   faults = true;
-  /** Highest revision that any client was told of. */
+  /** The highest revision that was acknowledged to any client. */
   acknowledgedRevision = 1;
   acknowledgements = 0;
   refusedWrites = 0;
@@ -173,7 +173,7 @@ export class World implements Judge {
     return ++this.#epochs;
   }
 
-  /** Where the run goes on is not simulated; that the old epoch does not is. */
+  /** The new epoch is not simulated. The run only checks that the old epoch does not continue. */
   epochBegins({ id }: Member, epoch: number): void {
     if (this.#begun)
       this.attempt(() =>
@@ -191,7 +191,7 @@ export class World implements Judge {
       );
   }
 
-  /** A line of the story; made only when somebody reads it. */
+  /** Adds a line to the trace. `line` is called only if tracing is on. */
   note(line: () => string): void {
     this.#story?.push(`${this.events.nowMs.toFixed(0).padStart(6)} ms  ${line()}`);
   }
@@ -210,7 +210,7 @@ export class World implements Judge {
     this.note(() => `FAILED: ${this.#failure}`);
   }
 
-  /** For what runs outside of a process. */
+  /** Runs code outside a simulated process, and records an exception as the run's failure. */
   attempt(run: () => void): void {
     try {
       run();
@@ -292,12 +292,12 @@ export class World implements Judge {
     if (this.losses.recovers) for (const member of this.members) lookForEpochs(this, member);
     this.#compactNowAndThen();
     if (this.#lasting) this.#outageMs = new LastingRun(this, this.#lasting).run();
-    // Coming back from an empty disk takes its time.
+    // Recovery from an empty disk needs extra time.
     else this.runFor(scenario.faultsMs + (this.losses === noLosses ? 0 : lossesMs));
     this.#heal();
     this.runFor(settleMs);
     for (const client of this.#clients) client.active = false;
-    // Who knows of another epoch takes part in this one no more.
+    // A member that knows of a newer epoch no longer takes part in this one, so progress cannot be required.
     if (this.members.every(({ epoch }) => epoch.epoch === 1) && !this.#begun) {
       this.#liveness();
       this.#converged();
@@ -305,7 +305,7 @@ export class World implements Judge {
     this.#linearizable();
   }
 
-  /** False: `until` did not come true in time. */
+  /** Returns false if `until` did not become true in time. */
   runFor(durationMs: number, until?: () => boolean): boolean {
     const endMs = this.events.nowMs + durationMs;
     while (this.events.step(endMs)) {
@@ -338,7 +338,10 @@ export class World implements Judge {
     call(this, member, 1_000, work, () => undefined);
   }
 
-  /** Somebody is about to watch what is past: a compaction may overtake it. Returns whether one will try. */
+  /**
+   * Called before a watch from a past revision, to race a compaction against it. Returns whether a compaction was
+   * started.
+   */
   watchesThePast(member: Member): boolean {
     const compacts = this.faults && this.scenario.nemeses.compactEveryMs > 0 && this.prng.chance(0.8);
     if (compacts) this.#compact(member, this.prng.integer(0, 2));
@@ -359,20 +362,20 @@ export class World implements Judge {
     }
   }
 
-  /** Where a client would try: mostly who belongs to the cluster. */
+  /** Picks a member for a client to contact, usually one in the committed configuration. */
   contact(): Member {
     const { members } = this.consensus.committedConfiguration();
     const { id } = this.prng.pick(members);
     return this.prng.chance(0.95) ? this.member(id)! : this.prng.pick(this.members);
   }
 
-  /** Who belongs to the cluster, and is not lost. */
+  /** Returns the members of the committed configuration that are not retired. */
   #alive(): readonly Member[] {
     const { members } = this.consensus.committedConfiguration();
     return this.members.filter(({ id, retired }) => !retired && members.some((member) => member.id === id));
   }
 
-  /** Who lost its disk votes again, without anybody's help. */
+  /** Whether every member that lost its disk is a voter again, without operator action. */
   #allBack(): boolean {
     const configuration = this.consensus.committedConfiguration();
     const { incoming } = configuration;
@@ -381,7 +384,7 @@ export class World implements Judge {
     );
   }
 
-  /** A write through every member must succeed, and everyone must apply everything. */
+  /** Checks that a write through every member succeeds and that every member applies all committed entries. */
   #liveness(): void {
     if (this.#failure !== undefined) return;
     const waiting = new Set(this.#alive());
@@ -419,8 +422,8 @@ export class World implements Judge {
           `applied ${this.#alive().map(({ id, appliedIndex }) => `${id}: ${appliedIndex}`)} of ${this.consensus.committedIndex}`,
       );
     this.note(() => `agreed after ${this.events.nowMs - startMs} ms`);
-    // What watches still have to be told.
-    // A change of the membership may still be under way, and who left hears of nothing.
+    // Lets watchers receive the remaining events. A membership change may still be in progress, and a removed member
+    // receives no events.
     for (let round = 0, before = ''; round < 10 && this.#failure === undefined; round++) {
       const alive = this.#alive();
       const now = alive.map(({ id }) => id).join();
@@ -432,7 +435,7 @@ export class World implements Judge {
     if (this.#failure === undefined) for (const watcher of this.#watchers) watcher.checkComplete();
   }
 
-  /** Replicas are equal byte by byte, and equal to the model. */
+  /** Checks that the replicas are byte-identical and match the model. */
   #converged(): void {
     if (this.#failure !== undefined) return;
     let first: { id: number; bytes: Buffer } | undefined;
@@ -442,7 +445,7 @@ export class World implements Judge {
       life!.api.enter(() => {
         bytes = Buffer.concat([...(life!.machine.snapshot() as Iterable<Uint8Array>)]);
         this.#holds(id, life!.store, this.model.revision);
-        // What compaction had to spare.
+        // Also checks an old revision that compaction must have kept.
         this.#holds(id, life!.store, Math.min(life!.store.compactedRevision + 1, this.model.revision));
       });
       if (first && !first.bytes.equals(bytes)) this.violation('equal replicas', `members ${first.id} and ${id} differ`);
@@ -458,7 +461,10 @@ export class World implements Judge {
       this.violation('equal replicas', `member ${id} does not hold at revision ${revision} what the log says`);
   }
 
-  /** Without what nobody got an answer to and is in no log: it never happened, and a read that found it must not pass. */
+  /**
+   * Returns the history without writes that got no response and are not in the log. They never happened, so a read that
+   * observed one must fail the check.
+   */
   #judged(): readonly Operation[] {
     if (this.history.every((operation) => operation.return !== undefined)) return this.history;
     const written = new Set(this.model.events.map(({ current }) => current && Buffer.from(current.value).toString()));
@@ -478,13 +484,13 @@ export class World implements Judge {
   }
 }
 
-/** What an operation would put, whatever branch it takes. */
+/** Returns the values that an operation would put, in either branch. */
 function putsOf(input: Input): readonly string[] {
   const steps = input.type === 'transaction' ? [...input.success, ...input.failure] : [input];
   return steps.flatMap((step) => (step.type === 'put' ? [step.value] : []));
 }
 
-/** Must be called from a plain turn of the event loop (see runtime/globals.ts). */
+/** Must be called directly from the event loop (see runtime/globals.ts). */
 export function runSeed(seed: number, options?: RunOptions): RunResult {
   return new World(seed, options).run();
 }

@@ -1,6 +1,7 @@
 /**
- * What must always hold of the members' logs (Raft dissertation, figure 3.2), watched from outside after every turn of a Raft thread. The checker
- * keeps the history of the whole run, across crashes. All checks are incremental: each looks only at what is new.
+ * Checks Raft's safety properties (Raft dissertation, figure 3.2) on the members' logs after every turn of a Raft
+ * thread. The checker keeps the history of the whole run, across crashes. All checks are incremental and examine only
+ * new state.
  */
 import { decodeConfiguration } from '../../src/raft/core/configuration.ts';
 import type { Raft } from '../../src/raft/core/raft.ts';
@@ -11,21 +12,21 @@ import type { Judge } from './violation.ts';
 
 interface Known {
   readonly entry: Entry;
-  /** Term of the entry before it: with it, equality of one entry means equality of all before. */
+  /** The term of the preceding entry. By induction, equal entries then imply equal log prefixes. */
   readonly previousTerm: number;
-  /** The newest configuration entry up to here; undefined: there is none, the initial one counts. */
+  /** The newest configuration entry up to this entry. If undefined, the initial configuration applies. */
   readonly configuration: Entry | undefined;
 }
 
-/** One member's log as it was when last looked at. */
+/** One member's log at the last observation. */
 interface SeenLog {
   lastIndex: number;
   lastTerm: number;
   committed: number;
   snapshotIndex: number;
-  /** The newest term that it was seen to lead. */
+  /** The newest term in which the member was observed as leader. */
   ledTerm: number;
-  /** By index. */
+  /** The term of each entry, by index. */
   terms: Map<number, number>;
 }
 
@@ -34,33 +35,35 @@ export class ConsensusChecker {
   readonly #initial: Configuration;
   readonly #leaders = new Map<number, number>();
   readonly #places = new Map<number, Known>();
-  /** By index; index 0 is unused. */
+  /** The committed entries, by index. Index 0 is unused. */
   readonly #committed: Entry[] = [
     { index: 0, term: 0, kind: 'empty', origin: 0, sequence: 0, command: new Uint8Array(0) },
   ];
-  /** By index: the term of the leader that committed it, or a later one. */
+  /** For each index, the term of the leader that committed it, or a later term. */
   readonly #committedIn: number[] = [0];
   readonly #seen = new Map<number, SeenLog>();
   readonly #durable = new Map<number, DurableLog>();
-  /** By term: who is durably known to have voted for whom; a member that has lost its disk and votes again is another voter. */
+  /**
+   * The durable votes, by term and voter. A member that votes again after losing its disk counts as a different voter.
+   */
   readonly #votes = new Map<number, Map<number, number>>();
-  /** What members had promised on disks that they have lost since: it was true when it was said. */
+  /** The votes and entries on disks that members have since lost. They were valid when the member acknowledged them. */
   readonly #former: {
     readonly id: number;
     readonly durable: DurableLog;
     readonly votes: ReadonlyMap<number, number>;
   }[] = [];
   readonly #configurations = new Map<Entry, Configuration>();
-  /** The newest that is committed; undefined: the initial one. */
+  /** The newest committed configuration entry, or undefined for the initial configuration. */
   #committedConfiguration: Entry | undefined;
-  /** Members whose disk was replaced: what they promised is void. */
+  /** Members whose disk was replaced. Their earlier votes and acknowledgments are not checked. */
   readonly #excused = new Set<number>();
   elections = 0;
   onLeader: (id: number, term: number) => void = () => undefined;
-  /** A leader has appended a configuration. */
+  /** Called when a leader has appended a configuration. */
   onConfiguration: (id: number, configuration: Configuration) => void = () => undefined;
   onCommitted: (id: number, entry: Entry) => void = () => undefined;
-  /** A member's log lost its end to that of a leader. */
+  /** Called when a leader has truncated a member's log. */
   onCut: (id: number) => void = () => undefined;
 
   constructor(initial: Configuration, judge: Judge) {
@@ -76,7 +79,7 @@ export class ConsensusChecker {
     return this.#committed[index];
   }
 
-  /** Whether any member ever had it in its log. */
+  /** Whether any member ever had this proposal in its log. */
   appended(origin: number, sequence: number): boolean {
     for (const { entry } of this.#places.values())
       if (entry.origin === origin && entry.sequence === sequence) return true;
@@ -108,7 +111,7 @@ export class ConsensusChecker {
     this.#excused.add(id);
   }
 
-  /** The member's disk is gone. What is returned brings it back. */
+  /** Records that the member lost its disk. The returned function restores the disk. */
   lost(id: number): () => void {
     const votes = new Map<number, number>();
     for (const [term, byVoter] of this.#votes) {
@@ -128,12 +131,12 @@ export class ConsensusChecker {
     };
   }
 
-  /** A member starts: its log is what its disk had. */
+  /** Resets the member's observed log, because a restarted member has only what is on its disk. */
   started(id: number): void {
     this.#seen.delete(id);
   }
 
-  /** A turn of the member's Raft thread is over. */
+  /** Checks the member after a turn of its Raft thread. */
   observe(id: number, core: Raft): void {
     let seen = this.#seen.get(id);
     if (!seen) {
@@ -162,7 +165,10 @@ export class ConsensusChecker {
     if (core.role === 'leader') seen.ledTerm = core.term;
   }
 
-  /** Promises to peers must be on disk when they leave. `leader`: the core of the receiver, if it runs. */
+  /**
+   * Checks that votes and acknowledgments are on disk before they are sent. `leader` is the receiver's core, if it is
+   * running.
+   */
   sent(id: number, { type, term, to, index, reject }: Message, leader: Raft | undefined): void {
     if (reject) return;
     const durable = this.#durable.get(id)!;
@@ -172,7 +178,7 @@ export class ConsensusChecker {
           'promises after disk',
           `member ${id} sent its vote for ${to} in term ${term}, which is not on its disk`,
         );
-      // Where a later term came to its disk in the same write, that is what binds it.
+      // Records the vote here too, because a later term may have replaced it on disk in the same write.
       this.voted(id, term, to);
     }
     if (type !== 'append-response') return;
@@ -181,7 +187,8 @@ export class ConsensusChecker {
         'promises after disk',
         `member ${id} acknowledged entry ${index}, on its disk are entries up to ${durable.lastIndex}`,
       );
-    // An answer that leaves after the member has moved on is too late to matter: who moved it on has a majority without it.
+    // A response from an older term is harmless, because the peer that advanced this member's term has a quorum without
+    // it.
     const matters = leader?.role === 'leader' && leader.term === term && durable.term === term && index > 0;
     const meant = matters ? leader.log.term(index) : undefined;
     if (meant !== undefined && !durable.has(index, meant))
@@ -191,7 +198,7 @@ export class ConsensusChecker {
       );
   }
 
-  /** The state machine of a member got this entry. */
+  /** Checks an entry that a member's state machine applies. */
   applied(id: number, previousIndex: number, { index, term, command }: CommittedEntry): void {
     if (index !== previousIndex + 1)
       this.#judge.violation('apply order', `member ${id} applied ${index} after ${previousIndex}`);
@@ -206,7 +213,7 @@ export class ConsensusChecker {
       );
   }
 
-  /** The membership that a log ending at `index` with this term prescribes. */
+  /** Returns the configuration of a log that ends at this index and term. */
   configurationAt(index: number, term: number): Configuration {
     const entry = this.#places.get(place(index, term))?.configuration;
     return entry ? this.#decode(entry) : this.#initial;
@@ -282,7 +289,10 @@ export class ConsensusChecker {
       );
   }
 
-  /** Section 4.3: one change at a time, and majorities move only through a joint configuration that is committed before it is left. */
+  /**
+   * Checks section 4.3: changes happen one at a time, and voters change only through a joint configuration that is
+   * committed before it is left.
+   */
   #configurationChange(id: number, core: Raft, entry: Entry, previousTerm: number): void {
     const before = this.#places.get(place(entry.index - 1, previousTerm))?.configuration;
     const previous = before ? this.#decode(before) : this.#initial;
@@ -307,9 +317,9 @@ export class ConsensusChecker {
       );
   }
 
-  /** A snapshot carries the membership as of its index, whatever is in the log behind it. */
+  /** Checks that a snapshot carries the configuration as of its index, regardless of later log entries. */
   #snapshotConfiguration(id: number, { index, term, configuration }: SnapshotMeta): void {
-    // That of a log which has just begun is what the member was started with.
+    // An empty log has the configuration that the member was started with.
     if (index === 0 || !this.#places.has(place(index, term))) return;
     if (!configuration)
       this.#judge.violation('configuration of the snapshot', `member ${id} has a snapshot at ${index} without one`);
@@ -333,7 +343,7 @@ export class ConsensusChecker {
     this.#leaders.set(term, id);
     this.elections++;
     this.onLeader(id, term);
-    // The leader's first entry is in its log already; the configuration is that of the log before.
+    // The leader's first entry is already in its log, but does not change the configuration.
     const last = core.log.lastIndex();
     const configuration = this.configurationAt(last, core.log.term(last) ?? 0);
     const votes = this.#votes.get(term);
@@ -345,7 +355,7 @@ export class ConsensusChecker {
         `member ${id} leads term ${term} with durable votes of ${[...(votes ?? [])].filter(([, to]) => to === id).map(([from]) => from)} only`,
       );
     for (let index = core.log.firstIndex(); index < this.#committed.length; index++)
-      // A late winner of an old term need not have what later terms have committed.
+      // A late winner of an old term need not have entries that later terms committed.
       if (this.#committedIn[index]! < term && core.log.term(index) !== this.#committed[index]!.term)
         this.#judge.violation(
           'leader completeness',
@@ -359,7 +369,7 @@ export class ConsensusChecker {
       const term = core.log.term(index);
       const known = this.#committed[index];
       if (term === undefined) {
-        // Behind a snapshot, whose content is compared when it is restored.
+        // A snapshot covers this entry. The snapshot's content is checked when it is restored.
         if (!known)
           this.#judge.violation(
             'state machine safety',
@@ -382,7 +392,7 @@ export class ConsensusChecker {
       this.#committedIn.push(core.term);
       this.onCommitted(id, found.entry);
     }
-    // In the turn that made it the leader it may have heard before of what its predecessor had committed.
+    // In the turn in which it became leader, the member may first have learned its predecessor's commit index.
     const heard = seen.ledTerm !== core.term && core.log.term(committed) !== core.term;
     if (core.role === 'leader' && !heard) this.#commitByMajority(id, core, before);
     seen.committed = committed;

@@ -1,6 +1,6 @@
 /**
- * What a member's disk is known to hold, seen from outside: fed with the batches that its storage was given and has called done. From it follow
- * two invariants: nothing is promised to a peer that is not on disk, and nothing that was on disk is gone after a crash.
+ * Tracks what a member's disk is known to hold, from the batches that its storage reported as complete. It supports two
+ * invariants: a member acknowledges only what is on disk, and nothing that was on disk is missing after a crash.
  */
 import type { SnapshotMeta } from '../../src/raft/core/types.ts';
 import type { LogStorage, LogWrite } from '../../src/raft/log-storage.ts';
@@ -11,13 +11,13 @@ export class DurableLog {
   readonly #judge: Judge;
   term = 0;
   vote = 0;
-  /** The last entry before the first one that is here. */
+  /** The entry just before the first tracked entry. */
   #base: SnapshotMeta = { index: 0, term: 0 };
   #terms: number[] = [];
-  /** Given to the storage, not known to be on disk. */
+  /** Batches that were submitted to the storage but are not known to be durable. */
   readonly #pending = new Set<LogWrite>();
   #wasPending = false;
-  /** Damaged or replaced by a nemesis: what is there next is taken as it is. */
+  /** A nemesis damaged or replaced the disk, so the next reload accepts its content unchecked. */
   forgiven = false;
 
   constructor(id: number, judge: Judge) {
@@ -29,18 +29,18 @@ export class DurableLog {
     return this.#base.index + this.#terms.length;
   }
 
-  /** Whether the entry is here, or behind a snapshot. */
+  /** Whether the entry is in the log or covered by a snapshot. */
   has(index: number, term: number): boolean {
     return index <= this.#base.index || this.#terms[index - this.#base.index - 1] === term;
   }
 
-  /** Watches what the member's storage does; `onVote` is told of each durable vote. */
+  /** Observes the writes of the member's storage. `onVote` is called for each durable vote. */
   observe(storage: LogStorage, onVote: (term: number, vote: number) => void): void {
     const write = storage.write.bind(storage);
     storage.write = (batch, done) => {
       this.#pending.add(batch);
       write(batch, () => {
-        // Without a sync the next one brings it to disk as well.
+        // An unsynced batch becomes durable with the next synced batch.
         if (batch.sync) this.#sync(batch, onVote);
         done();
       });

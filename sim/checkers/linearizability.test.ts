@@ -102,7 +102,7 @@ test('a transaction over two keys is seen whole', () => {
   expect(verdict(before, move, both(4, 5, '1', undefined), both(6, 7, undefined, '1'))).toBe('ok');
   expect(verdict(before, move, both(4, 5, undefined, undefined))).toBe('violation');
   expect(verdict(before, move, both(4, 5, '1', '1'))).toBe('violation');
-  // An unknown transaction too: its second key shows that it ran.
+  // The same holds for a transaction with an unknown outcome: its second key shows that it ran.
   const unknown = operation(3, undefined, moveInput);
   expect(verdict(before, unknown, get(4, 5, '1', 'b'), get(6, 7, undefined, 'a'))).toBe('ok');
   expect(verdict(before, unknown, get(4, 5, '1', 'b'), get(6, 7, '1', 'a'))).toBe('violation');
@@ -139,7 +139,10 @@ test('a search that needs more states than allowed is undecided, not ok', () => 
   expect(checkLinearizability([...writes, ...reads], { maxStates: 1_000 })).toMatchObject({ result: 'undecided' });
 });
 
-/** A run of a real map with overlapping calls: each takes effect at a moment between its call and its return. */
+/**
+ * Generates the history of a correct map with overlapping calls. Each call takes effect between its invocation and its
+ * return.
+ */
 function randomHistory(seed: number, count: number): Operation[] {
   const prng = new Prng(seed);
   const moments = Array.from({ length: count }, (_, position) => ({
@@ -172,7 +175,7 @@ test('long random histories of a correct map pass, and fail once a read is falsi
   for (let seed = 1; seed <= 30; seed++) {
     const history = randomHistory(seed, 300);
     expect(checkLinearizability(history), `seed ${seed}`).toMatchObject({ result: 'ok' });
-    // The last completed read now tells of a value that was overwritten long before.
+    // Changes the last completed read to return a value that was overwritten long before.
     const at = history.findLastIndex(({ input, return: end }) => input.type === 'get' && end !== undefined);
     const old = history.find(({ input, return: end }) => input.type === 'put' && end !== undefined)!;
     const broken = history.with(at, {

@@ -1,4 +1,4 @@
-/** The checker lies in src/lib, because it judges histories of real processes too (`trimast chaos run`); change it there. */
+/** The checker is in src/lib, because `trimast chaos run` also uses it for histories of real processes. */
 export {
   type Compare,
   checkLinearizability,

@@ -1,6 +1,7 @@
 /**
- * What the store must hold after each committed command, in the most obvious way. It runs every command once, when the first member applies it;
- * results, revisions, reads and watch events of all members are compared with it, and members' hashes with each other.
+ * A deliberately simple reference model of the store. It runs each committed command once, when the first member
+ * applies it. All members' results, revisions, reads and watch events are compared with the model, and their state
+ * hashes with each other.
  */
 import type { ApplyResult } from '../../src/store/apply.ts';
 import { isBatch, splitBatch } from '../../src/store/batch.ts';
@@ -44,14 +45,14 @@ export class StoreModel {
   readonly #leases = new Map<bigint, ModelLease>();
   onRevoked: (id: bigint) => void = () => undefined;
   readonly #keys = new Map<string, ModelValue>();
-  /** Every version of every key, by revision; undefined: deleted. */
+  /** Every version of every key, in revision order. An undefined value is a deletion. */
   readonly #history = new Map<string, { revision: number; value: ModelValue | undefined }[]>();
   readonly events: ModelEvent[] = [];
-  /** By revision: position of its first event. */
+  /** The position in `events` of each revision's first event. */
   readonly #eventStart: number[] = [0, 0];
   revision = 1;
   compactedRevision = 1;
-  /** By log index: the revision after it, and the hash of the member that applied it first. */
+  /** For each log index, the resulting revision and the state hash of the first member that applied it. */
   readonly #after: { revision: number; hash: string }[] = [{ revision: 1, hash: '' }];
 
   constructor(judge: Judge) {
@@ -62,7 +63,7 @@ export class StoreModel {
     return this.#after.length - 1;
   }
 
-  /** A member applied the entry, and answers `result`; its state's hash and revision are now these. */
+  /** Checks the result, revision and state hash of a member that has applied an entry. */
   applied(
     id: number,
     index: number,
@@ -90,7 +91,7 @@ export class StoreModel {
     this.#after.push({ revision, hash });
   }
 
-  /** A member replaced its state by a snapshot. */
+  /** Checks the state of a member that has restored a snapshot. */
   restored(id: number, index: number, revision: number, hash: string): void {
     const known = this.#after[index];
     if (known && index > 0 && (known.hash !== hash || known.revision !== revision))
@@ -118,7 +119,7 @@ export class StoreModel {
     return found.sort((a, b) => (a.key < b.key ? -1 : 1));
   }
 
-  /** Of revisions `from` to `to`, both included. */
+  /** Returns the events of revisions `from` to `to`, inclusive. */
   eventsOf(range: KeyRange, from: number, to: number): ModelEvent[] {
     const start = this.#eventStart[from] ?? this.events.length;
     const end = this.#eventStart[to + 1] ?? this.events.length;
@@ -198,7 +199,8 @@ export class StoreModel {
   #transaction(id: number, index: number, transaction: Transaction, result: ApplyResult): void {
     const before = this.revision;
     if (result.type === 'error') {
-      // A refusal is not predicted, but it must be for a reason that lies in the command or the state, and change nothing.
+      // The model does not predict errors. An error must be caused by the command or the state, and must change
+      // nothing.
       if (result.error.code === 'fenced')
         this.#judge.violation('fencing', `entry ${index} was refused without a fence`);
       return;
@@ -222,7 +224,7 @@ export class StoreModel {
     revision: number,
     events: ModelEvent[],
   ): { succeeded: boolean; results: OperationResult[] } {
-    // Compares, also those of nested transactions, are decided before anything is written.
+    // All compares, including those of nested transactions, are evaluated before any write.
     const decisions = new Map<Transaction, boolean>();
     const decide = (one: Transaction): void => {
       const succeeded = one.compare.every((compare) => this.#holds(compare));
@@ -289,7 +291,7 @@ export class StoreModel {
     events.push(event);
   }
 
-  /** Also for what happens outside of transactions (the end of a lease). */
+  /** Records the events of a new revision, from a transaction or a revoked lease. */
   #record(revision: number, events: readonly ModelEvent[]): void {
     this.revision = revision;
     this.#eventStart[revision] = this.events.length;

@@ -1,4 +1,4 @@
-/** Something that must never happen has happened. `rule` is the invariant's short name. */
+/** A violated invariant. `rule` is the invariant's short name. */
 export class Violation extends Error {
   override readonly name = 'Violation';
   readonly rule: string;
@@ -9,7 +9,7 @@ export class Violation extends Error {
   }
 }
 
-/** Where checkers report. It keeps the first report even if production code catches what is thrown. */
+/** Receives the checkers' reports. It keeps the first report even if production code catches the exception. */
 export interface Judge {
   violation(rule: string, detail: string): never;
 }

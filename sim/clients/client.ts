@@ -1,6 +1,6 @@
 /**
- * One client: an operation after the other on whichever member, each recorded with its times and outcome. Answers are compared with the model at
- * once; the whole history is judged at the end of the run.
+ * A client that runs one operation at a time against any member, and records each with its times and outcome. Responses
+ * are compared with the model immediately. The whole history is checked at the end of the run.
  */
 import { type KeyValue, StoreError, type Transaction, type TransactionResult } from '../../src/store/types.ts';
 import type { Input, Operation, Step, Value } from '../checkers/linearizability.ts';
@@ -17,7 +17,7 @@ export class Client {
   readonly #name: number;
   #member: Member;
   #count = 0;
-  /** What it last saw of each key: what a compare-and-swap builds on. */
+  /** The last value that this client saw for each key, used for compare-and-swap. */
   readonly #seen = new Map<string, Value>();
   active = true;
   #pending: Operation | undefined;
@@ -35,7 +35,7 @@ export class Client {
     });
   }
 
-  /** A write that has no answer yet. */
+  /** The write that is still waiting for a response. */
   get pending(): Operation | undefined {
     return this.#pending;
   }
@@ -74,7 +74,7 @@ export class Client {
     const failure: Step[] = [{ type: 'get', key }];
     if (choice < 0.93 || this.#world.scenario.keys === 1 || !this.#world.scenario.pairs)
       return { ...transactionOf({ type: 'transaction', compare, success: [put], failure }), fenced };
-    // Two keys at once.
+    // Writes two keys in one transaction.
     const other = this.#key();
     const success: Step[] = other === key ? [put] : [put, { type: 'put', key: other, value: this.#value() }];
     return { ...transactionOf({ type: 'transaction', compare: [], success, failure: [] }), fenced };
@@ -97,7 +97,7 @@ export class Client {
       async ({ store, node }) => {
         const { isLeader, term } = node.leadership();
         const fenceTerm = fenced && isLeader ? term : undefined;
-        // Without a time limit of its own a write shares its entry with others of its turn.
+        // A write without its own timeout is batched into one entry with the other writes of its turn.
         return store.transact(sent, shared ? { fenceTerm } : { timeoutMs: world.scenario.timeoutMs, fenceTerm });
       },
       (answer) => this.#written(input, transaction, callMs, floor, nested ? unnested(answer) : answer),
@@ -202,7 +202,7 @@ export class Client {
     );
   }
 
-  /** Of any replica's memory, at a revision that it may have compacted. */
+  /** Reads a past revision from a replica's local state. The replica may have compacted that revision. */
   #readPast(): void {
     const world = this.#world;
     const range = { key: 'k', end: 'l' };
@@ -251,7 +251,7 @@ export class Client {
 const text = (value: Uint8Array) => Buffer.from(value).toString();
 const heldBy = (item: KeyValue | undefined): Value => item && text(item.value);
 
-/** The answer of the one transaction inside. */
+/** Unwraps the result of the single nested transaction. */
 function unnested(answer: Answer<TransactionResult>): Answer<TransactionResult> {
   if (answer.type !== 'answer') return answer;
   const [inner] = answer.value.results;
@@ -264,7 +264,7 @@ function stepsOf(input: Input, succeeded: boolean): readonly Step[] {
   return succeeded ? input.success : input.failure;
 }
 
-/** What the checker's transaction is to the store. */
+/** Converts a transaction of the linearizability checker to a store transaction. */
 function transactionOf(input: Extract<Input, { type: 'transaction' }>): { input: Input; transaction: Transaction } {
   const operation = (step: Step): Transaction['success'][number] => {
     if (step.type === 'put') return { type: 'put', key: step.key, value: Buffer.from(step.value), previous: true };

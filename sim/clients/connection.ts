@@ -1,8 +1,11 @@
-/** A client's way to one member: requests and answers take time, get lost with the member, and nobody waits for ever. */
+/**
+ * A client's connection to one member. Requests and responses have latency, are lost if the member crashes, and time
+ * out.
+ */
 import type { Life, Member } from '../process/member.ts';
 import type { World } from '../world.ts';
 
-/** `refused`: it certainly did not begin. `unknown`: no answer. */
+/** `refused` means that the call definitely did not start. `unknown` means that no response arrived. */
 export type Answer<T> =
   | { readonly type: 'answer'; readonly value: T }
   | { readonly type: 'error'; readonly error: unknown }

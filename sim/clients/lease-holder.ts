@@ -1,6 +1,6 @@
 /**
- * Holds one lease after the other: grants it, puts a key on it, renews it for a while, then lets it end. What it was told about a lease is what
- * the lease must keep: see {@link LeaseBook}.
+ * A client that holds one lease at a time: it grants the lease, attaches a key, renews it for a while, then lets it
+ * expire. {@link LeaseBook} checks that each lease lasts as long as was acknowledged.
  */
 import { StoreError } from '../../src/store/types.ts';
 import type { Judge } from '../checkers/violation.ts';
@@ -9,12 +9,12 @@ import { call } from './connection.ts';
 
 interface Known {
   readonly ttlMs: number;
-  /** By the fastest clock of the cluster, counted from the call that was answered. */
+  /** The earliest permitted expiry: the TTL on the cluster's fastest clock, from the start of the acknowledged call. */
   aliveUntilMs: number;
   revokedAtMs: number | undefined;
 }
 
-/** No lease ends earlier than its time after the last renewal that was acknowledged, in real time. */
+/** Checks that no lease expires earlier than its TTL after the last acknowledged renewal, in real time. */
 export class LeaseBook {
   readonly #judge: Judge;
   readonly #fastestRate: number;
@@ -29,7 +29,7 @@ export class LeaseBook {
     this.#leases.set(id, { ttlMs: ttlSeconds * 1_000, aliveUntilMs: 0, revokedAtMs: undefined });
   }
 
-  /** A grant or renewal that was called at `callMs` was acknowledged. */
+  /** Records that a grant or renewal that started at `callMs` was acknowledged. */
   acknowledged(id: bigint, callMs: number): void {
     const known = this.#leases.get(id)!;
     known.aliveUntilMs = Math.max(known.aliveUntilMs, callMs + known.ttlMs / this.#fastestRate);
@@ -92,7 +92,7 @@ export class LeaseHolder {
 
   #attach(id: bigint): void {
     const world = this.#world;
-    // A key that many use goes from one lease to the next.
+    // The shared key `lease` moves from one lease to the next.
     const key = world.prng.chance(0.4) ? 'lease' : `lease${id}`;
     const success = [{ type: 'put', key, value: Buffer.from('held'), leaseId: id } as const];
     call(
@@ -107,12 +107,12 @@ export class LeaseHolder {
   #renew(id: bigint): void {
     const world = this.#world;
     const { prng } = world;
-    // It lets go; somebody else's turn.
+    // Abandons this lease and grants a new one.
     if (prng.chance(0.15)) {
       this.#later(prng.integer(1, 500), () => this.#grant());
       return;
     }
-    // Now and then at the last moment, or past it.
+    // Some renewals come just before or after the expiry.
     this.#later(prng.chance(0.35) ? prng.integer(1_800, 2_400) : prng.integer(100, 1_200), () => {
       if (!world.faults) return;
       const callMs = world.events.nowMs;

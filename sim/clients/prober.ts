@@ -1,6 +1,7 @@
 /**
- * Where a nemesis opens a window in which somebody could answer wrongly (an old leader that does not know, a new one that does not know yet), the
- * prober reads there, again and again, while it writes through the others: chance would seldom do both in time.
+ * Targets the windows in which a member could serve a stale read: a deposed leader that has not noticed, or a new
+ * leader that does not know the commit index yet. The prober reads from that member repeatedly while it writes through
+ * the others. Random clients would rarely do both in time.
  */
 import type { Member } from '../process/member.ts';
 import type { World } from '../world.ts';
@@ -16,7 +17,7 @@ export class Prober {
     this.#world = world;
   }
 
-  /** Reads at `suspect` and writes elsewhere for a while, every `everyMs`. */
+  /** Reads from `suspect` and writes through another member every `everyMs`, for `durationMs`. */
   probe(suspect: Member, durationMs: number, everyMs: number): void {
     const { events, members, prng } = this.#world;
     const others = members.filter((member) => member !== suspect && member.running);

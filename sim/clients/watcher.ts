@@ -1,6 +1,6 @@
 /**
- * Watches a range from a revision on, wherever it can, and goes on elsewhere where it was cut off. It must see every event of its range exactly
- * once and in order, and nothing after it has cancelled.
+ * Watches a range from a revision on any member, and resumes on another member when it is disconnected. It must see
+ * every event of its range exactly once and in order, and no event after it has canceled.
  */
 import { StoreError, type Watch, type WatchEvent } from '../../src/store/types.ts';
 import { sameEvent } from '../checkers/store-model.ts';
@@ -11,11 +11,11 @@ export class Watcher {
   readonly #world: World;
   readonly #name: string;
   readonly #range: { key: string; end?: string };
-  /** The first revision that it has not seen. */
+  /** The first revision that the watcher has not seen. */
   nextRevision = 1;
   #open: { watch: Watch; member: Member; life: Life } | undefined;
   #among: readonly Member[] | undefined;
-  /** Where it watches or is about to. */
+  /** The member that the watcher is connected or connecting to. */
   #at: { readonly member: Member; leave(): void } | undefined;
   seen = 0;
 
@@ -29,7 +29,7 @@ export class Watcher {
     this.#later(1, () => this.#connect());
   }
 
-  /** From now on it watches one of these. */
+  /** Restricts the watcher to these members from now on. */
   moveTo(members: readonly Member[]): void {
     this.#among = members;
     const open = this.#open;
@@ -39,7 +39,7 @@ export class Watcher {
     this.#at.leave();
   }
 
-  /** Everything is calm and applied everywhere: it must be in step. */
+  /** Checks that the watcher has seen every event. Call it once all members have applied all entries. */
   checkComplete(): void {
     const { model } = this.#world;
     if (!this.#open) this.#violation('could not be opened although all is well');
@@ -94,7 +94,7 @@ export class Watcher {
           },
         );
         this.#open = { watch, member, life };
-        // Some change their mind at once; the others do not stay on the same member for ever.
+        // Some watches are canceled immediately. The others move to another member after a while.
         if (this.#world.faults && prng.chance(0.15)) {
           watch.cancel();
           again(prng.integer(1, 20));
@@ -104,7 +104,7 @@ export class Watcher {
             watch.cancel();
             again(prng.integer(1, 60));
           });
-        // Some cannot take more for a while.
+        // Some watches are paused for a while, to simulate backpressure.
         if (this.#world.faults && prng.chance(0.2)) {
           watch.pause();
           life.api.at(prng.integer(20, 300), () => watch.resume());
@@ -114,14 +114,14 @@ export class Watcher {
         again(5);
       }
     };
-    // A compaction that it asks for before may come right after it has begun.
+    // Requests a compaction first, which may complete just after the watch has started.
     const compacts = this.nextRevision <= life.store.revision && this.#world.watchesThePast(member);
     life.api.at(compacts ? prng.integer(0, 12) : 0, open);
   }
 
   #events(member: Member, events: readonly WatchEvent[], revision: number): void {
     let expected = this.#world.model.eventsOf(this.#range, this.nextRevision, revision);
-    // Of what came with a snapshot, the order within one revision is that of the keys.
+    // For revisions restored from a snapshot, the events within one revision are in key order.
     const { restoredRevision } = member;
     if (this.nextRevision <= restoredRevision)
       expected = expected.sort(
@@ -149,7 +149,7 @@ export class Watcher {
       this.#violation(
         `member ${member.id} refuses revision ${this.nextRevision} as compacted, but it compacted up to ${compactedRevision}`,
       );
-    // As a client does: a list at the compacted revision, and on from there.
+    // Resumes at the compacted revision, as a real client does after a new list.
     this.nextRevision = Math.max(this.nextRevision, compactedRevision);
   }
 

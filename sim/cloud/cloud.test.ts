@@ -1,4 +1,4 @@
-/** TRIMAST_CLOUD_SEEDS says how many seeds, TRIMAST_SEED repeats one. */
+/** TRIMAST_CLOUD_SEEDS sets the number of seeds. TRIMAST_SEED replays one seed. */
 import { expect, test } from 'vitest';
 import { type CloudRun, runCloud } from './run.ts';
 
@@ -12,7 +12,7 @@ test(`${seeds} seeds of a bad cloud: no Node goes whose machine exists, nothing 
   expect(runs.filter(({ findings }) => findings.length > 0)).toEqual([]);
   if (only) return;
   const sum = (key: 'removedNodes' | 'removedBalancers' | 'faults') => runs.reduce((total, run) => total + run[key], 0);
-  // Something did happen.
+  // Guards against runs in which nothing happened.
   expect(sum('removedNodes')).toBeGreaterThan(seeds);
   expect(sum('removedBalancers')).toBeGreaterThan(seeds);
   expect(sum('faults')).toBeGreaterThan(5 * seeds);

@@ -1,6 +1,7 @@
 /**
- * The cloud's controllers between an API and a {@link SimulatedCloud}, both from one seed: machines come, stop, start and go, their agents fall silent,
- * Services want load balancers and want none, and leaders end at any moment. Then it is calm, and both sides have to agree.
+ * Runs the cloud controllers between a fake API and a {@link SimulatedCloud}, from one seed. Machines are created,
+ * stopped, started and deleted, agents go silent, Services change their type, and leaders are deposed at any moment.
+ * Then the faults stop, and the API and the cloud must converge.
  */
 import type { Node, Service, Taint } from '../../src/api/generated/types/core-v1.ts';
 import { uninitializedTaint } from '../../src/api/kinds/node/of-cloud.ts';
@@ -17,14 +18,14 @@ import { SimulatedCloud } from './simulated-cloud.ts';
 
 const acts = 40;
 const stepMs = 1_000;
-/** After the last fault. */
+/** The time allowed for convergence after the last fault. */
 const settleMs = 15 * 60_000;
 const podCidr = '10.244.0.0/16';
 const limits = { callsPerSecond: 20, timeoutMs: 20_000 };
 
 export interface CloudRun {
   readonly seed: number;
-  /** What should not have been; empty: all is well. */
+  /** The violations found. Empty if the run passed. */
   readonly findings: readonly string[];
   readonly removedNodes: number;
   readonly removedBalancers: number;
@@ -47,7 +48,7 @@ export async function runCloud(seed: number): Promise<CloudRun> {
     if (cloud.exists(name)) findings.push(`Node ${name} is removed, and its machine exists`);
   };
 
-  /** What the leader before still writes is refused. */
+  /** Starts a leader. Once it is aborted, its patches and deletes are rejected. */
   const lead = (): AbortController => {
     const end = new AbortController();
     const { signal } = end;
@@ -90,7 +91,7 @@ export async function runCloud(seed: number): Promise<CloudRun> {
     const machine = cloud.machineOf.get(name)!;
     if (machine.goneMs !== undefined) return;
     const fate = random.integer(0, 3);
-    // Off, gone, or only silent; and back.
+    // 0 turns the machine off, 1 deletes it, 2 only silences its agent, and 3 brings it back.
     if (fate === 0) machine.isOff = true;
     if (fate === 1) machine.goneMs = clock.monotonicMs();
     if (fate === 3) machine.isOff = false;
@@ -114,7 +115,7 @@ export async function runCloud(seed: number): Promise<CloudRun> {
     cloud.isBlind = random.chance(cloud.isBlind ? 0.8 : 0.1);
     const what = random.integer(0, 9);
     if (what < 2) join(random.chance(0.3) ? 'Unknown' : 'True');
-    // New machines are those that clouds know least of.
+    // Favors the newest machine, because the cloud's data about it is most often stale.
     else if (what < 5 && nodes().length > 0) befallNode(random.chance(0.4) ? nodes().at(-1)! : random.pick(nodes()));
     else if (what < 7) await serve();
     else if (services().length > 0) await befallService(random.pick(services()));
@@ -135,7 +136,7 @@ export async function runCloud(seed: number): Promise<CloudRun> {
     leader = lead();
   }
   cloud.calm();
-  // Somebody has to be heard, or nobody is believed to be gone.
+  // At least one node must be ready, or the controller treats no machine as deleted.
   join();
   for (let leftMs = settleMs; leftMs > 0 && differences().length > 0; leftMs -= 5 * stepMs) await pass(5 * stepMs);
   findings.push(...differences());
@@ -143,7 +144,7 @@ export async function runCloud(seed: number): Promise<CloudRun> {
   const faults = [...cloud.faults.values()].reduce((sum, count) => sum + count, 0);
   return { seed, findings, removedNodes, removedBalancers: served.size - cloud.balancerOf.size, faults };
 
-  /** Between the API and what is really there. */
+  /** Lists the differences between the API objects and the cloud's real state. */
   function differences(): string[] {
     const wrong: string[] = [];
     const has = ({ spec }: Node, taint: Taint) => spec?.taints?.some(({ key }) => key === taint.key) ?? false;

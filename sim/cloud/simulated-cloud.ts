@@ -1,6 +1,7 @@
 /**
- * A cloud from a seed that behaves as clouds do on a bad day: it is slow, asks for patience, does half of what it is told, does it and does not say so,
- * never answers, tells of the past, and at times sees nothing at all. `calm` ends that. What is really there is in `machines`, `routes`, `balancers`.
+ * A seeded, unreliable cloud. It is slow, throttles requests, completes operations partially, loses responses, hangs,
+ * returns stale data, and sometimes sees no machines. `calm` stops these faults. The real state is in `machineOf`,
+ * `routeTo` and `balancerOf`.
  */
 import type { NodeAddress } from '../../src/api/generated/types/core-v1.ts';
 import { delay } from '../../src/client/backoff.ts';
@@ -15,7 +16,7 @@ import type { Clock } from '../../src/lib/clock.ts';
 import type { Prng } from '../../src/lib/prng.ts';
 
 const maxLatencyMs = 3_000;
-/** How old an answer may be. */
+/** The maximum staleness of a response. */
 const maxAgeMs = 12_000;
 const pageSize = 2;
 
@@ -28,7 +29,7 @@ export interface SimulatedMachine {
   goneMs: number | undefined;
 }
 
-/** `isWhole`: nothing of it is still to be made, or to be removed. */
+/** `isWhole` is false while the balancer is partially created or partially removed. */
 export interface SimulatedBalancer {
   readonly ip: string;
   isWhole: boolean;
@@ -37,14 +38,14 @@ export interface SimulatedBalancer {
 export class SimulatedCloud implements CloudProvider {
   readonly name = 'simulated';
   readonly machineOf = new Map<string, SimulatedMachine>();
-  /** By uid of the Service. */
+  /** Keyed by the Service's UID. */
   readonly balancerOf = new Map<string, SimulatedBalancer>();
-  /** By the range of addresses: a cloud has one route for each. */
+  /** Keyed by CIDR, because a cloud has one route for each range. */
   routeTo: ReadonlyMap<string, Route> = new Map();
-  /** Answers that were none, by kind: a run that has no faults proves nothing. */
+  /** Counts the injected faults by kind, because a run without faults proves nothing. */
   readonly faults = new Map<string, number>();
   isCalm = false;
-  /** Its account may not see machines: it says of each that there is none. */
+  /** Simulates an account without permission to see machines: every machine is reported as gone. */
   isBlind = false;
   readonly #clock: Clock;
   readonly #random: Prng;
@@ -122,7 +123,7 @@ export class SimulatedCloud implements CloudProvider {
     this.isBlind = false;
   }
 
-  /** As it was a moment ago; at times it has nothing to say. */
+  /** Returns the machine's state, which may be stale, or occasionally no result. */
   #tell({ name }: NodeIdentity): Machine | undefined {
     if (this.#happens(0.05)) return undefined;
     const machine = this.machineOf.get(name);

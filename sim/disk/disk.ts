@@ -1,8 +1,11 @@
 /**
- * The disk of one member: a key-value part (what RocksDB keeps) and files. A write is visible at once and durable after a sync.
+ * The disk of one member: a key-value part, which stands in for RocksDB, and files. A write is visible immediately and
+ * durable after a sync.
  *
- * When the power fails, of the batches that were not synced a first part survives (RocksDB's own log is sequential and checks itself, so a batch
- * survives whole or not at all); of a file that was not synced any length; of a rename that the folder did not sync, the new or the old name.
+ * After a power failure:
+ * - A prefix of the unsynced batches survives. RocksDB's log is sequential and checksummed, so each batch is atomic.
+ * - An unsynced file may have any length.
+ * - A renamed file has its old or new name, unless the directory was synced.
  */
 import type { Prng } from '../../src/lib/prng.ts';
 
@@ -10,7 +13,7 @@ export type KeyOperation = { readonly key: string; readonly value: Buffer | unde
 
 export interface SimulatedFile {
   content: Buffer;
-  /** As of the last sync. */
+  /** The content as of the last sync. */
   synced: Buffer;
 }
 
@@ -32,7 +35,7 @@ export class Disk {
     return this.#visible.get(key);
   }
 
-  /** Keys of [from, to) in order, at most `limit`. */
+  /** Returns at most `limit` keys of [from, to) with their values, in order. */
   scan(from: string, to: string, limit: number): [key: string, value: Buffer][] {
     const found: [string, Buffer][] = [];
     for (const entry of this.#visible) if (entry[0] >= from && entry[0] < to) found.push(entry);
@@ -47,7 +50,7 @@ export class Disk {
     return ++this.writes;
   }
 
-  /** Everything up to that batch is durable now. */
+  /** Makes all batches up to and including `write` durable. */
   syncTo(write: number): void {
     const count = this.#unsynced.length - (this.writes - write);
     for (const operations of this.#unsynced.splice(0, Math.max(0, count))) perform(this.#durable, operations);
@@ -99,13 +102,14 @@ export class Disk {
     for (const operations of this.#unsynced.slice(0, survivors)) perform(this.#durable, operations);
     this.#unsynced = [];
     this.#visible = new Map(this.#durable);
-    // What the folder had not synced may have come to be or not; a file that both views name is there.
+    // Unsynced directory changes may or may not survive. A file that is in both views always does.
     const files = prng.chance(0.5) ? this.#files : this.#durableNames;
     this.#files = new Map();
     for (const [path, file] of files) {
       const { content, synced } = file;
       const grown = content.length > synced.length && content.subarray(0, synced.length).equals(synced);
-      // Appended: any length. Written in place (within one sector): the old or the new.
+      // An appended file keeps any part of the append. A file overwritten within one sector has the old or the new
+      // content.
       const survived = grown
         ? Buffer.from(content.subarray(0, prng.integer(synced.length, content.length)))
         : prng.pick([content, synced]);
@@ -115,7 +119,7 @@ export class Disk {
     this.#namesChanged = false;
   }
 
-  /** As it would be after a power failure now: what a snapshot of the machine has. */
+  /** Returns a copy with only the durable data, like a snapshot of the machine. */
   copy(): Disk {
     const copy = new Disk();
     copy.delayMs = this.delayMs;
@@ -126,7 +130,7 @@ export class Disk {
     return copy;
   }
 
-  /** The values of two entries change places, or one has a bit turned. Returns what was done, for the story. */
+  /** Flips a bit in one entry, or overwrites an entry with the next one. Returns a description for the trace. */
   damage(prng: Prng, kind: 'bit-rot' | 'misdirected-write'): string | undefined {
     const entries = [...this.#durable.keys()].filter((key) => key.startsWith('e')).sort();
     if (entries.length < 2) return undefined;
@@ -134,7 +138,7 @@ export class Disk {
     const [one, other] = [entries[at]!, entries[at + 1]!];
     if (kind === 'bit-rot') {
       const bytes = Buffer.from(this.#durable.get(one)!);
-      // Headers have a checksum of their own; half of the time, what is behind them.
+      // Headers have their own checksum, so half of the flips target the data after the header.
       const position = prng.integer(prng.chance(0.5) ? Math.min(60, bytes.length - 1) : 0, bytes.length - 1);
       bytes[position]! ^= 1 << prng.integer(0, 7);
       this.#durable.set(one, bytes);
@@ -143,7 +147,7 @@ export class Disk {
     return `${kind} in entry ${at + 1} of ${entries.length}`;
   }
 
-  /** Everything is gone: the machine was replaced. */
+  /** Erases everything, as if the machine had been replaced. */
   wipe(): void {
     this.#durable.clear();
     this.#visible.clear();

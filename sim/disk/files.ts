@@ -1,4 +1,6 @@
-/** Stands in for `node:fs/promises` and `node:fs` in production code: the calls that it uses, over a simulated disk. */
+/**
+ * Replaces `node:fs/promises` and `node:fs` for production code. It implements the calls in use over a simulated disk.
+ */
 import type { Lane } from '../runtime/lane.ts';
 import type { Disk, SimulatedFile } from './disk.ts';
 import { mounted } from './mounted.ts';
@@ -7,7 +9,7 @@ class NotFound extends Error {
   readonly code = 'ENOENT';
 }
 
-/** A sync takes what the disk takes; all else is in the page cache. */
+/** A sync takes the disk's latency. Other operations only reach the page cache. */
 function synced(lane: Lane, disk: Disk, finish: () => void): Promise<void> {
   return new Promise((resolve) => {
     lane.at(disk.delayMs, () => {
@@ -66,7 +68,7 @@ class FileHandle {
     const file = this.#file;
     const content = file?.content;
     return synced(this.#lane, this.#disk, () => {
-      // Of a folder: its names.
+      // Syncing a directory makes its entries durable.
       if (file) file.synced = content!;
       else this.#disk.syncNames();
     });
@@ -86,7 +88,7 @@ export async function open(path: string, flags = 'r'): Promise<FileHandle> {
   const found = disk.file(path);
   if (flags.startsWith('w')) return new FileHandle(disk.create(path), disk, lane);
   if (found) {
-    // Reading takes its time, and others have their turns meanwhile.
+    // Opening a file takes time, so other work runs meanwhile.
     await synced(lane, disk, () => undefined);
     return new FileHandle(found, disk, lane);
   }
@@ -123,7 +125,7 @@ export async function stat(path: string): Promise<{ size: number; isFile(): bool
   return { size: file.content.length, isFile: () => true };
 }
 
-/** Folders are made as files need them. */
+/** Directories exist implicitly, as prefixes of file paths. */
 export async function mkdir(_path: string, _options?: object): Promise<void> {
   mounted();
 }
@@ -142,7 +144,7 @@ export function readFileSync(path: string): Buffer {
   return Buffer.from(file.content);
 }
 
-// --- by descriptor, which here is the file itself ---
+// --- calls that take a descriptor, which here is the file object ---
 
 export function openSync(path: string, _flags: string, _mode: number): SimulatedFile {
   return mounted().disk.create(path);

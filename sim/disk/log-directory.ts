@@ -1,4 +1,4 @@
-/** Stands in for `src/raft/log-directory.ts` and its database, over a simulated disk. There is one layout here. */
+/** Replaces `src/raft/log-directory.ts` and its database with a simulated disk. Only one layout is simulated. */
 import type { Change, LogDatabase, Row } from '../../src/raft/log-database.ts';
 import type { Disk } from './disk.ts';
 import { mounted } from './mounted.ts';

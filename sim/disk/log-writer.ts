@@ -1,7 +1,7 @@
 /**
- * Stands in for `src/raft/log-writer.ts`. Jobs pass through both ends of the real mailbox (log-mailbox.ts), with
- * wake-ups that come late or without a reason. They are performed in the order of the real writer thread, in the time
- * that the simulated disk takes, and the power can fail between any two steps. Journal and RocksDB are one disk here.
+ * Replaces `src/raft/log-writer.ts`. Jobs pass through both ends of the real mailbox (log-mailbox.ts), with late and
+ * spurious wakeups. Their steps run in the same order as in the real writer thread, with the simulated disk's latency,
+ * and the power can fail between any two steps. One simulated disk stands for both the journal and RocksDB.
  */
 import { Prng } from '../../src/lib/prng.ts';
 import { decodeJob, jobCodes, type LogJob } from '../../src/raft/log-job.ts';
@@ -21,14 +21,14 @@ export function recoverJournal(_path: string, epoch: number): { epoch: number; c
 
 export function removeJournal(): void {}
 
-/** What the last writer on a disk has written for the next log. */
+/** The replacement log that the last writer on each disk prepared. */
 const nextLogs = new WeakMap<Disk, readonly KeyOperation[]>();
 
 export function finishRenewal(): void {}
 
 export async function removeRemains(): Promise<void> {}
 
-/** Two renames are one batch here: after a power failure there is the old log or the new one. */
+/** One batch models the two renames, so a power failure leaves either the old log or the new one. */
 export async function takeNext(): Promise<void> {
   const { disk, lane } = mounted();
   const gone = disk.scan('', '\u0100', Number.POSITIVE_INFINITY).map(([key]) => ({ key, value: undefined }));
@@ -120,7 +120,9 @@ export class LogWriter {
     else if (job) this.#start(job, isAwaited);
   }
 
-  /** `isAwaited`: the job is done when this returns, while the Raft thread blocks; no crash comes between. */
+  /**
+   * If `isAwaited`, the Raft thread is blocked, and the job completes within this call so that no crash can intervene.
+   */
   #start(job: Buffer, isAwaited: boolean): void {
     this.#isBusy = true;
     const { operations, lower, raise } = performed(job);
@@ -146,7 +148,7 @@ export class LogWriter {
   #mark(value: Buffer, sync: boolean): void {
     this.#tail ??= this.#disk.file(this.#tailPath) ?? this.#disk.create(this.#tailPath);
     this.#tail.content = value;
-    // Now and then the system writes back what nobody has synced.
+    // The operating system occasionally writes back unsynced data.
     if (!sync && ++this.#marks % 3 !== 0) return;
     this.#tail.synced = value;
     this.#disk.syncNames();

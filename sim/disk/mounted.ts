@@ -1,4 +1,4 @@
-/** Which disk production code sees: that of the process whose turn it is. */
+/** Gives production code the disk of the simulated process that is currently running. */
 import { assert } from '../../src/lib/assert.ts';
 import { currentLane, type Lane } from '../runtime/lane.ts';
 import type { Disk } from './disk.ts';

@@ -1,4 +1,4 @@
-/** All mutants. A new one is a file of its own, named here. */
+/** All mutants. Put a new mutant in its own file and list it here. */
 
 import acknowledgeBeforeWrite from './acknowledge-before-write.ts';
 import answerOfAnotherProcess from './answer-of-another-process.ts';

@@ -1,17 +1,17 @@
 import type { Patch } from '../runtime/hooks.ts';
 
 /**
- * A known way to get this wrong, as a small change of production source that is applied alone. One that the simulator does not find shows a
- * blind spot.
+ * A known bug, expressed as a small patch to production source and applied on its own. A mutant that the simulator does
+ * not detect reveals a gap in its coverage.
  */
 export interface Mutant {
   readonly name: string;
-  /** What the rule is, and who broke it. */
+  /** The rule that the mutant breaks, and any known real-world case. */
   readonly why: string;
   readonly patches: readonly Patch[];
 }
 
-/** The usual case: one place in one file. */
+/** Creates a mutant with a single patch. */
 export function mutant(name: string, why: string, file: string, find: string, replace: string): Mutant {
   return { name, why, patches: [{ file, find, replace }] };
 }

@@ -1,6 +1,6 @@
 /**
- * One simulated member: a disk and, while it runs, a process of two threads. Both run production code: the API thread has the store and
- * `ThreadedRaftNode`, the Raft thread what raft-host.ts says.
+ * One simulated member: a disk and, while it runs, a process with two threads. Both run production code. The API thread
+ * runs the store and `ThreadedRaftNode`; for the Raft thread, see raft-host.ts.
  */
 import type { Logger } from '../../src/lib/logger.ts';
 import { storageErrorReason } from '../../src/raft/log-storage.ts';
@@ -32,7 +32,7 @@ const logger = {
   trace: quiet,
 } as unknown as Logger;
 
-/** One life of the process. */
+/** One run of the member's process, from start to crash. */
 export interface Life {
   readonly raft: Lane;
   readonly api: Lane;
@@ -40,7 +40,7 @@ export interface Life {
   readonly node: ThreadedRaftNode<ApplyResult>;
   readonly store: Store;
   readonly machine: StateMachine<ApplyResult>;
-  /** Clients may call. */
+  /** Whether the member accepts client calls. */
   serving: boolean;
 }
 
@@ -48,32 +48,32 @@ export class Member implements LaneOwner {
   readonly id: number;
   readonly world: World;
   disk = new Disk();
-  /** Of its data folder, where machines lose theirs. */
+  /** The ID of the member's data directory. Set only in runs in which machines lose their disks. */
   mark: string | undefined;
   #marks = 0;
-  /** Its disk was lost at least once. */
+  /** Whether the member has lost its disk at least once. */
   lost = false;
-  /** As this machine knows it, whatever disk it has. */
+  /** The newest epoch that this machine knows. It survives a disk replacement. */
   epoch: KnownEpoch = { epoch: 1 };
-  /** An epoch that it would begin alone. */
+  /** The epoch that this member proposes to begin alone. */
   proposed: number | undefined;
-  /** It has no data: what it does before consensus starts here. */
+  /** Set while a member without data is looking for a cluster, before it starts Raft. */
   newcomer: Newcomer | undefined;
-  /** With whom it began. */
+  /** The members of its initial configuration. */
   founders: readonly RaftPeer[];
   readonly clock: SkewedClock;
   life: Life | undefined;
   appliedIndex = 0;
-  /** Up to here its history came with a snapshot. */
+  /** The revision up to which the member's history came from a snapshot. */
   restoredRevision = 0;
-  /** A nemesis has damaged its disk: it may refuse to start. */
+  /** Whether a nemesis has damaged its disk, in which case the member may refuse to start. */
   damaged = false;
-  /** It found the damage and ended. */
+  /** Whether the member has exited permanently, for example after detecting disk damage. */
   retired = false;
   borderDelayMs = 0;
-  /** It comes to a cluster that exists. */
+  /** Whether the member joins an existing cluster. */
   joins = false;
-  /** It was used as a new member once; a member does not come back under the same id. */
+  /** Whether the member has already been added once. A member never rejoins under the same ID. */
   hasJoined = false;
   #isBlank = false;
   readonly #crashListeners = new Set<() => void>();
@@ -99,12 +99,12 @@ export class Member implements LaneOwner {
     return { id: this.id, world: this.world, lane: this.life!.raft };
   }
 
-  /** The mark of the disk with which consensus runs here, or did; of none where there is no data. */
+  /** The ID of the disk with which Raft runs or last ran here, or `none` if the disk is blank. */
   get listening(): string | undefined {
     return this.#isBlank ? 'none' : this.mark;
   }
 
-  /** The process starts. */
+  /** Starts the process. */
   start(): void {
     if (this.running || this.newcomer) return;
     if (this.#isBlank) this.newcomer = new Newcomer(this);
@@ -112,14 +112,14 @@ export class Member implements LaneOwner {
     else this.begin();
   }
 
-  /** It ends, and nobody starts it again in this run. */
+  /** Stops the member for the rest of the run. */
   retire(reason: string): void {
     this.world.note(() => `member ${this.id} ends: ${reason}`);
     this.retired = true;
     this.#end();
   }
 
-  /** Its disk is away, and an empty one in its place. What is returned brings it back. */
+  /** Swaps the member's disk for an empty one. The returned function restores the original disk. */
   unplug(): () => void {
     const { disk, mark, lost } = this;
     const putBack = this.world.consensus.lost(this.id);
@@ -133,7 +133,7 @@ export class Member implements LaneOwner {
     };
   }
 
-  /** The machine is restored from a snapshot. */
+  /** Restores the machine from a snapshot of its disk. */
   setBack(disk: Disk): void {
     this.crash();
     this.world.consensus.lost(this.id);
@@ -148,7 +148,10 @@ export class Member implements LaneOwner {
     this.#replaceDisk();
   }
 
-  /** Others have taken it in anew, and this disk is the one from before: it starts again without. */
+  /**
+   * Handles the notice that the cluster has readmitted this member with another disk. The member restarts without its
+   * data.
+   */
   replaced(): void {
     this.world.note(() => `member ${this.id} is told that another disk counts`);
     this.loseDisk();
@@ -164,7 +167,7 @@ export class Member implements LaneOwner {
     this.appliedIndex = 0;
   }
 
-  /** Consensus starts here. */
+  /** Starts Raft and the store on this member. */
   begin(founders = this.founders): void {
     this.founders = founders;
     this.newcomer = undefined;
@@ -202,7 +205,7 @@ export class Member implements LaneOwner {
       const machine = this.#watched(created);
       const node = new ThreadedRaftNode(port.forApi, origin, options, machine, logger);
       created.attach(node);
-      // As src/server does: who leads ends leases.
+      // As in src/server, the leader expires leases.
       let leading: AbortController | undefined;
       node.onLeadership(({ isLeader, term }) => {
         leading?.abort();
@@ -223,7 +226,7 @@ export class Member implements LaneOwner {
     });
   }
 
-  /** The power fails: what was not synced is gone, or a part of it. */
+  /** Simulates a power failure, which loses some or all unsynced data. */
   crash(): void {
     this.#end();
     this.disk.powerFailure(this.world.prng);
@@ -241,13 +244,13 @@ export class Member implements LaneOwner {
     for (const listener of listeners) listener();
   }
 
-  /** Both threads stand still, as with SIGSTOP. */
+  /** Pauses both threads, like SIGSTOP. */
   pause(durationMs: number): void {
     this.life?.raft.stall(durationMs);
     this.life?.api.stall(durationMs);
   }
 
-  /** As a garbage collection in the API thread does. */
+  /** Pauses only the API thread, like a garbage collection. */
   pauseApi(durationMs: number): void {
     this.life?.api.stall(durationMs);
   }
@@ -257,7 +260,7 @@ export class Member implements LaneOwner {
     return () => this.#crashListeners.delete(listener);
   }
 
-  /** Runs where the Raft thread of the present life is; not at all while there is none. */
+  /** Calls `run` on the member's Raft thread. Does nothing while the member is down. */
   onRaftLane(run: (thread: RaftHost) => void): void {
     const { life } = this;
     life?.raft.enter(() => run(life.thread));
@@ -271,7 +274,7 @@ export class Member implements LaneOwner {
   failed(lane: Lane, error: unknown): void {
     if (lane.dead) return;
     if (!(error instanceof Violation) && this.damaged && storageErrorReason(error) === 'corrupt') {
-      // What a nemesis did to its disk, and it ends as it must.
+      // A nemesis damaged the disk, so exiting is the correct behavior.
       this.retire(`it found the damage: ${(error as Error).message}`);
       return;
     }
@@ -284,13 +287,13 @@ export class Member implements LaneOwner {
     this.world.fail(error);
   }
 
-  /** All but what was written last, in slabs of a few values. */
+  /** Keeps all but the most recent values on disk, in slabs of a few values. */
   #valuesOnDisk(lane: Lane): ValueMemoryOptions {
     const fail = (error: Error) => this.failed(lane, error);
     return { dir: dataDir, maxBytes: 0, slabBytes: 256, onDamaged: fail, onRefused: fail };
   }
 
-  /** The store's state machine, with the checkers looking at everything that goes in and comes out. */
+  /** Wraps the store's state machine, so that the checkers see every input and result. */
   #watched({ stateMachine, store }: CreatedStore): StateMachine<ApplyResult> {
     const { consensus, model, scenario } = this.world;
     return {

@@ -1,6 +1,6 @@
 /**
- * A member without data, before consensus starts there: it asks the others whether there is a cluster, as `src/server/repair` does over the API, and goes
- * by the same rules.
+ * A member without data, before it starts Raft. It queries its peers for an existing cluster and applies the same rules
+ * as `src/server/repair`.
  */
 import { planFounding, type Standing } from '../../src/raft/founding.ts';
 import { takeInAnew } from '../../src/raft/take-in.ts';
@@ -24,12 +24,12 @@ export class Newcomer {
     this.#ask();
   }
 
-  /** What it says to others without data. */
+  /** This member's response to other members without data. */
   get standing(): Standing {
     return { type: 'blank', peer: this.#peer };
   }
 
-  /** Its process ends. */
+  /** Called when the member's process exits. */
   end(): void {
     this.#ended = true;
   }
@@ -71,7 +71,7 @@ export class Newcomer {
     else this.#later(() => this.#ask());
   }
 
-  /** Any member that runs may take it in. */
+  /** Requests readmission from any running member. */
   #join(): void {
     const running = this.#world.members.filter(({ life }) => life?.serving);
     if (running.length === 0) {

@@ -1,6 +1,6 @@
 /**
- * The border between the two threads of a process: messages arrive in order, each after a delay, and in the lane of the other side.
- * `forApi` is what the API thread takes for its Worker.
+ * The channel between the two threads of a process. Messages arrive in order, after a delay, in the receiving thread's
+ * lane. The API thread uses `forApi` as its Worker.
  */
 import type { Worker } from 'node:worker_threads';
 import type { ApiPort } from '../../src/raft/raft-thread.ts';
@@ -16,7 +16,7 @@ export class Port implements ApiPort {
   #onApiMessage: (message: FromWorker) => void = () => undefined;
   #onApiError: (error: Error) => void = () => undefined;
   #onRaftMessage: ((message: ToWorker) => void) | undefined;
-  /** Sees what the Raft thread says, when it says it. */
+  /** Called with each message at the moment when the Raft thread posts it. */
   onPosted: (message: FromWorker) => void = () => undefined;
 
   constructor(raft: Lane, api: Lane, delayMs: () => number) {

@@ -27,9 +27,12 @@ export class RaftHost {
   #events: TransportEvents | undefined;
   #transfers = 0;
   #known: PeerSet = { peers: [], configurationIndex: 0 };
-  /** Who called, with our configuration index at that time: a real member judges streams so. */
+  /**
+   * Maps each caller to this member's configuration index at first contact, which a real member uses to validate
+   * streams.
+   */
   readonly #callers = new WeakMap<RaftHost, number>();
-  /** As it was when this process started. */
+  /** This member's identity when the process started. */
   readonly #self: RaftPeer;
 
   constructor(member: Member, port: Port) {
@@ -70,7 +73,7 @@ export class RaftHost {
     this.#events?.onReceived(from, { messages: [], forwards: [], refusals: [], ...received });
   }
 
-  /** A new process opens a stream to each peer that runs; both say what they are certain of. */
+  /** A new process opens a stream to each running peer, and the two exchange their `certainty`. */
   #introduce(other: number): void {
     const { world, id, lane } = this.#member.raftSide;
     const peer = world.member(other)!;
@@ -97,10 +100,11 @@ export class RaftHost {
       const { configurationIndex } = this.#known;
       const disk = world.member(to)?.listening;
       network.deliver(id, to, once, () => {
-        // What a process has sent goes down with its connections.
+        // A process's in-flight messages are lost with its connections.
         if (world.losses.setsBack && this.#member.life?.thread !== this) return;
         world.member(to)?.onRaftLane((peer) => {
-          // What was said to a machine that has lost its disk went down with its connections, and a blank one has none.
+          // Messages to a machine that has lost its disk are lost with its connections, and a blank machine has no
+          // connections.
           if (peer.#self.disk === disk && peer.#hears(this, configurationIndex)) arrive(peer);
         });
       });
@@ -117,7 +121,7 @@ export class RaftHost {
           consensus.sent(id, message, world.member(to)?.life?.thread.loop?.core);
           nemesis.sent(this.#member, message);
         }
-        // What travels together arrives together, unless the network tears it apart.
+        // Messages of one batch arrive together, unless the network reorders messages.
         const passing = network.losesBulk(id, to) ? messages.filter(({ type }) => type !== 'append') : messages;
         if (passing.length === 0) return;
         const parts = scenario.network.reorders ? passing.map((message) => [message]) : [passing];
@@ -144,7 +148,7 @@ export class RaftHost {
     };
   }
 
-  /** What the listener of a real member does with a caller. */
+  /** Accepts or rejects a caller as the listener of a real member does. */
   #hears(caller: RaftHost, configurationIndex: number): boolean {
     const { world, id } = this.#member;
     const known = this.#known;
@@ -171,7 +175,7 @@ export class RaftHost {
       ended = true;
       done(ok);
     };
-    // Whatever becomes of it, the transfer ends.
+    // The transfer always ends, at the latest with this timeout.
     raftSide.lane.at(world.prng.integer(300, 1_500), () => end(false));
     if (world.network.losesBulk(id, to)) return;
     const { listening } = world.member(to)!;
@@ -199,7 +203,7 @@ export class RaftHost {
     const writer = await SnapshotWriter.create(dataDir, message.snapshot!, `from-${from}-${++this.#transfers}`);
     for (const chunk of chunks) await writer.write(chunk);
     await writer.finish();
-    // It may come twice, and late.
+    // A snapshot may be delivered a second time, late.
     const { world, raftSide } = this.#member;
     if (!again && world.faults && world.prng.chance(0.4))
       raftSide.lane.at(world.prng.integer(50, 900), () =>
@@ -216,11 +220,11 @@ export class RaftHost {
 
 function batchOverTheWire(messages: readonly Message[], from: number, to: number): readonly Message[] {
   const bytes = encodeBatch({ messages, forwards: [], refusals: [] });
-  // A copy: what arrives later must not see what is encoded next.
+  // Decodes from a copy, because the next encoding may overwrite the buffer before this batch is delivered.
   return decodeBatch(Buffer.from(bytes), from, to)!.messages;
 }
 
-/** The header of a snapshot transfer. */
+/** Encodes and decodes the header of a snapshot transfer. */
 function overTheWire(message: Message, from: number, to: number): Message {
   const bytes = toBinary(RaftMessageSchema, create(RaftMessageSchema, messageToWire(message)));
   return messageFromWire(fromBinary(RaftMessageSchema, bytes), from, to)!;

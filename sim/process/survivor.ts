@@ -1,16 +1,17 @@
 /**
- * A member with data that finds no leader, where somebody has allowed it to go on alone: it asks the others as `src/server/repair` does, and goes by the same
- * rules. The new epoch itself is not simulated: from its beginning on, nothing may be committed in the old one.
+ * Models a member with data that finds no leader and is permitted to continue alone. It queries the other members and
+ * applies the same rules as `src/server/repair`. The new epoch is not simulated, but once it begins, nothing may be
+ * committed in the old epoch.
  */
 import { adoptEpoch, type Holding, type KnownEpoch, planNextEpoch } from '../../src/raft/next-epoch.ts';
 import type { World } from '../world.ts';
 import type { Member } from './member.ts';
 
 const longestPauseMs = 30;
-/** Not all that is heard comes to disk at once. */
+/** The probability that a member persists an epoch as soon as it learns of it. */
 const adoptChance = 0.3;
 
-/** What `asked` says to `from`; undefined: nothing comes through, or it is down or starting. */
+/** Returns the response of `asked` to `from`, or undefined if `asked` is unreachable, down or starting. */
 function hear(world: World, asked: Member, from: Member): { holding: Holding; epochs: KnownEpoch[] } | undefined {
   const { network } = world;
   if (network.isCut(from.id, asked.id) || network.isCut(asked.id, from.id)) return undefined;
@@ -25,7 +26,7 @@ function hear(world: World, asked: Member, from: Member): { holding: Holding; ep
   };
 }
 
-/** For as long as the run has faults, each member looks now and then. */
+/** Makes the member poll its peers periodically during the fault phase. */
 export function lookForEpochs(world: World, member: Member): void {
   const { events, prng } = world;
   const heard = new Map<number, Holding>();
@@ -36,7 +37,7 @@ export function lookForEpochs(world: World, member: Member): void {
       events.at(prng.integer(1, longestPauseMs), () => {
         const said = hear(world, other, member);
         heard.set(other.id, said?.holding ?? { type: 'silent' });
-        // A member without data keeps to what it hears, whatever disk it has later.
+        // A member without data stays bound to an epoch that it learns of, even if its disk is replaced later.
         if (member.newcomer && prng.chance(adoptChance))
           for (const one of said?.epochs ?? []) member.epoch = adoptEpoch(member.epoch, one) ?? member.epoch;
       });

@@ -1,6 +1,6 @@
 /**
- * Sleeping and waking between a lane and its log writer, as a busy kernel does it: a notification may be late enough to
- * end the next wait instead, and a wait may end without any.
+ * Simulates waits and wakeups between a lane and its log writer on a busy kernel. A notification may arrive late enough
+ * to end the next wait instead, and a wait may end spuriously.
  */
 import type { Prng } from '../../src/lib/prng.ts';
 import type { Futex } from '../../src/raft/log-mailbox.ts';
@@ -15,7 +15,7 @@ export class SimulatedFutex {
   readonly ofWriter: Futex;
   #wakeLane: ((result: string) => void) | undefined;
 
-  /** `runWriter` gives the writer a turn; with `true` while the lane blocks. */
+  /** `runWriter` gives the writer a turn. Its argument is true if the lane is blocked waiting for the writer. */
   constructor(lane: Lane, prng: Prng, runWriter: (isAwaited: boolean) => void) {
     const lateMs = () => (prng.chance(lateChance) ? prng.float() * maxLateMs : 0);
     const wakeLane = (afterMs: number) => lane.at(afterMs, () => this.#wakeLane?.('ok'));

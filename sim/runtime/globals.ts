@@ -1,6 +1,7 @@
 /**
- * While a run lasts, timers and clocks of this JavaScript thread are those of the lane whose turn it is, so that production code
- * runs as it is. A run is one synchronous call: nothing else can get in between, and everything is put back at its end.
+ * During a run, this JavaScript thread's timers and clocks are those of the current lane, so production code runs
+ * unmodified. A run is one synchronous call, so no other code can interleave. The real timers and clocks apply again
+ * when it ends.
  */
 import { setFlagsFromString } from 'node:v8';
 import { assert } from '../../src/lib/assert.ts';
@@ -15,7 +16,7 @@ class SimulatedTimer {
   readonly #fire = (): void => this.#elapsed();
 
   constructor(callback: (...args: unknown[]) => void, delayMs: number, repeats: boolean, args: readonly unknown[]) {
-    // As in Node.js, none is shorter than a millisecond.
+    // As in Node.js, the minimum delay is one millisecond.
     const afterMs = Math.max(1, delayMs);
     this.#lane = lane();
     this.#callback = callback;
@@ -26,7 +27,7 @@ class SimulatedTimer {
 
   #elapsed(): void {
     if (this.cleared) return;
-    // The next one first, so that the callback may clear it.
+    // Schedules the next tick first, so that the callback can clear it.
     if (this.#repeatMs !== undefined) this.#lane.after(this.#repeatMs, this.#fire);
     this.#callback(...this.#args);
   }
@@ -87,8 +88,8 @@ let seededRandom: (() => number) | undefined;
 let installed = false;
 
 /**
- * Once per JavaScript thread, for good: each global asks whether a run is going on. Putting them in place for every run would make the
- * engine throw away, every time, all compiled code that relies on globals staying what they are.
+ * Replaces the globals permanently, once per JavaScript thread. Each replacement checks whether a run is active.
+ * Swapping them for every run would make V8 discard all compiled code that assumes constant globals.
  */
 function install(): void {
   if (installed) return;
@@ -97,13 +98,13 @@ function install(): void {
   for (const [name, inRun] of Object.entries(simulated) as [string, (...args: unknown[]) => unknown][]) {
     const real = scope[name]!;
     const chosen = (...args: unknown[]) => (simulating ? inRun(...args) : real(...args));
-    // promisify() finds its variant of a timer there.
+    // Copies the properties, because promisify() looks up a timer's promise variant there.
     scope[name] = Object.defineProperties(chosen, Object.getOwnPropertyDescriptors(real));
   }
   const { performance } = globalThis;
   const realMonotonic = performance.now.bind(performance);
   performance.now = () => (simulating ? lane().monotonicMs() : realMonotonic());
-  // Node.js has a getter there, which would run at every use.
+  // Replaces the getter that Node.js defines, which would run on every access.
   Object.defineProperty(globalThis, 'performance', { value: performance, configurable: true });
   const realNow = Date.now;
   Date.now = () => (simulating ? Math.floor(lane().wallMs()) : realNow());
@@ -115,18 +116,18 @@ function install(): void {
   };
 }
 
-/** Runs what promises have made ready, until nothing is. Node.js has no public call for it within one turn. */
+/** Runs pending microtasks until none remain. Node.js has no public API for doing so synchronously. */
 export const drainMicrotasks: () => void = (() => {
   setFlagsFromString('--allow-natives-syntax');
   return new Function('%PerformMicrotaskCheckpoint()') as () => void;
 })();
 
-/** Must be called from a plain turn of the event loop, not from a promise's callback: only there can promises be drained. */
+/** Must be called directly from the event loop, not from a promise callback, where microtasks cannot be drained. */
 export function withSimulatedGlobals<T>(withStacks: boolean, run: () => T, random?: () => number): T {
   install();
   seededRandom = random;
   const keptStacks = Error.stackTraceLimit;
-  // Errors are part of the work here, and their stacks would be a good part of its cost.
+  // Errors are frequent in a simulation, and capturing their stacks would be a large part of its cost.
   if (!withStacks) Error.stackTraceLimit = 0;
   simulating = true;
   try {

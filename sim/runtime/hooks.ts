@@ -1,14 +1,14 @@
 /**
- * Loads production modules with their borders to the machine exchanged: RocksDB and the files of snapshots are simulated disks. With a
- * mutant, one production file is loaded with its one mistake. Must be imported before anything of `src`.
+ * Loads production modules with their I/O replaced: simulated disks stand in for RocksDB and snapshot files. For a
+ * mutant, the hooks also patch the production source. Import this module before anything from `src`.
  */
 import { readFileSync } from 'node:fs';
 import { registerHooks } from 'node:module';
 import { fileURLToPath } from 'node:url';
 
-/** A replacement in one source file. `find` must be there exactly once. */
+/** A replacement in one source file. `find` must occur exactly once. */
 export interface Patch {
-  /** Below `src`. */
+  /** The path relative to `src`. */
   readonly file: string;
   readonly find: string;
   readonly replace: string;
@@ -16,7 +16,7 @@ export interface Patch {
 
 /** A module of the simulator that product code gets in place of a real one. */
 export interface StandIn {
-  /** The files that get it, as a prefix of their path below `src`. */
+  /** The importing files that get the stand-in, as a path prefix relative to `src`. */
   readonly importer: string;
   /** A path below `src`, or a `node:` module. */
   readonly module: string;
@@ -55,7 +55,7 @@ export function installHooks(patches: readonly Patch[] = [], standIns = storageS
   });
 }
 
-/** @throws Error when a text to replace is not there exactly once. */
+/** @throws Error if a text to replace does not occur exactly once. */
 export function applyPatches(patches: readonly Patch[], source: string): string {
   let result = source;
   for (const { file, find, replace } of patches) {

@@ -1,21 +1,21 @@
 /**
- * One thread of a simulated process: a serial line of work with a clock of its own. Everything that production code starts in it (timers,
- * immediates, replies of its disk) comes back in it; a stalled one does its work later, a dead one never.
+ * A lane is one thread of a simulated process: a serial queue of work with its own clock. Timers, immediates and disk
+ * replies run in the lane that started them. A stalled lane runs its work later, and a dead lane never does.
  */
 import type { EventQueue } from '../event-queue.ts';
 
 export interface LaneOwner {
   readonly id: number;
-  /** Told after every turn of one of its lanes; what a turn throws goes here too. */
+  /** Called after every turn of one of the owner's lanes. If a turn throws, `failed` receives the error. */
   afterTurn(lane: Lane): void;
   failed(lane: Lane, error: unknown): void;
 }
 
-/** The monotonic clock of one process: may run fast or slow, never back. */
+/** The monotonic clock of one process. It may run fast or slow, but never backwards. */
 export interface SkewedClock {
-  /** Its milliseconds per real one. */
+  /** Milliseconds of this clock per real millisecond. */
   rate: number;
-  /** What the wall clock is off by. */
+  /** The offset of the wall clock from the true time. */
   wallOffsetMs: number;
 }
 
@@ -24,10 +24,10 @@ export const startWallMs = 1_700_000_000_000;
 
 let current: Lane | undefined;
 
-/** Sums of times are inexact: what is left of a stall may be too little to move the clock. */
+/** Floating-point sums are inexact, so the remainder of a stall may be too small to advance the clock. */
 const roundingMs = 1e-6;
 
-/** Beyond it, what a turn puts off waits for the next one: a loop of immediates must not stop time. */
+/** Immediates beyond this number wait for the next turn, so that a loop of immediates cannot stop time. */
 const maxImmediates = 100;
 
 /** The lane whose turn it is; undefined between turns. */
@@ -46,7 +46,7 @@ export class Lane {
   readonly #backlog: (() => void)[] = [];
   readonly #immediates: (() => void)[] = [];
   #lastImmediateMs = 0;
-  /** What else the event loop has to do first. */
+  /** Returns the delay of an immediate, which models other work on the event loop. */
   immediateLagMs: () => number = () => 0;
 
   constructor(owner: LaneOwner, name: string, events: EventQueue, clock: SkewedClock, drain: () => void) {
@@ -73,17 +73,17 @@ export class Lane {
     return this.#events.nowMs;
   }
 
-  /** After `delayMs` of this lane's clock. */
+  /** Schedules `run` after `delayMs` of this lane's clock. */
   after(delayMs: number, run: () => void): void {
     this.at(delayMs / this.#clock.rate, run);
   }
 
-  /** After `delayMs` of real time. */
+  /** Schedules `run` after `delayMs` of real time. */
   at(delayMs: number, run: () => void): void {
     this.#events.at(delayMs, run, this);
   }
 
-  /** Right after the present turn, as setImmediate does; without one, in a turn of its own. */
+  /** Schedules `run` right after the current turn, like setImmediate. Outside a turn, `run` gets its own turn. */
   soon(run: () => void): void {
     const nowMs = this.#events.nowMs;
     const atMs = Math.max(nowMs + this.immediateLagMs(), this.#lastImmediateMs);
@@ -92,12 +92,15 @@ export class Lane {
     else this.at(atMs - nowMs, run);
   }
 
-  /** What a device of the same process does: also while this lane is stalled; not when the process is dead. */
+  /**
+   * Schedules the work of one of the process's devices. It runs even while this lane is stalled, but not after the
+   * process has died.
+   */
   device(delayMs: number, run: () => void): void {
     this.#events.at(delayMs, () => this.#turn(run));
   }
 
-  /** Now, or when it is no longer stalled; always in order. */
+  /** Runs `run` now, or after the stall ends. Calls run in order. */
   enter(run: () => void): void {
     if (this.#dead) return;
     if (this.#backlog.length === 0 && !this.stalled) {

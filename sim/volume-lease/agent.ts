@@ -1,6 +1,6 @@
 /**
- * A node: the agent with the real rules of its lease, its watchdog, and what is really mounted. The agent's process may be paused, killed and begun
- * again, its machine may end.
+ * Models a node: the agent with the real lease rules, its watchdog, and the actual mount state. The agent's process can
+ * be paused, killed and restarted, and its machine can be powered off.
  */
 import type { Node, Pod } from '../../src/api/generated/types/core-v1.ts';
 import { attachmentName, volumeInUse } from '../../src/api/volume-binding/attachment.ts';
@@ -16,7 +16,7 @@ import { csi } from './volume.ts';
 const heartbeatMs = 2_000;
 const workMs = 400;
 const watchdogMs = 1_000;
-/** Of one attempt to mount. */
+/** The timeout of one mount attempt. */
 const patienceMs = 5_000;
 
 export interface AgentOptions {
@@ -25,31 +25,31 @@ export interface AgentOptions {
   readonly masters: Masters;
   readonly onMounted: (node: string) => void;
   readonly onHeard: (node: string, master: number) => void;
-  /** The share of messages that come seconds later. */
+  /** The fraction of messages that are delayed by seconds. */
   readonly lateness: number;
-  /** A mistake to be found: the lease counts from when its answer comes. */
+  /** An injected bug: the lease starts when the response arrives, not when the request was sent. */
   readonly countsFromAnswer: boolean;
 }
 
 export class Agent {
   readonly name: string;
   readonly #options: AgentOptions;
-  /** Its clock is not ours. */
+  /** The agent's clock has its own rate and offset. */
   readonly #rate: number;
   readonly #baseMs: number;
-  /** The process; a new one for each start. */
+  /** Identifies the agent's current process. It changes with every start. */
   #process = 0;
   #pausedUntilMs = 0;
   #leases: PodLeases;
-  /** What the watchdog and the next agent find. */
+  /** The persisted state, which the watchdog and the next agent process read. */
   #kept: { lease: HeldLeaseState; pods: readonly string[] } | undefined;
   #isWorking = false;
-  /** The driver's, which goes on when the agent dies. It does one thing at a time. */
+  /** Whether the driver is mounting. The driver continues if the agent dies, and runs one operation at a time. */
   #isMounting = false;
   #needsVolume = false;
-  /** By uid of the pod: shown to its containers. */
+  /** The UID of the pod whose containers have the volume mounted. */
   mountedFor: string | undefined;
-  /** Masters that it does not reach, and those that do not reach it. */
+  /** The masters whose messages do not reach this agent, and the masters that its messages do not reach. */
   readonly deafTo = new Set<number>();
   readonly unheardBy = new Set<number>();
   isOff = false;
@@ -72,7 +72,7 @@ export class Agent {
     this.#pausedUntilMs = this.#options.queue.nowMs + forMs;
   }
 
-  /** SIGKILL, and a new one a while later. */
+  /** Simulates SIGKILL, and starts a new process after `afterMs`. */
   restart(afterMs: number): void {
     const died = ++this.#process;
     this.#options.queue.at(afterMs, () => {
@@ -84,7 +84,7 @@ export class Agent {
     this.isOff = true;
     this.#process++;
     this.mountedFor = undefined;
-    // Pods stay held to the lease; the lease was one of the machine's last start.
+    // The pods still require the lease, but the lease is valid only for the boot in which it was granted.
     if (this.#kept) this.#kept = { ...this.#kept, lease: { epoch: '', untilMs: Number.NEGATIVE_INFINITY } };
   }
 
@@ -112,7 +112,7 @@ export class Agent {
     every(workMs, () => this.#work());
   }
 
-  /** In this process, once it runs. */
+  /** Calls `run` in the current process once it is not paused. Drops the call if the process dies first. */
   #on(run: () => void): void {
     const process = this.#process;
     const { queue } = this.#options;
@@ -148,7 +148,7 @@ export class Agent {
     this.#save();
   }
 
-  /** What a pod's worker does, one thing at a time. */
+  /** Models a pod worker, which runs one operation at a time. */
   #work(): void {
     const master = this.#reached();
     if (master !== undefined) this.#reportInUse(master);
@@ -186,7 +186,10 @@ export class Agent {
     );
   }
 
-  /** Asks whether the pod is still wanted and its volume attached, says that it needs it, and only then has the driver mount it. */
+  /**
+   * Checks that the pod still exists and its volume is attached, reports the volume as in use, and only then has the
+   * driver mount it.
+   */
   #mount(master: number, uid: string): void {
     const { masters, queue, prng, onMounted } = this.#options;
     const process = this.#process;
@@ -198,7 +201,9 @@ export class Agent {
       this.#isWorking = false;
       this.#needsVolume = false;
     };
-    /** In this process, which may have slept: what was true before may not be so now. */
+    /**
+     * Continues in the same process. The process may have been paused, so the deadline and the lease are checked again.
+     */
     const next = (run: () => void) =>
       this.#receive(master, () =>
         this.#on(() => {
@@ -248,7 +253,7 @@ export class Agent {
     });
   }
 
-  /** Until masters know it. */
+  /** Reports the volumes in use if the masters' record differs, or if the caller passes `done`. */
   #reportInUse(master: number, done?: () => void): void {
     const isNeeded = this.#needsVolume || this.#isMounting || this.mountedFor !== undefined;
     const volumesInUse = isNeeded ? [volumeInUse(csi)] : [];
@@ -262,7 +267,7 @@ export class Agent {
     this.#options.masters.commit(master, undefined, change, done);
   }
 
-  /** A process of its own: it goes by what the agent has kept. */
+  /** Models the watchdog, a separate process that acts on the agent's persisted state. */
   #watch(): void {
     const { queue, prng } = this.#options;
     const isOver = this.#kept !== undefined && this.#nowMs >= this.#kept.lease.untilMs - killEarlyMs;
@@ -294,7 +299,7 @@ export class Agent {
     });
   }
 
-  /** Some messages are late: they wait in a queue that nobody sees. */
+  /** Some messages are delayed by seconds, as in a network queue. */
   #delayMs(): number {
     const { prng, masters, lateness } = this.#options;
     return masters.isSlow && prng.chance(lateness) ? prng.integer(0, 25_000) : prng.integer(1, 30);

@@ -1,4 +1,7 @@
-/** What a master does that believes it leads: judges nodes, keeps one pod of a StatefulSet, attaches its volume, and takes it from lost nodes by the real rules. */
+/**
+ * Models a master that believes it is the leader. It tracks node health, maintains one StatefulSet pod, attaches the
+ * pod's volume, and takes the volume from lost nodes by the real rules.
+ */
 import type { Node, Pod } from '../../src/api/generated/types/core-v1.ts';
 import type { VolumeAttachment } from '../../src/api/generated/types/storage-v1.ts';
 import { planAttachments } from '../../src/controllers/volumes/attachment/plan.ts';
@@ -17,11 +20,11 @@ export interface LeaderOptions {
   readonly queue: EventQueue;
   readonly prng: Prng;
   readonly masters: Masters;
-  /** Milliseconds since any master that this one reaches has heard the node. */
+  /** The milliseconds since any master that `master` can reach last heard from the node. */
   readonly silentMs: (node: string, master: number) => number;
-  /** Nodes are called lost that are not. */
+  /** Whether to mark a healthy node as lost. */
   readonly isHasty: () => boolean;
-  /** A mistake to be found: the leader waits as long as a lease and no longer. */
+  /** An injected bug: the leader waits only for the lease duration, without a safety margin. */
   readonly hasNoMargin: boolean;
 }
 
@@ -29,10 +32,10 @@ export class Leader {
   readonly #id: number;
   readonly #options: LeaderOptions;
   #term: number | undefined;
-  /** By epoch: when this leader has first seen it revoked. */
+  /** Maps each epoch to the time at which this leader first saw it revoked. */
   readonly #knownMs = new Map<string, number>();
   readonly #detaching = new Set<string>();
-  /** Of the driver. */
+  /** The maximum latency of the driver. */
   readonly #slownessMs: number;
 
   constructor(id: number, options: LeaderOptions) {
@@ -88,7 +91,7 @@ export class Leader {
     const term = this.#term;
     masters.read(this.#id, (fresh) => {
       if (this.#term !== term) return;
-      // As a controller has it: the Node as it is, the rest from a cache.
+      // As in the real controller, the Node is read fresh and the other objects come from a cache.
       const { pod, attachments } = masters.known(this.#id);
       const node = fresh.nodes[name]!;
       const record = recordOf(node);
@@ -112,7 +115,7 @@ export class Leader {
     });
   }
 
-  /** Only if nobody has written the Node since it was read. */
+  /** Writes the record only if the Node has not changed since it was read. */
   #record(read: Node, record: LeaseRecord): void {
     const { name = '', annotations } = read.metadata!;
     this.#write((now) => {
@@ -194,7 +197,7 @@ function withoutPod(state: State, { metadata }: Pod): State | undefined {
   return state.pod?.metadata?.uid === metadata?.uid ? { ...state, pod: undefined } : undefined;
 }
 
-/** Marked as deleted first: whoever detaches removes it. */
+/** An attachment is first marked as deleted, and is removed after the detach. */
 function withoutAttachment(state: State, { metadata }: VolumeAttachment, isDetached: boolean): State | undefined {
   const isIt = (one: VolumeAttachment) => one.metadata?.uid === metadata?.uid;
   if (!state.attachments.some((one) => isIt(one) && (isDetached || !one.metadata?.deletionTimestamp))) return undefined;

@@ -1,6 +1,6 @@
 /**
- * Masters as the lease sees them: a log of states, a leader with a term, reads that need a majority, replicas that are behind. That the real ones are like
- * this is what the simulator of the consensus shows.
+ * Models the masters as the volume lease depends on them: a log of states, a leader with a term, reads that need a
+ * quorum, and lagging replicas. The consensus simulator checks that real masters behave this way.
  */
 import type { Node, Pod } from '../../src/api/generated/types/core-v1.ts';
 import type { VolumeAttachment } from '../../src/api/generated/types/storage-v1.ts';
@@ -9,12 +9,12 @@ import type { EventQueue } from '../event-queue.ts';
 
 export interface State {
   readonly nodes: Readonly<Record<string, Node>>;
-  /** The only one of its StatefulSet. */
+  /** The only pod of the StatefulSet. */
   readonly pod: Pod | undefined;
   readonly attachments: readonly VolumeAttachment[];
 }
 
-/** Undefined: a condition does not hold, and nothing is written. */
+/** Returns undefined if a precondition fails, in which case nothing is written. */
 export type Change = (state: State) => State | undefined;
 
 export const masterCount = 3;
@@ -25,21 +25,21 @@ const pairOf = (a: number, b: number) => Math.min(a, b) * masterCount + Math.max
 export class Masters {
   readonly #queue: EventQueue;
   readonly #prng: Prng;
-  /** One for each commit. */
+  /** One state for each commit. */
   readonly #states: State[];
   readonly #applied = ids.map(() => 0);
   readonly #pausedUntilMs = ids.map(() => 0);
-  /** Pairs that do not hear each other. */
+  /** The pairs of masters that are partitioned from each other. */
   readonly #cuts = new Set<number>();
-  /** The terms in which masters believe that they lead. */
+  /** For each master, the term in which it believes it is the leader. */
   readonly beliefs: (number | undefined)[] = ids.map(() => undefined);
   #leader = 0;
   #term = 1;
-  /** A mistake to be found: reads do not wait for a majority. */
+  /** An injected bug: reads do not wait for a quorum. */
   readsAtOnce = false;
-  /** Now and then something takes seconds. */
+  /** Whether operations occasionally take seconds. */
   isSlow = true;
-  /** After each commit. */
+  /** Called after each commit. */
   onCommit: (before: State, now: State) => void = () => {};
 
   constructor(queue: EventQueue, prng: Prng, first: State) {
@@ -54,7 +54,7 @@ export class Masters {
     return this.#states.at(-1)!;
   }
 
-  /** What this replica has. */
+  /** Returns the state that this replica has applied. */
   known(id: number): State {
     return this.#states[this.#applied[id]!]!;
   }
@@ -72,7 +72,7 @@ export class Masters {
     this.#pausedUntilMs[id] = this.#queue.nowMs + forMs;
   }
 
-  /** Runs it on the master: once that runs again. */
+  /** Calls `run` as soon as the master is not paused. */
   on(id: number, run: () => void): void {
     const leftMs = this.#pausedUntilMs[id]! - this.#queue.nowMs;
     if (leftMs > 0) this.#queue.at(leftMs, () => this.on(id, run));
@@ -87,14 +87,14 @@ export class Masters {
     return a === b || (this.isRunning(a) && this.isRunning(b) && !this.#cuts.has(pairOf(a, b)));
   }
 
-  /** Somebody whom a majority reaches; the one before learns of it later. */
+  /** Elects a master that can reach a quorum. The previous leader learns of it later. */
   elect(): void {
     const able = ids.filter((id) => this.#hasMajority(id));
     if (able.length === 0) return;
     const old = this.#leader;
     this.#leader = this.#prng.pick(able);
     this.#term++;
-    // It leads once it has applied what was committed.
+    // A new leader first applies all committed states.
     this.#applied[this.#leader] = this.#states.length - 1;
     this.beliefs[this.#leader] = this.#term;
     if (old === this.#leader) return;
@@ -103,7 +103,10 @@ export class Masters {
     });
   }
 
-  /** By the master `from`; with a term only while that lasts. `done` is told whether it was written; never, if nobody knows. */
+  /**
+   * Commits a change through the master `from`. If `term` is given, the change applies only in that term. `done`
+   * receives whether it was written, and is never called if the outcome is unknown.
+   */
   commit(from: number, term: number | undefined, change: Change, done: (written: boolean) => void = () => {}): void {
     this.#queue.at(this.#delayMs(), () => {
       if (!this.#isLed(from)) return;
@@ -117,7 +120,9 @@ export class Masters {
     });
   }
 
-  /** A linearizable read: what the state is at the earliest when this is called. Never answered without a majority. */
+  /**
+   * A linearizable read: the state is at least as new as it was at the call. `done` is never called without a quorum.
+   */
   read(from: number, done: (state: State) => void): void {
     if (this.readsAtOnce) {
       done(this.known(from));
@@ -150,7 +155,7 @@ export class Masters {
     this.#queue.at(this.#prng.integer(10, 800), () => this.#follow(id));
   }
 
-  /** Mostly milliseconds. */
+  /** Returns a delay that is usually a few milliseconds. */
   #delayMs(): number {
     return this.isSlow && this.#prng.chance(0.03) ? this.#prng.integer(0, 4_000) : this.#prng.integer(1, 20);
   }

@@ -1,6 +1,6 @@
 /**
- * One seed: nodes and masters on simulated time, and everything that may befall them. In the end all are well but the node that has the volume, and another
- * one has to have it soon. docs/internals/simulator.md
+ * Runs one seed: nodes and masters on simulated time, with random faults. At the end, all faults are healed and the
+ * node with the volume fails. Another node must then get the volume in time. See docs/internals/simulator.md.
  */
 import { Prng } from '../../src/lib/prng.ts';
 import { recordOf } from '../../src/volume-lease/record.ts';
@@ -16,19 +16,19 @@ export interface Mistakes {
 }
 
 export interface RunResult {
-  /** How often a node got the volume. */
+  /** The number of times that a node mounted the volume. */
   readonly mounts: number;
-  /** From the loss of its node until another one has it. */
+  /** The time from the loss of the volume's node until another node mounted it. */
   readonly movedMs: number;
 }
 
 const names = ['a', 'b', 'c'];
 const troubledMs = 200_000;
-/** What is promised, and time to settle before it. */
+/** The promised failover time, and the settling time before it is measured. */
 const promiseMs = 60_000;
 const settleMs = 90_000;
 
-/** @throws Error when the volume is in two places, or does not move */
+/** @throws Error if the volume is mounted on two nodes, or does not move in time */
 export function runSeed(seed: number, mistakes: Mistakes = {}): RunResult {
   const queue = new EventQueue();
   const prng = new Prng(seed);
@@ -71,7 +71,7 @@ export function runSeed(seed: number, mistakes: Mistakes = {}): RunResult {
   for (let id = 0; id < masterCount; id++)
     new Leader(id, { queue, prng, masters, silentMs, isHasty, hasNoMargin: mistakes.hasNoMargin === true });
 
-  // Where it hurts: a node is lost just when its lease is revoked, and its agent sleeps.
+  // The worst case: a node is cut off just as its lease is revoked, and its agent is paused.
   const isCruel = prng.chance(0.7);
   masters.onCommit = (before, now) => {
     if (!isTroubled || !isCruel) return;
@@ -79,7 +79,7 @@ export function runSeed(seed: number, mistakes: Mistakes = {}): RunResult {
       ({ name }) => recordOf(now.nodes[name]!).state === 'revoked' && recordOf(before.nodes[name]!).state !== 'revoked',
     );
     if (!revoked) return;
-    // The answers that are under way still come.
+    // Responses in flight still arrive before the pause.
     if (prng.chance(0.5)) queue.at(100, () => isTroubled && revoked.pause(60_000));
     for (let id = 0; id < masterCount; id++) revoked.unheardBy.add(id);
   };
@@ -130,7 +130,7 @@ function heal(masters: Masters, agents: readonly Agent[]): void {
   }
 }
 
-/** Those that a seed has; with all of them at once they would hide each other. */
+/** Picks a random subset of the faults for this seed, because all faults together would mask each other. */
 function troublesOf(prng: Prng, masters: Masters, agents: readonly Agent[]): (() => void)[] {
   const agent = () => prng.pick(agents);
   const master = () => prng.integer(0, masterCount - 1);
@@ -154,6 +154,6 @@ function troublesOf(prng: Prng, masters: Masters, agents: readonly Agent[]): (()
     () => agent().powerOff(),
   ];
   const chosen = all.filter(() => prng.chance(0.5));
-  // Else everything would soon stand still.
+  // Without healing, the cluster would soon make no progress.
   return [...chosen, () => heal(masters, agents), () => heal(masters, agents)];
 }

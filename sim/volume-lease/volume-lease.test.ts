@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { type Mistakes, runSeed } from './run.ts';
 
-/** TRIMAST_LEASE_SEEDS=5000 runs more of them. */
+/** Set TRIMAST_LEASE_SEEDS=5000 to run more seeds. */
 const seeds = Number(process.env.TRIMAST_LEASE_SEEDS ?? 60);
 
 test(`seeds 1 to ${seeds}: a volume is never in two places, and leaves a lost node within a minute`, () => {
@@ -14,7 +14,10 @@ test('a seed gives the same run every time', () => {
   expect(runSeed(7)).toEqual(runSeed(7));
 });
 
-/** With the first seed that finds it. A change of the model finds it with another one, which the search below comes to. */
+/**
+ * Each injected bug, with the first seed that detects it. If the model changes, the search below continues to later
+ * seeds.
+ */
 const mistakes: [keyof Mistakes, number][] = [
   ['hasNoMargin', 785],
   ['countsFromAnswer', 28],

@@ -1,4 +1,4 @@
-/** The only volume of the model: it may move, and one node at a time may have it. */
+/** The model's only volume. It can fail over, and only one node may mount it at a time. */
 import type { PersistentVolume } from '../../src/api/generated/types/core-v1.ts';
 import { nodeLossAnnotation } from '../../src/volume-lease/terms.ts';
 
