@@ -15,7 +15,7 @@ async function run(seeds: readonly number[], options = {}): Promise<RunResult[]>
 const failures = (results: readonly RunResult[]) =>
   results.flatMap(({ seed, failure }) => (failure ? [`${seed}: ${failure}`] : []));
 
-test('seeds 1 to 200 and those that found something keep every invariant, make progress and agree at the end', async () => {
+test('seeds 1 to 200 and the regression seeds keep every invariant, make progress and converge', async () => {
   const seeds = [...Array.from({ length: 200 }, (_, position) => position + 1), ...foundSeeds.map(({ seed }) => seed)];
   const results = await run(seeds);
   expect(failures(results)).toEqual([]);
@@ -33,7 +33,7 @@ test('writes resume in time after a killed or frozen leader, for every disk and 
   expect(await runGrid(3, 10_000, () => {})).toEqual([]);
 });
 
-test('a seed gives the same run every time, told or not', async () => {
+test('a seed gives the same run with and without tracing', async () => {
   const [one] = await run([7]);
   const [other] = await run([7], { trace: true });
   expect({ ...other, story: [] }).toEqual({ ...one, story: [] });
@@ -47,7 +47,7 @@ test.each(mutants)('mutant $name can be applied', ({ patches }) => {
   }
 });
 
-test('the simulator finds a member that acknowledges entries before they are synced, and not without its checks', async () => {
+test('detects a member that acknowledges unsynced entries, but only with the checks enabled', async () => {
   const mutant = mutants.find(({ name }) => name === 'entries-not-synced')!;
   expect((await hunt(mutant, 50, {}, 2)).failure).toMatch(/durability|promises/);
   expect((await hunt(mutant, 3, { blind: true })).failure).toBeUndefined();

@@ -96,7 +96,7 @@ const both = (call: number, end: number, a: Value, b: Value) =>
     { succeeded: true, values: [a, b] },
   );
 
-test('a transaction over two keys is seen whole', () => {
+test('a transaction over two keys is atomic', () => {
   const before = put(1, 2, '1', 'a');
   const move = operation(3, 9, moveInput, { succeeded: true });
   expect(verdict(before, move, both(4, 5, '1', undefined), both(6, 7, undefined, '1'))).toBe('ok');
@@ -108,7 +108,7 @@ test('a transaction over two keys is seen whole', () => {
   expect(verdict(before, unknown, get(4, 5, '1', 'b'), get(6, 7, '1', 'a'))).toBe('violation');
 });
 
-test('a step sees what an earlier one of its transaction wrote', () => {
+test('a step sees the writes of earlier steps in its transaction', () => {
   const input: Input = {
     type: 'transaction',
     compare: [],
@@ -122,7 +122,7 @@ test('a step sees what an earlier one of its transaction wrote', () => {
   expect(verdict(operation(1, 2, input, { values: [undefined] }))).toBe('violation');
 });
 
-test('keys that nothing joins are judged apart, and the broken one is named', () => {
+test('checks independent keys separately, and names the key with the violation', () => {
   const found = checkLinearizability([
     put(1, 2, 'a', 'x'),
     put(1, 2, 'a', 'y'),

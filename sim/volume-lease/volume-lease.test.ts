@@ -4,7 +4,7 @@ import { type Mistakes, runSeed } from './run.ts';
 /** Set TRIMAST_LEASE_SEEDS=5000 to run more seeds. */
 const seeds = Number(process.env.TRIMAST_LEASE_SEEDS ?? 60);
 
-test(`seeds 1 to ${seeds}: a volume is never in two places, and leaves a lost node within a minute`, () => {
+test(`seeds 1 to ${seeds}: a volume is never mounted on two nodes, and moves from a lost node within a minute`, () => {
   let mounts = 0;
   for (let seed = 1; seed <= seeds; seed++) mounts += runSeed(seed).mounts;
   expect(mounts).toBeGreaterThan(2 * seeds);
@@ -25,7 +25,7 @@ const mistakes: [keyof Mistakes, number][] = [
 ];
 
 test.each(mistakes)(
-  'the model finds %s',
+  'the model detects the injected bug %s',
   (mistake, first) => {
     const search = () => {
       for (let seed = first; seed < first + 1_000; seed++) runSeed(seed, { [mistake]: true });
