@@ -1,9 +1,9 @@
-/** The faults: what each does to a cluster, to whom, and how it is undone. */
+/** Defines how each fault picks its masters, is injected and is healed. */
 import { Prng } from '../lib/prng.ts';
 import type { ChaosTarget, FaultKind, Link, LinkShape } from './types.ts';
 
 export interface Injected {
-  /** Whom it hit, and how: for the timeline. */
+  /** The affected masters and the parameters, for the timeline. */
   readonly detail: string;
   /** Whether no healthy majority is left. Undefined: the fault takes out one master. */
   readonly breaksQuorum?: boolean | undefined;
@@ -12,14 +12,17 @@ export interface Injected {
 
 export interface FaultContext {
   readonly target: ChaosTarget;
-  /** Undefined while nobody leads. */
+  /** Returns undefined while there is no leader. */
   leader(): Promise<string | undefined>;
-  /** Until this master answers and knows a leader. @throws Error when it does not in time */
+  /**
+   * Waits until the master responds and knows a leader.
+   * @throws Error on timeout
+   */
   untilServing(master: string): Promise<void>;
   readonly prng: Prng;
 }
 
-/** How often the leader is hit when one member is to be chosen. */
+/** The probability that a fault on a single master targets the leader. */
 const leaderChance = 0.7;
 const slowSyncMs = [20, 400] as const;
 const allSlowSyncsMs = [50, 250, 400] as const;
@@ -187,7 +190,7 @@ function linksBetween(from: readonly string[], to: readonly string[]): Link[] {
   return from.flatMap((a) => to.filter((b) => b !== a).map((b) => ({ from: a, to: b })));
 }
 
-/** A master whose disk fails ends, as it must; it comes back when the disk does. */
+/** A master exits by design when its disk fails. Healing repairs the disk and restarts the master. */
 async function brokenDisk(context: FaultContext, type: 'full' | 'error'): Promise<Injected> {
   const master = await leaderOrAny(context, 0.5);
   await context.target.disk(master, { type });
@@ -237,7 +240,7 @@ async function choosePartition(context: FaultContext): Promise<{ detail: string;
     case 'deaf':
       return { detail: `${one} does not hear`, links: linksBetween(others, [one]) };
     case 'bridge': {
-      // Two sides that only one member sees both of.
+      // Splits the masters into two sides, and leaves one master connected to both.
       const [bridge, ...sides] = others;
       const links = [...linksBetween([one], sides), ...linksBetween(sides, [one])];
       return { detail: `${one} sees only ${bridge}`, links };

@@ -1,4 +1,4 @@
-/** What clients asked and were told, on one clock. */
+/** Records the requests of clients and their responses, timed by one clock. */
 import type { Input, Output } from '../lib/linearizability/index.ts';
 import {
   type Listing,
@@ -16,7 +16,7 @@ export class History {
   readonly lists: RecordedList[] = [];
   readonly #startedMs: number;
 
-  /** `startedMs` of `performance.now()`: all histories of a run have one clock. */
+  /** `startedMs` is a value of `performance.now()`, shared by all histories of a run. */
   constructor(startedMs = performance.now()) {
     this.#startedMs = startedMs;
   }
@@ -25,7 +25,7 @@ export class History {
     return performance.now() - this.#startedMs;
   }
 
-  /** Never throws for an operation that failed: that is part of history. Undefined then. */
+  /** Performs and records an operation. A failure is recorded too, and returns undefined instead of throwing. */
   async perform(store: RegisterStore, client: string, key: string, request: Request): Promise<Reply | undefined> {
     const startMs = this.nowMs();
     try {
@@ -92,7 +92,7 @@ export function inputOf(key: string, request: Request): Input {
     case 'delete':
       return { type: 'transaction', compare: [{ key, exists: true }], success: [{ type: 'delete', key }], failure: [] };
     case 'compare-and-set': {
-      // Every value is written once only: the value says as much as the revision.
+      // Each value is written only once, so comparing values is equivalent to comparing revisions.
       const compare = [{ key, value: request.expected.value }];
       return { type: 'transaction', compare, success: [{ type: 'put', key, value: request.value }], failure: [] };
     }

@@ -1,4 +1,4 @@
-/** Who said to lead when: asked of every master again and again. */
+/** Records which master reported itself as leader at what time, by polling every master. */
 import type { ChaosTarget } from './types.ts';
 
 export interface Leading {
@@ -39,7 +39,7 @@ export class LeaderLog {
     await Promise.all(this.#running);
   }
 
-  /** Terms with a leader, apart from that of the first leader. */
+  /** The number of terms with a leader, excluding the first. */
   get elections(): number {
     return Math.max(0, new Set(this.stretches.map(({ term }) => term)).size - 1);
   }

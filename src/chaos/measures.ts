@@ -1,4 +1,4 @@
-/** Figures of a run: how long clients waited, with and without faults. Pure. */
+/** Computes the latencies and write gaps of a run, with and without faults. Pure. */
 import type { FaultRecord } from './nemesis.ts';
 import type { Outcome, RecordedOperation } from './types.ts';
 
@@ -12,13 +12,13 @@ export interface Latencies {
 export interface Gap {
   readonly startMs: number;
   readonly lengthMs: number;
-  /** The fault that it belongs to. */
+  /** The fault that the gap is attributed to. */
   readonly fault: string | undefined;
   /** No write followed before the clients stopped. */
   readonly untilEnd?: boolean;
 }
 
-/** When the clients worked. */
+/** The period in which the clients sent requests. */
 export interface LoadPeriod {
   readonly startMs: number;
   readonly endMs: number;
@@ -34,12 +34,12 @@ export interface Measures {
   readonly operations: { readonly done: number; readonly refused: number; readonly unknown: number };
   /** Why operations were refused or have an unknown outcome, the most frequent reason first. */
   readonly failures: readonly FailureCount[];
-  /** Of answered operations. A fault lasts until everything works again. */
+  /** Latencies of completed operations. A fault lasts until it is fully healed. */
   readonly duringFaults: Latencies;
   readonly betweenFaults: Latencies;
-  /** The longest times without any acknowledged write, the longest first. */
+  /** The longest periods without an acknowledged write, longest first. */
   readonly longestGaps: readonly Gap[];
-  /** For each kind of fault: the gaps between acknowledged writes that it made. */
+  /** Statistics of the longest write gap of each fault, by fault kind. */
   readonly gapsByFault: Readonly<
     Record<string, { readonly count: number; readonly medianMs: number; readonly maxMs: number }>
   >;
@@ -47,7 +47,7 @@ export interface Measures {
 
 const shownGaps = 5;
 const shownFailures = 5;
-/** What follows a fault this soon is its doing. */
+/** A gap that starts within this time after a fault is attributed to that fault. */
 const aftermathMs = 1_000;
 
 export function measure(
@@ -101,7 +101,7 @@ function within(faults: readonly FaultRecord[]): (ms: number) => boolean {
   let low = 0;
   const sorted = [...faults].sort((a, b) => a.startMs - b.startMs);
   return (ms) => {
-    // Times come nearly in order.
+    // Calls arrive in nearly ascending time order, so the search continues from the last position.
     while (low > 0 && sorted[low - 1]!.endMs >= ms) low--;
     while (low < sorted.length - 1 && sorted[low]!.endMs < ms) low++;
     const fault = sorted[low];

@@ -3,7 +3,7 @@ import { Nemesis } from './nemesis.ts';
 import { planFaults } from './plan.ts';
 import type { ChaosTarget, FaultKind, MasterState } from './types.ts';
 
-/** Notes what is done to it; `failing` does not come to pass. */
+/** Returns a target that records every action. The action named by `failing` fails. */
 function fakeTarget(failing?: string) {
   const done: string[] = [];
   const note = (what: string) => async (master?: unknown) => {

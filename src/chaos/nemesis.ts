@@ -1,4 +1,4 @@
-/** Carries out a plan of faults, one after the other; whatever happens, what was broken is healed. */
+/** Injects the planned faults one at a time, and always heals them, even after an error. */
 import { peerFaults } from './checks/check-freshness.ts';
 import { inject, mastersForFailover } from './faults.ts';
 import type { PlannedFault } from './plan.ts';
@@ -8,9 +8,9 @@ export interface FaultRecord {
   readonly kind: FaultKind;
   detail: string;
   readonly startMs: number;
-  /** From here on it was being undone. */
+  /** The time when healing began. */
   healMs: number;
-  /** Everything works again. */
+  /** The time when healing finished. */
   endMs: number;
   /** It left no healthy majority, so writes could not be expected. */
   breaksQuorum?: boolean;
@@ -19,7 +19,7 @@ export interface FaultRecord {
 export interface NemesisOptions {
   readonly target: ChaosTarget;
   readonly plan: readonly PlannedFault[];
-  /** When the plan is behind, only kinds that have had no turn yet begin after this time. */
+  /** After this time, a delayed plan starts only fault kinds that have not run yet. */
   readonly durationMs: number;
   /** Milliseconds since the run began. */
   readonly nowMs: () => number;
@@ -30,18 +30,18 @@ export interface NemesisOptions {
    * sooner would hide a cluster that cannot recover by itself.
    */
   readonly untilWritable?: () => Promise<void>;
-  /** The same for watches: waits, for a bounded time, until each one is current or has been ended. */
+  /** Like `untilWritable`, for watches: waits, for a bounded time, until each watch is current or has been closed. */
   readonly untilWatchesReact?: () => Promise<void>;
   readonly onFault?: (fault: FaultRecord) => void;
 }
 
-/** Generous: it starts on a machine that may be busy, and catches up. */
+/** Generous, because the master must start and catch up on a machine that may be busy. */
 const servingTimeoutMs = 90_000;
 const pollMs = 20;
 
 export class Nemesis {
   readonly faults: FaultRecord[] = [];
-  /** Masters that did not come back, steps that failed. */
+  /** Describes failed steps and masters that did not come back. */
   readonly failures: string[] = [];
   readonly #options: NemesisOptions;
 
@@ -54,7 +54,7 @@ export class Nemesis {
     for (const planned of plan) {
       await this.#sleep(planned.atMs - nowMs());
       if (signal.aborted) return;
-      // A slow machine gets behind the plan: then the run ends with what every kind has had its turn of.
+      // A slow machine falls behind the plan. After the end of the run, only kinds that have not run yet are injected.
       if (nowMs() >= durationMs && this.faults.some(({ kind }) => kind === planned.kind)) continue;
       try {
         await this.#carryOut(planned);
@@ -98,7 +98,7 @@ export class Nemesis {
     throw new Error(`${master} does not serve ${servingTimeoutMs} ms after it was started`);
   }
 
-  /** After a step that failed: as far as possible, everything is as it was. */
+  /** Undoes every possible fault after a step has failed, as far as it can. */
   async #healAll(): Promise<void> {
     const { target } = this.#options;
     const attempts = [

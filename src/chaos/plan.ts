@@ -1,13 +1,16 @@
-/** Which faults, when, for how long: decided before the run by a seed, so that a run can be had again. Who leads is found out when the time comes. */
+/**
+ * Derives the kind, time and duration of each fault from a seed, so that a run can be repeated. The leader is looked up
+ * only when a fault is injected.
+ */
 import { Prng } from '../lib/prng.ts';
 import type { FaultKind } from './types.ts';
 
 export interface PlannedFault {
-  /** Since the start of the run. A fault waits until the one before it is healed. */
+  /** Milliseconds since the start of the run. A fault waits until the previous one is healed. */
   readonly atMs: number;
   readonly holdMs: number;
   readonly kind: FaultKind;
-  /** Seed for what the fault itself chooses. */
+  /** The seed for the fault's own random choices. */
   readonly seed: number;
 }
 
@@ -20,7 +23,7 @@ export interface PlanOptions {
   readonly everyMs: number;
 }
 
-/** The beginning and the end of a run are quiet: there is something to compare with. */
+/** The start and end of a run have no faults, which provides a baseline. */
 export const quietStartMs = 2_000;
 const quietEndMs = 1_000;
 
@@ -48,7 +51,7 @@ export function planFaults(options: PlanOptions): PlannedFault[] {
   if (options.faults.length === 0) return [];
   const prng = new Prng(options.seed);
   const planned: PlannedFault[] = [];
-  // Every kind has its turn before one comes again: short runs too have all of them.
+  // Every kind runs once before any repeats, so that short runs also cover all kinds.
   let bag: FaultKind[] = [];
   for (let atMs = quietStartMs; ; atMs += Math.round(options.everyMs * (0.5 + prng.float()))) {
     if (bag.length === 0) bag = shuffled(options.faults, prng);

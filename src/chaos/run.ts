@@ -1,4 +1,7 @@
-/** A chaos run: clients work, the cluster is broken and healed by a plan, and in the end everything that was seen must fit together. */
+/**
+ * Runs a chaos test: clients send requests while planned faults are injected and healed, and the recorded history is
+ * then checked for consistency.
+ */
 import { arch, availableParallelism, release, type } from 'node:os';
 import { programVersion } from '../lib/process/program.ts';
 import { checkAvailability } from './checks/check-availability.ts';
@@ -33,7 +36,7 @@ export interface ChaosOptions extends PlanOptions {
   readonly onFault?: (fault: FaultRecord) => void;
 }
 
-/** What clients of one API saw. */
+/** The results of the clients of one API. */
 export interface ApiOutcome {
   readonly name: string;
   readonly measures: Measures;
@@ -56,7 +59,7 @@ export interface ChaosResult {
   /** Problems that do not affect the verdict. */
   readonly warnings?: readonly string[];
   readonly apis: readonly ApiOutcome[];
-  /** Of the cluster as a whole. */
+  /** The checks that apply to the whole cluster. */
   readonly checks: readonly CheckResult[];
   readonly ok: boolean;
 }
@@ -160,7 +163,7 @@ async function cleanUp(accesses: readonly Pick<StoreAccess, 'name' | 'cleanUp'>[
   return warnings;
 }
 
-/** The clients of one API, and what they saw. */
+/** Runs the clients of one API and holds their history. */
 class Side {
   readonly history: History;
   readonly #access: StoreAccess;
@@ -234,7 +237,7 @@ async function findLeader(target: ChaosTarget): Promise<string | undefined> {
   return leaders.sort((a, b) => b.state!.term - a.state!.term)[0]?.name;
 }
 
-/** Everyone is at the same revision with the same state, byte for byte. */
+/** Checks that all masters reach the same revision and state hash. */
 async function converge(target: ChaosTarget): Promise<CheckResult> {
   const name = 'replicas identical';
   const startedMs = performance.now();

@@ -1,7 +1,7 @@
-/** What a chaos run is made of: the store that clients use, the operations they record, the cluster whose parts are broken on purpose. */
+/** The types of a chaos run: the store that clients use, the operations that they record, and the target cluster. */
 import type { Operation } from '../lib/linearizability/index.ts';
 
-/** A value and where it was written. */
+/** A value and the revision at which it was written. */
 export interface Held {
   readonly value: string;
   readonly revision: number;
@@ -9,18 +9,18 @@ export interface Held {
 
 export type Request =
   | { readonly type: 'read' }
-  /** Only where it is not there. */
+  /** Succeeds only if the key does not exist. */
   | { readonly type: 'create'; readonly value: string }
-  /** Only where it is there. */
+  /** Succeeds only if the key exists. */
   | { readonly type: 'update'; readonly value: string }
   | { readonly type: 'delete' }
-  /** Only where it still is what the client saw. */
+  /** Succeeds only if the key still holds `expected`. */
   | { readonly type: 'compare-and-set'; readonly expected: Held; readonly value: string };
 
 export interface Reply {
-  /** False: the condition did not hold, so nothing was changed. Of a read: whether it is there. */
+  /** For a write, whether its condition held; if not, nothing changed. For a read, whether the key exists. */
   readonly succeeded: boolean;
-  /** Of a read that found it, and of a write that succeeded: what is there now. Of a delete: no value. */
+  /** The current value, after a read that found the key or a successful write. Undefined after a delete. */
   readonly held?: Held | undefined;
 }
 
@@ -32,11 +32,14 @@ export interface Listing {
 export interface WatchedEvent {
   readonly revision: number;
   readonly key: string;
-  /** Undefined: it was deleted. */
+  /** Undefined if the key was deleted. */
   readonly value: string | undefined;
 }
 
-/** `refused`: certainly not carried out, and never will be. `unknown`: it may have been, or may yet be. */
+/**
+ * A failed request. `refused` means that it was not applied and never will be. `unknown` means that it may have been
+ * applied, or may be applied later.
+ */
 export class OutcomeError extends Error {
   override readonly name = 'OutcomeError';
   readonly outcome: 'refused' | 'unknown';
@@ -47,28 +50,34 @@ export class OutcomeError extends Error {
   }
 }
 
-/** A key-value store as one client reaches it. Never repeats a request by itself. Every failure of a call is an {@link OutcomeError}. */
+/**
+ * One client's connection to a key-value store. It never retries a request, and every failed call throws an
+ * {@link OutcomeError}.
+ */
 export interface RegisterStore {
-  /** How it reaches the cluster, for reports: `lb`, `master-2`. */
+  /** The name of the endpoint, for reports: `lb`, `master-2`. */
   readonly via: string;
   perform(key: string, request: Request): Promise<Reply>;
   list(): Promise<Listing>;
-  /** Events after `revision`, in order. Ends when the connection does. @throws when it cannot begin, or history is gone */
+  /**
+   * Yields the events after `revision`, in order, until the connection closes.
+   * @throws if the watch cannot start or the revision is compacted
+   */
   watch(revision: number, signal: AbortSignal): AsyncIterable<WatchedEvent>;
   close(): void;
 }
 
-/** Which requests reach which store, and how often each is made. */
+/** Opens connections to one API of the cluster, and manages the run's test data. */
 export interface StoreAccess {
   /** For reports: `Kubernetes API`, `etcd API`. */
   readonly name: string;
-  /** One connection of a client of its own; `index` spreads clients over the ways into the cluster. */
+  /** Opens a separate connection for one client. `index` spreads the clients over the endpoints. */
   open(index: number): RegisterStore;
-  /** One for each way in: what watches and what reads at the end. */
+  /** Opens one connection per endpoint, for the watchers and the final reads. */
   openEach(): RegisterStore[];
-  /** Before the first request. */
+  /** Called before the first request. */
   prepare(): Promise<void>;
-  /** Removes what the run has made. */
+  /** Removes the data that the run has created. */
   cleanUp(): Promise<void>;
 }
 
@@ -80,12 +89,12 @@ export interface RecordedOperation extends Operation {
   readonly type: Request['type'];
   readonly outcome: Outcome;
   readonly via: string;
-  /** Of what the reply told: a write's own, or that of the value read. */
+  /** The revision in the reply: that of the write, or that of the value read. */
   readonly revision?: number | undefined;
-  /** Of a write: what it writes. */
+  /** For a write, the value that it writes. */
   readonly value?: string | undefined;
   readonly endMs: number;
-  /** Why it was refused or is unknown. */
+  /** Why the operation was refused or has an unknown outcome. */
   readonly reason?: string | undefined;
 }
 
@@ -103,29 +112,29 @@ export interface MasterState {
   readonly stateHash?: string | undefined;
 }
 
-/** The cluster, and what can be done to it. Each method returns when it has been done. */
+/** The cluster under test and the actions that inject faults. Each method resolves when its action is complete. */
 export interface ChaosTarget {
   readonly masters: readonly string[];
-  /** Why a kind of fault cannot be had here; undefined when it can. */
+  /** Returns why this target cannot inject the fault kind, or undefined if it can. */
   unavailable(kind: FaultKind): string | undefined;
-  /** Undefined for a master that does not answer. */
+  /** Returns undefined if the master does not respond. */
   state(master: string): Promise<MasterState | undefined>;
-  /** Processes that ended without having been told to; each is reported once. */
+  /** Returns the processes that exited unexpectedly. Each is reported once. */
   unexpectedEnds(): readonly string[];
   kill(master: string): Promise<void>;
-  /** Asks it to end, and waits until it has. */
+  /** Shuts the master down gracefully and waits until it has exited. */
   stop(master: string): Promise<void>;
-  /** Returns when its process runs; it may not serve yet. */
+  /** Resolves when the master's process runs. The master may not be serving yet. */
   start(master: string): Promise<void>;
   pause(master: string): Promise<void>;
   resume(master: string): Promise<void>;
-  /** Drops what goes from one master to another; replaces what was blocked before. */
+  /** Drops packets on these links between masters. Replaces the previous set of blocked links. */
   block(links: readonly Link[]): Promise<void>;
-  /** Undefined: as it was. */
+  /** Degrades the master's network. An undefined `shape` restores it. */
   shape(master: string, shape: LinkShape | undefined): Promise<void>;
-  /** Undefined: as it was. */
+  /** Injects a fault into the master's disk. An undefined `fault` restores the disk. */
   disk(master: string, fault: DiskFault | undefined): Promise<void>;
-  /** Moves its wall clock, milliseconds; 0: as it was. */
+  /** Shifts the master's wall clock. An offset of 0 restores it. */
   clock(master: string, offsetMs: number): Promise<void>;
 }
 
@@ -150,7 +159,7 @@ export interface LinkShape {
 
 export type DiskFault =
   | { readonly type: 'full' }
-  /** Reads go on; writes and syncs fail with EIO. */
+  /** Reads succeed; writes and syncs fail with EIO. */
   | { readonly type: 'error' }
   | { readonly type: 'slow'; readonly syncMs: number };
 

@@ -1,12 +1,12 @@
-/** One watcher per way into the cluster, through everything: each goes on from where it was, and must miss nothing. */
+/** Runs one watcher per endpoint for the whole run. Each resumes from its last event, and must not miss any. */
 import type { RegisterStore, StoreAccess, WatchedEvent } from './types.ts';
 
 export interface WatchLog {
   readonly via: string;
-  /** Events after this revision are complete. */
+  /** The log must contain every event after this revision. */
   readonly fromRevision: number;
   readonly events: WatchedEvent[];
-  /** How often the watch had to be begun again. */
+  /** How many times the watch was restarted. */
   resumptions: number;
 }
 
@@ -15,11 +15,11 @@ export interface Period {
   readonly endMs: number;
 }
 
-/** When a watcher got its events, and when it had a stream. Times are those of the run. */
+/** When a watcher received its events and when its streams were open, in milliseconds since the run began. */
 export interface WatchTimes {
   readonly via: string;
   readonly arrivals: { readonly revision: number; readonly atMs: number }[];
-  /** Each attempt to watch. The one that is open has an infinite end. */
+  /** One entry per watch attempt. The `endMs` of an open stream is infinite. */
   readonly streams: { readonly startMs: number; endMs: number }[];
 }
 
@@ -39,7 +39,7 @@ export class Watchers {
     this.#stores = access.openEach();
   }
 
-  /** Before the first write. */
+  /** Must be called before the first write. */
   async start(): Promise<void> {
     const { revision } = await this.#stores[0]!.list();
     for (const store of this.#stores) {
@@ -51,7 +51,7 @@ export class Watchers {
     }
   }
 
-  /** Waits until every watcher has come as far as `revision`, for at most `timeoutMs`, then ends them. */
+  /** Waits at most `timeoutMs` until every watcher has reached `revision`, then stops the watchers. */
   async stop(revision: number, timeoutMs: number): Promise<void> {
     const deadlineMs = performance.now() + timeoutMs;
     const behind = () => this.logs.some((log) => (log.events.at(-1)?.revision ?? log.fromRevision) < revision);
@@ -75,7 +75,7 @@ export class Watchers {
           failures = 0;
         }
       } catch {
-        // Whatever ended it: the next try goes on from the last event, and the checks tell whether anything was missed.
+        // After any error, the next attempt resumes from the last event. The checks detect missed events.
         failures++;
       }
       stream.endMs = this.#nowMs();

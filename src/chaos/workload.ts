@@ -1,6 +1,7 @@
 /**
- * The clients of a chaos run. Each does one thing after the other, at a steady mean pace, to a few keys that all of them share. A key is given up after a
- * number of operations and a fresh one takes its place: short histories are quick to check, and the store does not grow.
+ * The clients of a chaos run. Each sends one request at a time, at a steady mean rate, to a few shared keys. A key is
+ * deleted and replaced after a fixed number of operations, so that histories are quick to check and the store does not
+ * grow.
  */
 import { Prng } from '../lib/prng.ts';
 import type { History } from './history.ts';
@@ -10,16 +11,16 @@ export interface WorkloadOptions {
   readonly access: StoreAccess;
   readonly history: History;
   readonly clients: number;
-  /** Of all clients together. */
+  /** The total rate of all clients. */
   readonly operationsPerSecond: number;
   readonly seed: number;
 }
 
 const keysInUse = 8;
 const operationsPerKey = 150;
-/** Of a hundred operations, how many are of which kind; the rest are lists. */
+/** The percentage of each operation type. The remaining operations are lists. */
 const shares = { read: 38, 'compare-and-set': 22, update: 18, create: 10, delete: 3 } as const;
-/** A client that is refused at once does not spin. */
+/** The pause after a failed request, which prevents a busy loop. */
 const refusedPauseMs = 50;
 
 interface Key {
@@ -51,14 +52,14 @@ export class Workload {
     }
   }
 
-  /** Lets every operation that is under way end. */
+  /** Stops the clients and waits for the operations in progress. */
   async stop(): Promise<void> {
     this.#stopped = true;
     await Promise.all(this.#running);
     for (const store of this.#stores) store.close();
   }
 
-  /** Reads what is in use once more, through every way into the cluster. */
+  /** Reads every key in use once more, through every endpoint. */
   async readAll(): Promise<void> {
     const { access, history } = this.#options;
     const stores = access.openEach();
@@ -78,14 +79,14 @@ export class Workload {
     let dueMs = performance.now() + prng.float() * pauseMs;
     while (!this.#stopped) {
       await sleep(dueMs - performance.now());
-      // After a wait for an answer the pace goes on from now; what was missed is not caught up.
+      // After a slow response the schedule restarts from now. Missed operations are skipped.
       dueMs = Math.max(dueMs, performance.now() - pauseMs) + pauseMs * (0.5 + prng.float());
       const answered = await this.#step(name, store, prng, seen);
       if (!answered) await sleep(refusedPauseMs);
     }
   }
 
-  /** False when there was no answer, or a refusal. */
+  /** Performs one operation. Returns false if it was refused or got no response. */
   async #step(client: string, store: RegisterStore, prng: Prng, seen: Map<string, Held>): Promise<boolean> {
     const { history } = this.#options;
     const slot = prng.integer(0, keysInUse - 1);
@@ -109,7 +110,7 @@ export class Workload {
     return reply !== undefined;
   }
 
-  /** Undefined: a list. */
+  /** Picks the next request at random. Undefined means a list. */
   #choose(prng: Prng, held: Held | undefined): Request | undefined {
     let share = prng.integer(0, 99);
     for (const [type, size] of Object.entries(shares) as [keyof typeof shares, number][]) {
@@ -123,7 +124,7 @@ export class Workload {
     return undefined;
   }
 
-  /** One more look, then it goes: asked for until it certainly has gone. */
+  /** Reads the key once more, then retries its deletion until the outcome is known. */
   async #retire(client: string, store: RegisterStore, { name }: Key): Promise<void> {
     const { history } = this.#options;
     await history.perform(store, client, name, { type: 'read' });

@@ -14,7 +14,9 @@ export type CacheState = 'reached' | 'unverified' | 'failing';
 export class CacheProgress {
   readonly #clock: Clock;
   readonly #hasBookmarksOnDemand: boolean;
-  /** Of the last list or bookmark. An event does not count, because others of its revision may follow. */
+  /**
+   * The revision of the last list or bookmark. An event does not count, because more events of its revision may follow.
+   */
   #revision: number | undefined;
   #isFailing = false;
   #sendBookmark: (() => void) | undefined;
@@ -45,7 +47,10 @@ export class CacheProgress {
     if (this.#waiters.length > 0) this.#clock.setTimer(bookmarkRetryMs, () => this.#request());
   }
 
-  /** A new watch starts. It calls again with `sendBookmark` once it is open, if its server offers that. */
+  /**
+   * Called when a watch starts, and again with `sendBookmark` once it is open, if the server offers bookmarks on
+   * demand.
+   */
   watching(sendBookmark?: () => void): void {
     this.#isFailing = false;
     this.#sendBookmark = sendBookmark;

@@ -1,4 +1,4 @@
-/** An ApiClient whose calls are counted, under the names that client-go has. */
+/** An ApiClient wrapper that counts its calls under client-go's metric names. */
 import { ApiError } from '../api/status.ts';
 import type { GroupVersionResource, TypedObject } from '../api/types.ts';
 import { countCall } from '../lib/metrics/client-metrics.ts';
@@ -6,7 +6,7 @@ import type { ApiClient, DeleteOptions, GetOptions, ListOptions, ObjectKey, Patc
 
 type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
 
-/** `host`: whom it calls. */
+/** `host` is the value of the metrics' host label. */
 export function countedClient(client: ApiClient, host: string): ApiClient {
   return new CountedClient(client, host);
 }
@@ -27,7 +27,7 @@ class CountedClient implements ApiClient {
     this.disrupt = client.disrupt && ((pod, why) => this.#counted('DELETE', client.disrupt!(pod, why)));
   }
 
-  /** What comes out is the very promise that was given. */
+  /** Counts the call when it settles, and returns the same promise. */
   #counted<T>(method: Method, result: Promise<T>): Promise<T> {
     const startedMs = performance.now();
     const end = (code: string) => countCall({ host: this.#host, method, code, startedMs });

@@ -2,8 +2,8 @@
 const growth = 8;
 
 /**
- * `createCopies` where each is a create of its own: in batches of 1, 8, 64 …, so that a full quota is not met by a flood. After a failure no
- * more are tried: they fail for the same reason.
+ * Implements `createCopies` with one create per copy, in batches of 1, 8, 64 and so on, so that an exhausted quota does
+ * not receive a flood of requests. After a failure, the remaining copies fail with the same reason and are not sent.
  */
 export async function createEach<T>(create: () => Promise<T>, count: number): Promise<PromiseSettledResult<T>[]> {
   const results: PromiseSettledResult<T>[] = [];

@@ -1,4 +1,4 @@
-/** Many creates by the client of programs, against our own API server and one that knows no such streams. */
+/** Tests `createMany` against Trimast's API server and against a server without CreateMany streams. */
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createSecureServer as createHttp2Server, type ServerHttp2Stream } from 'node:http2';

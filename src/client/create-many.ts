@@ -1,6 +1,6 @@
 /**
- * Creates on one stream (docs/integrate/grpc.md, `CreateMany...`): the server does them for much less than a request for each costs. Every object is answered in its
- * order, so it is always known which ones nobody knows of.
+ * Creates many objects over one stream (`CreateMany...` in docs/integrate/grpc.md), which costs the server much less
+ * than one request each. Responses arrive in order, so the client always knows which objects have an unknown outcome.
  */
 import { type ClientHttp2Stream, connect, constants } from 'node:http2';
 import { encodeMessage } from '../api/codec/protobuf/encode.ts';
@@ -16,17 +16,20 @@ import type { Credentials } from './credentials/source.ts';
 import type { ClusterAccess } from './kubeconfig.ts';
 import type { CreatedObject } from './package/types.ts';
 
-/** Nothing came from the server for so long, though it has something to do. */
+/** The stream fails after this long without activity. */
 const silentMs = 60_000;
-/** More than the server does at once; after a lost connection nobody knows what has become of these. */
+/**
+ * The limit of objects in flight, above the server's own concurrency. If the connection is lost, their outcome is
+ * unknown.
+ */
 const maxUnanswered = 512;
 const headBytes = 5;
-/** Reasons of a server that cannot write now. */
+/** The status reasons of a server that currently cannot write. */
 const outages: ReadonlySet<string> = new Set(['ServiceUnavailable', 'ServerTimeout', 'Timeout']);
 
 export type Creation = PromiseSettledResult<CreatedObject>;
 
-/** What creates objects of one kind. */
+/** Describes the gRPC stream that creates objects of one kind. */
 export interface CreateStream {
   readonly path: string;
   readonly apiVersion: string;
@@ -34,7 +37,7 @@ export interface CreateStream {
   readonly message: string;
 }
 
-/** Undefined for kinds without messages, such as custom resources. */
+/** Returns undefined for kinds without a protobuf message, such as custom resources. */
 export function createStreamOf(
   { resource }: GroupVersionResource,
   { apiVersion = '', kind = '' }: TypedObject,
@@ -44,7 +47,10 @@ export function createStreamOf(
   return { path: `/${serviceOf(message)}/CreateMany${pluralOf({ kind, resource })}`, apiVersion, kind, message };
 }
 
-/** The object's message. Undefined for what is none of this stream, or has values of wrong types: a request of its own tells what is wrong. */
+/**
+ * Encodes the object as protobuf. Returns undefined if it has another kind or values of the wrong type; the caller then
+ * sends it in a separate request to get the server's error.
+ */
 export function messageOf({ apiVersion, kind, message }: CreateStream, object: TypedObject): Buffer | undefined {
   if (object?.apiVersion !== apiVersion || object.kind !== kind) return undefined;
   try {
@@ -55,9 +61,10 @@ export function messageOf({ apiVersion, kind, message }: CreateStream, object: T
 }
 
 /**
- * Resolves to what became of the first objects: of all, unless the server ends or breaks before, or one has no message. Those behind them were not created. Undefined: this
- * server has no such streams.
- * @throws ApiError ServiceUnavailable when it did nothing
+ * Resolves to the results of a prefix of `objects`. That is all of them, unless the stream closes early or an object
+ * cannot be encoded. Objects after the prefix were not created. Resolves to undefined if the server has no such
+ * streams.
+ * @throws ApiError ServiceUnavailable if the server processed no object
  */
 export async function createMany(
   access: ClusterAccess,
@@ -81,7 +88,7 @@ async function createOnStream(
     ...{ ca, cert, key, rejectUnauthorized: insecureSkipVerify !== true },
     ...(serverName && { servername: serverName }),
   });
-  // The stream tells it, too.
+  // The stream reports the same error.
   session.on('error', () => undefined);
   try {
     const stream = session.request({
@@ -108,7 +115,10 @@ class Creating {
   #rest: Buffer = Buffer.alloc(0);
   #status: string | undefined;
   #isKnown = true;
-  /** Nothing can be written, as without a majority of masters: more is not tried, for each object would wait for its time limit. */
+  /**
+   * Set when the server cannot write, for example without quorum. No more objects are sent, because each would time
+   * out.
+   */
   #outage: Error | undefined;
   #error: Error | undefined;
 
@@ -137,7 +147,7 @@ class Creating {
     const created = this.#created;
     const status = this.#status === undefined ? undefined : Number(this.#status);
     if (!this.#isKnown || status === grpcStatus.unimplemented || speaksNoHttp2(this.#error)) return undefined;
-    // Of what has no answer when the server says how the call ended, nothing was done.
+    // If the server sent a final status or refused the stream, the objects without a response were not created.
     const isTold = status !== undefined || this.#stream.rstCode === constants.NGHTTP2_REFUSED_STREAM;
     const reason = new ApiError(
       'ServiceUnavailable',
@@ -182,14 +192,14 @@ class Creating {
   }
 }
 
-/** Such as a proxy for HTTP/1.1. */
+/** Whether the server refused HTTP/2, as an HTTP/1.1 proxy does. */
 function speaksNoHttp2(error: unknown): boolean {
   for (let cause = error; cause instanceof Error; cause = cause.cause)
     if ((cause as NodeJS.ErrnoException).code === 'ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL') return true;
   return false;
 }
 
-/** Of `trimast.call.v1.Created`. */
+/** Decodes a `trimast.call.v1.Created` message. */
 function creationOf(answer: Buffer): Creation {
   const texts: string[] = [];
   const reader = new ProtoReader(answer);

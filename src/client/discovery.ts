@@ -1,4 +1,6 @@
-/** From what people type (`deploy`, `Pod`, `deployments.apps`) to a resource, by the server's aggregated discovery. */
+/**
+ * Resolves a name that a user types (`deploy`, `Pod`, `deployments.apps`) to a resource, using aggregated discovery.
+ */
 import type { GroupVersionResource } from '../api/types.ts';
 
 const accept =
@@ -14,7 +16,7 @@ export interface DiscoveredResource extends GroupVersionResource {
   readonly subresources: readonly string[];
 }
 
-/** `apidiscovery.k8s.io/v2`, as far as it is read here. */
+/** The fields of `apidiscovery.k8s.io/v2` that this file reads. */
 interface GroupDiscoveryList {
   items?: {
     metadata?: { name?: string };
@@ -34,7 +36,7 @@ interface GroupDiscoveryList {
   }[];
 }
 
-/** In the server's order of preference: core first, a group's preferred version first. */
+/** Returns the resources in the server's order of preference, with each group's preferred version first. */
 export function parseDiscovery(list: GroupDiscoveryList): DiscoveredResource[] {
   return (list.items ?? []).flatMap((group) =>
     (group.versions ?? []).flatMap(({ version, resources = [] }) =>
@@ -76,7 +78,7 @@ export function findResource(all: readonly DiscoveredResource[], typed: string):
   );
 }
 
-/** By what a manifest says: apiVersion and kind. */
+/** Finds a resource by the apiVersion and kind of a manifest. */
 export function findKind(
   all: readonly DiscoveredResource[],
   apiVersion: string,

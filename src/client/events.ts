@@ -1,6 +1,6 @@
 /**
- * Writes core/v1 Events. Repeats of an event (same object, reason and message) raise its `count` instead of making another.
- * It never fails and never delays its caller: what does not fit or cannot be written is dropped and logged.
+ * Writes core/v1 Events. A repeat (same object, reason and message) increments the `count` of the existing event.
+ * Recording never fails or blocks: an event that overflows the queue or cannot be written is dropped and logged.
  */
 
 import type { Event, ObjectReference } from '../api/generated/types/core-v1.ts';
@@ -16,27 +16,32 @@ import type { Logger } from '../lib/logger.ts';
 import { eventWith, type Occurrence } from './occurrence.ts';
 import type { ApiClient } from './types.ts';
 
-/** Of one object and reason, within {@link similarMs}: what comes beyond it is told as one event. */
+/**
+ * The limit of distinct messages per object and reason within {@link similarMs}. Further ones are combined into one
+ * event.
+ */
 const maxSimilar = 50;
 const similarMs = 10 * 60_000;
-/** An event that exists is updated this many times at once, and then once per interval. Each update has the full count. */
+/**
+ * An existing event can be updated this many times in a burst, then once per interval. Each update has the full count.
+ */
 const updateBurst = 25;
 const updateIntervalMs = 60_000;
-/** Distinct events that are remembered for aggregation; the half that was used least recently goes first. */
+/** The number of distinct events kept for aggregation. The least recently used half is evicted first. */
 const maxRemembered = 4_096;
-/** Events that are not written yet, of those that wait for a pause and of the others; more are dropped. */
+/** The limits of unwritten events, for delayed and for immediate ones. Further events are dropped. */
 const maxPending = { delayed: 25_000, prompt: 5_000 };
 const defaultDelayMs = 500;
-/** A normal event is written after this time, however many others there are. */
+/** The longest delay of a normal event, even if events keep arriving. */
 const maxDelayMs = 15_000;
-/** Normal events that wait for a pause, at less than 1 KiB each; more do not wait for it. */
+/** The limit of delayed normal events, each under 1 KiB. Reaching it flushes them all. */
 const maxWaiting = 20_000;
-/** Normal events on their way at the same time. */
+/** The limit of concurrent writes of normal events. */
 const writtenAtOnce = 32;
-/** Where the client takes many new ones in a call: so many in each, which is a few milliseconds' work, and so many calls. */
+/** If the client supports bulk creation: the events per call (a few milliseconds of work), and the concurrent calls. */
 const bulkSize = 128;
 const bulksAtOnce = 2;
-/** `note` and `message` may be this long. */
+/** The maximum length of `note` and `message`. */
 const maxMessageLength = 1_024;
 
 export interface EventRecorderOptions {
@@ -46,11 +51,12 @@ export interface EventRecorderOptions {
   readonly logger: Logger;
   readonly clock?: Clock | undefined;
   /**
-   * Normal events are written once none has been recorded for so many milliseconds, default 500, and after 15 s in any case. What is told
-   * has just been done, and others go on from there: they come first. Repeats within this time are one write. Warnings do not wait.
+   * Normal events are written once none has been recorded for this many milliseconds (default 500), or after 15 s at
+   * most. The delay gives priority to the writes that follow the reported action, and merges repeats into one write.
+   * Warnings are not delayed.
    */
   readonly delayMs?: number;
-  /** Normal events wait while this says so, up to the same 15 s; default no. */
+  /** Normal events are also delayed while this returns true, up to the same 15 s. */
   readonly isBusy?: (() => boolean) | undefined;
 }
 
@@ -61,19 +67,19 @@ interface Similar {
 }
 
 interface Remembered {
-  /** Drawn when the event is recorded: lists show events in the order of their names. */
+  /** Generated when the event is recorded, because lists order events by name. */
   name: string;
   readonly involvedObject: ObjectReference;
   readonly type: string;
   readonly reason: string;
   exists: boolean;
-  /** Milliseconds since 1970, of the first and the last record. */
+  /** The Unix times of the first and last occurrence. */
   firstMs: number;
   lastMs: number;
   count: number;
-  /** The last one, where several have become one. */
+  /** The latest message, if several events were combined. */
   message: string;
-  /** Monotonic. Each update moves it on by one interval; see {@link updateBurst}. */
+  /** The rate limiter's state, in monotonic time. Each update advances it by one interval; see {@link updateBurst}. */
   updatesUntilMs: number;
   writing: boolean;
   dirty: boolean;
@@ -88,7 +94,7 @@ export class EventRecorder {
   #dropped = 0;
   readonly #ids = new EventIds();
   readonly #lull: Debounce;
-  /** Those that wait for it. */
+  /** The events that are delayed until `#lull` fires. */
   readonly #waiting: Remembered[] = [];
   readonly #turns = new Semaphore(writtenAtOnce);
   readonly #bulkTurns = new Semaphore(bulksAtOnce);
@@ -127,7 +133,7 @@ export class EventRecorder {
     const pace = this.#paceOf(entry);
     if (this.#pending[pace] >= maxPending[pace]) {
       const dropped = ++this.#dropped;
-      // At powers of two, so that the log does not add to the overload.
+      // Logs only at powers of two, so that logging does not add to the overload.
       if ((dropped & (dropped - 1)) === 0)
         this.#options.logger.warn({ reason, object: metadata?.name, dropped }, 'too many events waiting: dropped one');
       return;
@@ -151,7 +157,7 @@ export class EventRecorder {
     return type === 'Normal' && this.#options.delayMs !== 0 ? 'delayed' : 'prompt';
   }
 
-  /** A workload of a thousand pods would have a thousand events. */
+  /** Whether to combine this event with similar ones. Otherwise a workload of 1,000 pods would have 1,000 events. */
   #isOneOfMany(about: string, message: string): boolean {
     const nowMs = this.#clock.monotonicMs();
     const similar = this.#similar.get(about);
@@ -212,7 +218,7 @@ export class EventRecorder {
     this.#ended(entry);
   }
 
-  /** New ones of one namespace and reason. */
+  /** Creates new events of one namespace and reason in a single call. */
   async #createAll(entries: readonly Remembered[]): Promise<void> {
     for (const entry of entries) entry.dirty = false;
     const results = await this.#options.client.createEvents!(
@@ -229,7 +235,7 @@ export class EventRecorder {
   }
 
   #failed(entry: Remembered, error: unknown): void {
-    // The answer to an earlier write was lost.
+    // An earlier create succeeded, but its response was lost.
     if (isReason(error, 'AlreadyExists')) entry.exists = true;
     const { reason, involvedObject } = entry;
     this.#options.logger.debug({ reason, object: involvedObject.name, error: String(error) }, 'event not written');

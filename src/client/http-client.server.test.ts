@@ -1,4 +1,4 @@
-/** The HTTPS client, kubeconfig and discovery against our own API server. */
+/** Tests the HTTPS client, kubeconfig loading and discovery against Trimast's API server. */
 
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';

@@ -1,4 +1,4 @@
-/** `ApiClient` over HTTPS, as any Kubernetes client speaks it: JSON bodies, watches as lines of a stream. */
+/** Implements `ApiClient` over the Kubernetes HTTPS API, with JSON bodies and newline-delimited watch streams. */
 import { ApiError } from '../api/status.ts';
 import { type GroupVersionResource, resources, type TypedObject } from '../api/types.ts';
 import { createEach } from './create-each.ts';
@@ -25,7 +25,7 @@ const patchContentTypes: Record<PatchType, string> = {
   apply: 'application/apply-patch+yaml',
 };
 
-/** Characters of one watch event. */
+/** The maximum length of one watch event, in characters. */
 const maxLineLength = 16 * 1024 * 1024;
 
 interface ListBody<T> {
@@ -35,7 +35,7 @@ interface ListBody<T> {
   items?: T[];
 }
 
-/** Lines that are not empty, without their end. A broken stream throws. */
+/** Yields the non-empty lines without their line endings. Throws if the stream breaks. */
 async function* linesOf(stream: AsyncIterable<Buffer>): AsyncIterable<string> {
   const decoder = new TextDecoder();
   let rest = '';
@@ -61,11 +61,13 @@ export function watchRequest(resource: GroupVersionResource, options: ListOption
 }
 
 export interface HttpClientOptions {
-  /** Default `trimast`; see {@link HttpsTransport}. */
+  /** The program name in the User-Agent, by default `trimast`; see {@link HttpsTransport}. */
   readonly program?: string | undefined;
-  /** Until the last byte of an answer, or the head of a watch; default 60,000. */
+  /** The timeout until the last byte of a response, or until the headers of a watch. Default 60,000. */
   readonly timeoutMs?: number | undefined;
-  /** Goes around every request: may wait before it sends, send again, or throw instead. Of a watch only its beginning is inside. */
+  /**
+   * Wraps every request, and may delay it, retry it or throw instead. For a watch, it wraps only the opening request.
+   */
   readonly around?: (<T>(method: string, send: () => Promise<T>) => Promise<T>) | undefined;
 }
 
@@ -91,7 +93,7 @@ export class HttpClient implements ApiClient {
     const path = `${resourcePath(resource, options.namespace)}?${listQuery(options)}`;
     const list = await this.#json<ListBody<T>>('GET', path, undefined, undefined, options.signal);
     const items = list.items ?? [];
-    // Items of a list carry no type of their own on the wire of most servers.
+    // Most servers omit apiVersion and kind from list items.
     const kind = list.kind?.replace(/List$/, '');
     for (const item of items) {
       item.apiVersion ??= list.apiVersion;
@@ -181,12 +183,12 @@ export class HttpClient implements ApiClient {
     await this.#json('POST', objectPath(resources.pods, pod, 'eviction'), evictionOf(pod));
   }
 
-  /** For what is no object, such as a request for a token. */
+  /** Posts a body to any path, for calls such as a token request. */
   post<T>(path: string, body: object): Promise<T> {
     return this.#json('POST', path, body);
   }
 
-  /** Any path of the server, such as `/version`, as text. */
+  /** Gets any path of the server, such as `/version`, as text. */
   async raw(path: string, accept?: string): Promise<string> {
     return (await this.#around('GET', () => this.transport.send({ method: 'GET', path, accept }))).toString('utf8');
   }

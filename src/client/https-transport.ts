@@ -1,6 +1,7 @@
 /**
- * HTTPS with keep-alive and a client certificate or token. A response that is no success becomes an `ApiError`; so does a failure to
- * reach the server (`ServiceUnavailable`) and a deadline that passed (`Timeout`: what was asked may still have happened).
+ * An HTTPS transport with keep-alive and a client certificate or token. It throws `ApiError` for an error response, for
+ * an unreachable server (`ServiceUnavailable`) and for a missed deadline (`Timeout`; the request may still have been
+ * applied).
  */
 import type { IncomingMessage } from 'node:http';
 import { Agent, request } from 'node:https';
@@ -17,7 +18,7 @@ const httpsPort = 443;
 export const connectTimeoutMs = 10_000;
 /** More requests than this wait for a connection, up to their own deadline. */
 export const maxSockets = 64;
-/** As {@link maxSockets}, of streams. */
+/** The equivalent of {@link maxSockets} for streams. */
 const maxStreams = 4_096;
 /** TCP then fails a stream about 10 s later if its peer has lost power, or at once if the address has moved. */
 const streamKeepAliveMs = 2_000;
@@ -26,13 +27,13 @@ const maxResponseBytes = 256 * 1024 * 1024;
 
 export interface HttpRequest {
   readonly method: string;
-  /** With the query. */
+  /** The path, including the query string. */
   readonly path: string;
   readonly body?: string | Buffer | undefined;
   readonly contentType?: string | undefined;
   readonly accept?: string | undefined;
   readonly signal?: AbortSignal | undefined;
-  /** Until the last byte, or until the head of a stream. Default 60,000. */
+  /** The timeout until the last byte of the response, or until the headers of a stream. Default 60,000. */
   readonly timeoutMs?: number | undefined;
   /** Called with the text of each `Warning` header of the response. */
   readonly onWarning?: ((text: string) => void) | undefined;
@@ -45,14 +46,14 @@ export class HttpsTransport {
   readonly access: ClusterAccess;
   readonly userAgent: string;
   readonly #agent: Agent;
-  /** Apart: streams may be open for hours, and one for each kind of object is more than requests may take. */
+  /** Streams have a separate pool: they stay open for hours, and one watch per kind would exhaust the request pool. */
   readonly #streamAgent: Agent;
-  /** Of all connections: reading key and certificates costs more than dialling. */
+  /** Shared by all connections, because parsing the key and certificates costs more than connecting. */
   #tls: { readonly credentials: Credentials; readonly secureContext: SecureContext } | undefined;
-  /** Counts client certificates. */
+  /** Incremented whenever the client certificate changes. */
   #generation = 0;
 
-  /** `program`: for audit logs, and whose the fields are that it writes. */
+  /** `program` goes into the User-Agent, which appears in audit logs and names the default field manager. */
   constructor(access: ClusterAccess, program = 'trimast') {
     if (!access.server.startsWith('https://'))
       throw new Error(`server "${access.server}" is not an https URL: the API is served over TLS only`);
@@ -67,7 +68,7 @@ export class HttpsTransport {
     this.#streamAgent = new Agent({ ...options, maxSockets: maxStreams });
   }
 
-  /** The whole body of a successful response. */
+  /** Sends a request and returns the whole body of a successful response. */
   send(options: HttpRequest): Promise<Buffer> {
     return withCredentials(this.access, options.signal, (credentials) => this.#send(options, credentials));
   }
@@ -90,7 +91,9 @@ export class HttpsTransport {
     }
   }
 
-  /** A successful response as it comes in; the caller reads it to its end or destroys it. `signal` also ends the body. */
+  /**
+   * Returns a successful response as a stream, which the caller must consume or destroy. `signal` also aborts the body.
+   */
   async stream(options: HttpRequest): Promise<IncomingMessage> {
     try {
       return await withCredentials(this.access, options.signal, (credentials) =>
@@ -106,7 +109,7 @@ export class HttpsTransport {
     this.#streamAgent.destroy();
   }
 
-  /** Only a read is repeated: of a write nobody knows whether the first try arrived. */
+  /** Retries only a GET on a stale connection, because the first attempt of a write may have reached the server. */
   async #open(
     options: HttpRequest,
     credentials: Credentials,
@@ -122,7 +125,7 @@ export class HttpsTransport {
     }
   }
 
-  /** Where a certificate is to blame, the error says which and why. */
+  /** If a certificate caused the error, returns an error that says which one and why. */
   #explained(error: Error, { cert, key }: Credentials): Promise<Error> {
     const { server, ca, serverName } = this.access;
     const { hostname, port } = new URL(server);
@@ -158,7 +161,7 @@ export class HttpsTransport {
     }
     const settings = { method: options.method, agent, headers, ...this.#tlsOptions(credentials) };
     const outgoing = request(`${this.access.server}${options.path}`, { ...settings, ...(signal && { signal }) });
-    // Counted from dialling on: a request that waits for one of the connections is not connecting.
+    // The connect timeout starts at dialing, so it excludes the wait for a free connection.
     let connecting: NodeJS.Timeout | undefined;
     outgoing.on('socket', (socket) => {
       if (agent === this.#streamAgent) socket.setKeepAlive(true, streamKeepAliveMs);
@@ -211,7 +214,7 @@ function failureOf(code: number, body: Buffer): ApiError {
     const status = JSON.parse(text) as Status;
     if (status.kind === 'Status') return ApiError.fromStatus(status);
   } catch {
-    // No JSON, so no Status: told as text below.
+    // The body is not a JSON Status, so it is reported as text below.
   }
   const reasons = {
     401: 'Unauthorized',

@@ -14,16 +14,16 @@ export interface InformerSetOptions {
   readonly client: ApiClient;
   readonly signal: AbortSignal;
   readonly logger: Logger;
-  /** For the informers' handlers, and for the loops that work on their objects. */
+  /** Guards the informers' handlers and the loops that process their objects. */
   readonly guard?: ObjectGuard | undefined;
   readonly clock?: Clock | undefined;
   /** See the informer's option. */
   readonly hasBookmarksOnDemand?: boolean | undefined;
-  /** By `group/version/resource`: what of its objects is kept; see the informer's option. Default: all but who owns which fields. */
+  /** The informer option `keep`, by `group/version/resource`. The default keeps everything except `managedFields`. */
   readonly keep?: Readonly<Record<string, (object: TypedObject) => TypedObject>> | undefined;
-  /** By `group/version/resource`; see the informer's option. */
+  /** The informer option `headSuffices`, by `group/version/resource`. */
   readonly headSuffices?: Readonly<Record<string, HeadSuffices>> | undefined;
-  /** By `group/version/resource`; see the informer's option. */
+  /** The informer option `known`, by `group/version/resource`. */
   readonly known?: Readonly<Record<string, () => readonly TypedObject[]>> | undefined;
 }
 
@@ -36,7 +36,9 @@ export class InformerSet {
     this.#options = options;
   }
 
-  /** Starts it on first use. Indexers of the same name must mean the same everywhere. */
+  /**
+   * Returns the resource's shared informer, and starts it on first use. Indexers with the same name must be equivalent.
+   */
   of<T extends TypedObject>(
     resource: GroupVersionResource,
     indexers: Readonly<Record<string, Indexer<T>>> = {},
@@ -68,7 +70,7 @@ export class InformerSet {
         clock,
         guard,
         hasBookmarksOnDemand,
-        // An update without them leaves them as they are.
+        // Dropping `managedFields` is safe: an update that omits them leaves them unchanged.
         keep: (keep?.[id] as ((object: T) => T) | undefined) ?? withoutManagedFields,
         known: known?.[id] as (() => readonly T[]) | undefined,
         headSuffices: headSuffices?.[id],
@@ -83,18 +85,18 @@ export class InformerSet {
     return informer;
   }
 
-  /** For a loop that works on objects of that resource; see {@link LoopGuard}. */
+  /** Returns the guard for a loop that processes objects of `resource`; see {@link LoopGuard}. */
   guardFor(loop: string, resource: GroupVersionResource, resume: (key: string) => void): LoopGuard {
     const { guard, signal } = this.#options;
     return new LoopGuard({ guard, signal, loop, resource, resume });
   }
 
-  /** Those of the started ones that are meant catch up: see {@link Informer.refresh}. */
+  /** Refreshes the started informers whose resource matches; see {@link Informer.refresh}. */
   refresh(isMeant: (resource: GroupVersionResource) => boolean): void {
     for (const informer of this.#informers.values()) if (isMeant(informer.resource)) informer.refresh();
   }
 
-  /** Ends it for everybody: its resource is no longer served. */
+  /** Stops the resource's informers for all their users. Called when the resource is no longer served. */
   drop(resource: GroupVersionResource): void {
     for (const id of [idOf(resource), idOf(resource) + metadataSuffix]) {
       this.#ends.get(id)?.abort();

@@ -1,9 +1,9 @@
 /**
- * Keeps a cache of one resource equal to the server's, by list and watch, and tells handlers what changed.
+ * Keeps a cache of one resource in sync with the server by list and watch, and notifies handlers of changes.
  *
- * Invariants: handlers see each object's states in revision order, every add is followed by at most one delete, and the cache already
- * holds the new state when a handler runs. A state may be skipped (after a relist), the last one never is. The first list is
- * linearizable, so that a new leader never starts from a state that lacks writes of the one before.
+ * Invariants: handlers see each object's states in revision order, every add is followed by at most one delete, and the
+ * cache already holds the new state when a handler runs. A relist may skip intermediate states, but never the latest.
+ * The first list is linearizable, so a new leader never starts from a state that lacks the previous leader's writes.
  */
 import { ApiError } from '../api/status.ts';
 import type { GroupVersionResource, TypedObject } from '../api/types.ts';
@@ -19,9 +19,9 @@ import type { ApiClient, HeadSuffices, KnownObjects, ListOptions } from './types
 
 const backoffBaseMs = 50;
 const backoffMaxMs = 10_000;
-/** How often an optional resource that is not served is listed again. No event announces it. */
+/** The interval between lists of an optional resource that is not served. No event announces when it appears. */
 const absentRetryMs = 60_000;
-/** Objects per page of a list. They are all in memory at once, of whatever size they are. */
+/** Objects per list page. A whole page is in memory at once, regardless of object size. */
 const pageSize = 1_000;
 const catchUpBookmarkMs = 2;
 
@@ -39,11 +39,16 @@ export interface InformerOptions<T> {
   readonly labelSelector?: string | undefined;
   readonly fieldSelector?: string | undefined;
   readonly indexers?: Readonly<Record<string, Indexer<T>>> | undefined;
-  /** What of an object goes into the cache and to handlers; default all. The metadata must stay, but for `managedFields`. Must not change its argument. */
+  /**
+   * Returns the part of an object that is cached and passed to handlers; by default all of it. It must keep the
+   * metadata, except `managedFields`, and must not modify its argument.
+   */
   readonly keep?: ((object: T) => T) | undefined;
   /** See {@link ListOptions}. */
   readonly headSuffices?: HeadSuffices | undefined;
-  /** Objects that somebody else in this process has: a list takes them from there where they are still as they were. */
+  /**
+   * Returns objects that this process already holds. A list reuses the unchanged ones instead of decoding them again.
+   */
   readonly known?: (() => readonly T[]) | undefined;
   /** How far {@link Informer.revision} may fall behind when nothing changes; see {@link ListOptions}. */
   readonly bookmarkIntervalMs?: number | undefined;
@@ -52,7 +57,7 @@ export interface InformerOptions<T> {
    * instead of listing, and {@link Informer.reach} can confirm a revision.
    */
   readonly hasBookmarksOnDemand?: boolean | undefined;
-  /** Of an object that it holds, handlers see only the deletion, or its latest state when it is released. */
+  /** While the guard quarantines an object, handlers see only its deletion. On release they see its latest state. */
   readonly guard?: ObjectGuard | undefined;
   readonly logger: Logger;
   readonly clock?: Clock | undefined;
@@ -67,21 +72,21 @@ export class Informer<T extends TypedObject> {
   readonly #handlers: InformerHandler<T>[] = [];
   #runningReplay: Replay<InformerHandler<T>> | undefined;
   #lastReplay: Promise<void> | undefined;
-  /** Takes handlers until it begins. */
+  /** The next replay, which accepts more handlers until it starts. */
   #nextReplay: { readonly handlers: InformerHandler<T>[]; readonly done: Promise<boolean> } | undefined;
   #resourceVersion = '';
-  /** The same as a number: it is asked for with every change of other resources. */
+  /** `#resourceVersion` as a number, cached because it is read on every change of other resources. */
   #revision = 0;
   #hasSynced = false;
   #hasEnded = false;
   #isOptional = false;
   #synced = Promise.withResolvers<boolean>();
-  /** Ends the list or watch that is under way. */
+  /** Aborts the current list or watch. */
   #round = new AbortController();
-  /** What is in the cache at its revision need not be read again. */
+  /** Whether a list may reuse cached objects whose revision is unchanged. */
   #trustsCache = false;
   #guard: LoopGuard | undefined;
-  /** Of held objects: the last state that handlers saw, if any. */
+  /** For each quarantined object, the last state that handlers saw, if any. */
   readonly #withheld = new Map<string, T | undefined>();
 
   constructor(options: InformerOptions<T>) {
@@ -92,7 +97,10 @@ export class Informer<T extends TypedObject> {
     this.#progress = new CacheProgress(this.#clock, options.hasBookmarksOnDemand ?? false);
   }
 
-  /** True once the first list is in the cache, or the next one after {@link refresh}; false when the signal aborted before. */
+  /**
+   * Resolves to true once the first list is cached, or once a {@link refresh} completes. Resolves to false if the
+   * signal aborts first.
+   */
   get synced(): Promise<boolean> {
     return this.#synced.promise;
   }
@@ -101,17 +109,20 @@ export class Informer<T extends TypedObject> {
     return this.#hasSynced;
   }
 
-  /** The cache holds every change up to here. 0 before the first list. */
+  /** The cache holds every change up to this revision. It is 0 before the first list. */
   get revision(): number {
     return this.#revision;
   }
 
-  /** Waits until the cache has every change up to a revision, also of another resource, or until it cannot get there. */
+  /**
+   * Waits until the cache has every change up to `revision`, which may come from another resource, or until that proves
+   * impossible.
+   */
   reach(revision: number): Promise<CacheState> {
     return this.#progress.reach(revision);
   }
 
-  /** By `namespace/name`, or `name`. */
+  /** Returns the object with the key `namespace/name`, or `name` if it is cluster-scoped. */
   get(key: string): T | undefined {
     return this.#cache.get(key);
   }
@@ -140,7 +151,7 @@ export class Informer<T extends TypedObject> {
     this.#cache.addIndexer(name, indexer);
   }
 
-  /** What is in the cache already is told as adds, at once. */
+  /** Adds a handler, and immediately calls its `add` for every cached object. */
   addHandler(handler: InformerHandler<T>): void {
     this.#handlers.push(handler);
     if (!handler.add) return;
@@ -148,8 +159,9 @@ export class Informer<T extends TypedObject> {
   }
 
   /**
-   * Like {@link addHandler}, but what is in the cache is told in later turns, so that a new leader's loops do not stall
-   * the thread. Resolves when that is done and the cache has synced; false: the informer has ended before.
+   * Like {@link addHandler}, but replays the cache over several event loop turns, so that a new leader's loops do not
+   * block the thread. Resolves to true when the replay is done and the cache has synced, or to false if the informer
+   * stops first.
    */
   attach(handler: InformerHandler<T>): Promise<boolean> {
     if (this.#cache.size === 0) {
@@ -166,7 +178,7 @@ export class Informer<T extends TypedObject> {
     return this.#nextReplay.done;
   }
 
-  /** One at a time, so that handlers which come meanwhile share the next. */
+  /** Replays run one at a time, so that handlers attached in the meantime share the next replay. */
   async #replay(replay: Replay<InformerHandler<T>>, previous: Promise<void> | undefined): Promise<void> {
     await previous;
     for (let count = -1; count < replay.handlers.length; await new Slices().next()) count = replay.handlers.length;
@@ -201,7 +213,7 @@ export class Informer<T extends TypedObject> {
     this.#round.abort();
   }
 
-  /** Runs until the signal aborts. Never rejects. Call once. */
+  /** Runs until the signal aborts. Never rejects. Call it only once. */
   async run(signal: AbortSignal): Promise<void> {
     const { guard, resource } = this.#options;
     const resume = (key: string) => {
@@ -259,7 +271,10 @@ export class Informer<T extends TypedObject> {
     signal.removeEventListener('abort', onAbort);
   }
 
-  /** Never after objects were seen: a stale cache must not pass for a synced one. */
+  /**
+   * Whether the error means that an optional resource is not served. Always false once objects were seen, so that a
+   * stale cache never counts as synced.
+   */
   #isAbsent(error: unknown): boolean {
     if (!this.#isOptional || this.#resourceVersion !== '' || this.#cache.size > 0) return false;
     return error instanceof ApiError && (error.code === 404 || error.code === 403);
@@ -289,7 +304,7 @@ export class Informer<T extends TypedObject> {
     this.#markSynced();
   }
 
-  /** Costs what has changed, not what there is. */
+  /** Catches up by watching instead of relisting, so the cost depends on the number of changes, not of objects. */
   async #catchUp(signal: AbortSignal): Promise<void> {
     const { client, namespace } = this.#options;
     const target = Number(
@@ -318,7 +333,7 @@ export class Informer<T extends TypedObject> {
     }
   }
 
-  /** True: it has reached `untilRevision`. */
+  /** Returns true if the watch has reached `untilRevision`. */
   async #watch(signal: AbortSignal, untilRevision?: number): Promise<boolean> {
     if (signal.aborted) return false;
     const { client } = this.#options;
@@ -338,7 +353,7 @@ export class Informer<T extends TypedObject> {
       if (event.type === 'ERROR') throw ApiError.fromStatus(event.object);
       this.#reached(event.object.metadata?.resourceVersion ?? this.#resourceVersion);
       if (event.type === 'BOOKMARK') this.#progress.confirmed(this.#revision);
-      // Only at a bookmark: several events can have one revision.
+      // Only a bookmark proves that a revision is complete, because several events can share one revision.
       if (event.type === 'BOOKMARK' && untilRevision !== undefined && this.#revision >= untilRevision) return true;
       if (event.type === 'BOOKMARK') continue;
       if (event.type === 'DELETED') this.#removed(keyOf(event.object), this.#kept(event.object));
@@ -375,7 +390,7 @@ export class Informer<T extends TypedObject> {
       this.#tell('update', object, old);
       return;
     }
-    // There was an old one: it was deleted and created again under the same name while we were not looking.
+    // The UID differs: the object was deleted and recreated under the same name while the informer was not watching.
     if (old) this.#tell('delete', old);
     this.#tell('add', object);
   }
@@ -400,7 +415,7 @@ export class Informer<T extends TypedObject> {
     return replay?.hasShown(keyOf(object)) ? [...this.#handlers, ...replay.handlers] : this.#handlers;
   }
 
-  /** One consumer's bug must not take the cache away from the others. */
+  /** Catches errors, so that a bug in one handler does not stop the informer for the others. */
   #tellOne(handler: InformerHandler<T>, what: keyof InformerHandler<T>, object: T, old?: T): void {
     try {
       if (what === 'update') handler.update?.(object, old!);

@@ -9,9 +9,9 @@ import { FileCredentials } from './credentials/files.ts';
 import type { CredentialSource, Credentials } from './credentials/source.ts';
 
 export interface ClusterAccess {
-  /** `https://host:port`, without a slash at the end. */
+  /** `https://host:port`, without a trailing slash. */
   readonly server: string;
-  /** PEM. Absent: the system's authorities. */
+  /** The CA certificates in PEM format. If absent, the system's CAs are used. */
   readonly ca?: string | undefined;
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
@@ -21,7 +21,7 @@ export interface ClusterAccess {
   /** Name to expect in the server's certificate instead of the host. */
   readonly serverName?: string | undefined;
   readonly insecureSkipVerify?: boolean | undefined;
-  /** Namespace of the context, `default` where it names none. */
+  /** The context's namespace, or `default` if it sets none. */
   readonly namespace: string;
 }
 
@@ -30,11 +30,11 @@ type Fields = Readonly<Record<string, unknown>>;
 /** A whole file, or one of its contexts, clusters or users. */
 interface Section {
   readonly fields: Fields;
-  /** Relative paths start here. */
+  /** The base directory for relative paths. */
   readonly directory: string;
 }
 
-/** Refused unless the user also has credentials that are supported. With the advice that the error gives. */
+/** Fields that are rejected unless the user also has supported credentials, each with the advice for its error. */
 const unsupportedCredentials: Readonly<Record<string, string>> = {
   'auth-provider': 'use an exec credential plugin',
   username: 'use a token or a client certificate',
@@ -42,7 +42,7 @@ const unsupportedCredentials: Readonly<Record<string, string>> = {
 };
 const supportedCredentials = ['token', 'tokenFile', 'client-certificate', 'client-certificate-data', 'exec'];
 
-/** Ignoring these would act as somebody else, or by another route, than the file says. */
+/** Fields that are always rejected. Ignoring them would use another identity or route than the file specifies. */
 const unsupported: Readonly<Record<string, string>> = {
   as: "use that user's own credentials",
   'as-uid': "use that user's own credentials",
@@ -52,10 +52,10 @@ const unsupported: Readonly<Record<string, string>> = {
 };
 
 /**
- * @param text the file's content, YAML or JSON.
- * @param folder where relative paths in it start from.
- * @param contextName default: the file's `current-context`.
- * @throws Error that names what is missing or not supported.
+ * @param text The file's content, in YAML or JSON.
+ * @param folder The base directory for relative paths.
+ * @param contextName Defaults to the file's `current-context`.
+ * @throws Error that names the missing or unsupported setting
  */
 export function parseKubeconfig(text: string, folder = '.', contextName?: string): ClusterAccess {
   return accessOf([parseFile(text, folder)], contextName);
@@ -135,7 +135,7 @@ function credentialsOf(user: Section, cluster: object): Credentials & Pick<Clust
   return { credentials: new ExecPlugin(exec, user.directory, cluster) };
 }
 
-/** `spec.cluster` of an ExecCredential. */
+/** Builds the `spec.cluster` of an ExecCredential. */
 function pluginCluster({ fields }: Section, { server, ca, serverName, insecureSkipVerify }: ClusterAccess): object {
   const extensions = (fields.extensions ?? []) as readonly Fields[];
   return {
@@ -162,7 +162,7 @@ function findSection(files: readonly Section[], kind: 'context' | 'cluster' | 'u
   throw new Error(`kubeconfig: no ${kind} "${name}"`);
 }
 
-/** Empty is the same as absent. */
+/** Returns the field as text. An empty value counts as absent. */
 function textOf({ fields }: Section, field: string): string | undefined {
   return String(fields[field] ?? '') || undefined;
 }

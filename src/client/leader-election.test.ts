@@ -38,7 +38,7 @@ test('one leads and renews; the next takes over once the record has not changed 
   });
   await pass(60_000);
   expect([a.isLeading, hasB, b.holder]).toEqual([true, false, 'a']);
-  // It is killed: nobody gives the lease back.
+  // Simulates a killed leader, which does not release the lease.
   endOfA.abort();
   await pass(defaultElectionTimes.leaseDurationMs - 3_000);
   expect(hasB).toBe(false);
@@ -106,7 +106,7 @@ test('times with which two could lead are refused', () => {
 test.each([1, 2, 3])('never two at once, whatever requests do: seed %i', async (seed) => {
   const { clock, client, candidate, pass } = setUp();
   const random = new Prng(seed);
-  // Each request is late, lost on its way there or on its way back.
+  // Each request may be delayed or lost, or its response may be lost.
   const unsteady = new Proxy(client, {
     get:
       (target, verb) =>

@@ -1,10 +1,10 @@
 /**
- * Leadership among processes that share a Lease (`coordination.k8s.io`), by the rules of client-go, so that its programs and ours may stand
- * for the same one.
+ * Leader election on a Lease (`coordination.k8s.io`). It follows the rules of client-go, so client-go programs can
+ * compete for the same Lease.
  *
- * Times in the Lease are for people. A candidate takes a Lease whose record it has seen unchanged for the record's duration; a leader stops
- * `renewDeadlineMs` after it began its last successful renewal. Both go by their own monotonic clocks. As the deadline is shorter than the
- * duration, one stops before another starts.
+ * The timestamps in the Lease are only informational. A candidate takes over a Lease that it has seen unchanged for the
+ * lease duration. A leader stops `renewDeadlineMs` after the start of its last successful renewal. Each uses its own
+ * monotonic clock. The deadline is shorter than the duration, so the old leader stops before a new one starts.
  */
 import type { Lease, LeaseSpec } from '../api/generated/types/coordination-v1.ts';
 import { isReason } from '../api/status.ts';
@@ -15,27 +15,27 @@ import { delay } from './backoff.ts';
 import type { ApiClient } from './types.ts';
 
 export interface ElectionTimes {
-  /** In whole seconds, as the Lease has it. */
+  /** Must be a whole number of seconds, because the Lease stores seconds. */
   readonly leaseDurationMs: number;
   readonly renewDeadlineMs: number;
   readonly retryPeriodMs: number;
 }
 
-/** Those of Kubernetes' own components. */
+/** The defaults of the Kubernetes components. */
 export const defaultElectionTimes: ElectionTimes = {
   leaseDurationMs: 15_000,
   renewDeadlineMs: 10_000,
   retryPeriodMs: 2_000,
 };
 
-/** Candidates wait up to this much more than the retry period, so that they do not come together. */
+/** Candidates wait up to this many extra retry periods, so that their attempts do not coincide. */
 const jitter = 1.2;
 
 export interface LeaderElectionOptions {
-  /** Should give up on a request long before the renew deadline. */
+  /** The client's request timeout should be much shorter than the renew deadline. */
   readonly client: Pick<ApiClient, 'get' | 'create' | 'update'>;
   readonly lease: { readonly namespace: string; readonly name: string };
-  /** Of this process only: never that of an earlier one. */
+  /** Must be unique to this process, and not be reused after a restart. */
   readonly identity: string;
   readonly times?: ElectionTimes | undefined;
   readonly logger: Logger;
@@ -44,21 +44,26 @@ export interface LeaderElectionOptions {
 }
 
 export interface Election {
-  /** Whether a write may still go out. Needs no timer to have fired: it is right after a pause of the process, too. */
+  /**
+   * Whether this process may still write. It does not depend on a timer, so it is also correct after a process pause.
+   */
   readonly isLeading: boolean;
-  /** Who leads, as far as is known. */
+  /** The identity of the last known leader. */
   readonly holder: string | undefined;
-  /** Grows with every change of the leader. */
+  /** The number of leader changes. */
   readonly transitions: number;
-  /** True once this process leads, false when the signal aborts before. */
+  /** Resolves to true once this process is the leader, or to false if the signal aborts first. */
   acquire(signal: AbortSignal): Promise<boolean>;
-  /** Until the signal aborts or leadership is lost. */
+  /** Renews the lease until the signal aborts or leadership is lost. */
   hold(signal: AbortSignal): Promise<void>;
-  /** So that the next one need not wait. Only once nothing of this leadership writes any more. */
+  /**
+   * Releases the lease, so that the next leader need not wait. Call it only after all of this leader's writes have
+   * stopped.
+   */
   release(): Promise<void>;
 }
 
-/** For the only one of its kind. */
+/** An election that always wins, for a process that runs as a single instance. */
 export const noElection: Election = {
   isLeading: true,
   holder: undefined,
@@ -77,13 +82,13 @@ export class LeaderElection implements Election {
   readonly #times: ElectionTimes;
   readonly #clock: Clock;
   #lease: Lease | undefined;
-  /** The record as it was last seen to differ, and when. */
+  /** The last observed lease record, and when it last changed. */
   #seen = { record: '', atMs: 0 };
   #renewedMs = Number.NEGATIVE_INFINITY;
-  /** A try goes on when nobody waits for it any more. */
+  /** The latest attempt to acquire or renew. It keeps running after its caller stops waiting. */
   #attempt: Promise<boolean> = Promise.resolve(false);
 
-  /** @throws RangeError for times with which two could lead at once */
+  /** @throws RangeError for timings that would allow two leaders */
   constructor(options: LeaderElectionOptions) {
     this.#options = options;
     this.#times = options.times ?? defaultElectionTimes;
@@ -125,7 +130,7 @@ export class LeaderElection implements Election {
       if (signal.aborted) return;
       const over = new AbortController();
       const leftMs = this.#renewedMs + renewDeadlineMs - this.#clock.monotonicMs();
-      // A request without an answer must not keep a leader that is none.
+      // A hanging request must not keep `hold` running after leadership has expired.
       const deadline = delay(this.#clock, Math.max(0, leftMs), AbortSignal.any([signal, over.signal]));
       await Promise.race([this.#tryOnce(), deadline]);
       over.abort();
@@ -133,7 +138,7 @@ export class LeaderElection implements Election {
   }
 
   async release(): Promise<void> {
-    // What comes after this must not take the lease again.
+    // Waits for the pending attempt, which could otherwise reacquire the lease after the release.
     await this.#attempt;
     const lease = this.#lease;
     const wasLeading = this.isLeading;
@@ -158,7 +163,7 @@ export class LeaderElection implements Election {
     const { client, lease: key, identity, logger } = this.#options;
     const startedMs = this.#clock.monotonicMs();
     try {
-      // Most of the time nobody else has touched it.
+      // Fast path: usually no other process has modified the lease.
       if (this.isLeading && (await this.#write(this.#lease, startedMs).catch(() => false))) return true;
       const lease = await client.get<Lease>(resources.leases, key).catch((error: unknown) => {
         if (isReason(error, 'NotFound')) return undefined;
@@ -210,5 +215,5 @@ export class LeaderElection implements Election {
   }
 }
 
-/** `metav1.MicroTime`. */
+/** Formats a time as `metav1.MicroTime`. */
 const microTime = (ms: number) => new Date(ms).toISOString().replace('Z', '000Z');

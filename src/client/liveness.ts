@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** A master that is waited for is probed after one to two of these without a response or an event. */
+/** A master with pending requests is probed after one to two such intervals without a response or event. */
 export const idleCheckMs = 1_500;
 
 export class Liveness {

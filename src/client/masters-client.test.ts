@@ -36,7 +36,9 @@ interface Master {
   readonly posts: () => number;
 }
 
-/** Answers every request with an object of its name; `drops`: breaks off at a write. */
+/**
+ * Starts a fake master that responds with an object named after it. With `drops`, it drops the connection on a write.
+ */
 async function master(name: string, { drops = false } = {}): Promise<Master> {
   let posts = 0;
   const server = createServer(tls, (request, response) => {

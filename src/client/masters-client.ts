@@ -1,9 +1,11 @@
 /**
- * One client for all masters: each request goes to the next of them, and to another one when a master is gone. The masters are those that the Service
- * `default/kubernetes` names; whoever may not read that, or cannot reach them, stays with the server of the kubeconfig.
+ * A client that spreads requests over all masters round-robin, and fails over when a master is down. It finds the
+ * masters in the Service `default/kubernetes`. If it may not read that Service or cannot reach them, it uses the
+ * kubeconfig's server.
  *
- * A master that is silent while another one responds counts as gone: its watches fail, and its reads move on.
- * A read is repeated elsewhere. A write is, too, when it cannot have arrived; else it fails, since nobody knows whether it was done.
+ * A master that is silent while another one responds counts as down, and its watches fail. A failed read is retried on
+ * another master. A write is retried only if it cannot have arrived; otherwise it fails, because its outcome is
+ * unknown.
  */
 import type { EndpointSlice } from '../api/generated/types/discovery-v1.ts';
 import { ApiError } from '../api/status.ts';
@@ -26,14 +28,14 @@ import type {
   WatchEvent,
 } from './types.ts';
 
-/** Every master's certificate has it. */
+/** Every master's certificate includes this name. */
 const serverName = 'kubernetes';
-/** A master that did not answer is left alone for this long. */
+/** A master that failed a request is skipped for this long. */
 const restMs = 2_000;
-/** The same for a silent one, because every request that is sent to it loses seconds. */
+/** A silent master is skipped for longer, because every request to it wastes seconds. */
 const silentRestMs = 15_000;
 const probeTimeoutMs = 3_000;
-/** Errors of connections that never stood. */
+/** Error codes that mean that the connection was never established. */
 const neverArrived = new Set(['ECONNREFUSED', 'EHOSTUNREACH', 'ENETUNREACH', 'ENOTFOUND', 'EAI_AGAIN', 'ETIMEDOUT']);
 
 interface Server {
@@ -47,9 +49,9 @@ interface Server {
 export class MastersClient implements ApiClient {
   readonly #access: ClusterAccess;
   readonly #options: HttpClientOptions;
-  /** The one of the kubeconfig: often a load balancer. */
+  /** The kubeconfig's server, which is often a load balancer. */
   readonly #given: Server;
-  /** By address. */
+  /** Keyed by `host:port`. */
   #masters = new Map<string, Server>();
   #turn = 0;
 
@@ -59,12 +61,12 @@ export class MastersClient implements ApiClient {
     this.#given = this.#serverOf(new HttpClient(access, options));
   }
 
-  /** Those that are known and can be reached, as `host:port`. */
+  /** The known, reachable masters, as `host:port`. */
   get masters(): string[] {
     return [...this.#masters.keys()];
   }
 
-  /** Takes the masters that these name, as far as they answer. The others' connections end. */
+  /** Replaces the set of masters with the reachable ones in `slices`, and closes the connections to all others. */
   async follow(slices: readonly EndpointSlice[]): Promise<void> {
     const wanted = new Set(slices.flatMap(addressesOf));
     const ready = new Set(slices.map(withReadyEndpoints).flatMap(addressesOf));
@@ -89,7 +91,7 @@ export class MastersClient implements ApiClient {
       await client.transport.send({ method: 'GET', path: '/readyz', timeoutMs: probeTimeoutMs });
       return this.#serverOf(client);
     } catch (error) {
-      // It is there, though not ready at the moment.
+      // The master is reachable, but not ready at the moment.
       if (error instanceof ApiError && error.code === 500) return this.#serverOf(client, performance.now() + restMs);
       client.close();
       return undefined;
@@ -102,7 +104,10 @@ export class MastersClient implements ApiClient {
     return server;
   }
 
-  /** If no other master responds either, the fault may be here or all may be overloaded, and waiting is better. */
+  /**
+   * A master counts as dead only if another one responds. Otherwise the fault may be local or all masters may be
+   * overloaded, so it is better to wait.
+   */
   async #isDead(server: Server): Promise<boolean> {
     const others = [...this.#masters.values()].filter((other) => other !== server);
     if (others.length === 0 || (await responds(server))) return false;
@@ -127,7 +132,7 @@ export class MastersClient implements ApiClient {
     return this.#ask(true, (client) => client.list<T>(resource, options));
   }
 
-  /** Ends as that of one master does: go on from the last revision. */
+  /** Watches on one master, without failover. When the watch closes, the caller must resume from the last revision. */
   async *watch<T extends TypedObject>(
     resource: GroupVersionResource,
     options: ListOptions,
@@ -169,7 +174,9 @@ export class MastersClient implements ApiClient {
     return createEach(() => this.create(resource, object), count);
   }
 
-  /** All of one kind, in their order; each settles by itself. Cheaper than as many creates. */
+  /**
+   * Creates objects of one kind, in order, with a separate result for each. This is cheaper than individual creates.
+   */
   async createMany(resource: GroupVersionResource, objects: readonly TypedObject[]): Promise<Creation[]> {
     let stream = objects[0] && createStreamOf(resource, objects[0]);
     const created: Creation[] = [];
@@ -238,7 +245,7 @@ export class MastersClient implements ApiClient {
     return this.#ask(false, (client) => client.evict(pod));
   }
 
-  /** Of one server after the other, each at most once. */
+  /** Sends a request with failover, trying each server at most once. */
   async #ask<T>(isRead: boolean, send: (client: HttpClient) => Promise<T>): Promise<T> {
     const tried: Server[] = [];
     for (;;) {
@@ -256,7 +263,7 @@ export class MastersClient implements ApiClient {
     }
   }
 
-  /** Masters by turns, without those that rest; then the one of the kubeconfig; then whoever has not been tried. */
+  /** Picks the next available master round-robin. Falls back to the kubeconfig's server, then to any untried server. */
   #next(tried: readonly Server[]): Server {
     const masters = [...this.#masters.values()];
     const from = masters.length === 0 ? 0 : this.#turn++ % masters.length;
@@ -314,7 +321,7 @@ function addressesOf({ endpoints = [], ports }: EndpointSlice): string[] {
     .map((host) => (host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`));
 }
 
-/** The server did not answer, or cannot at the moment. */
+/** Whether the server was unreachable or is temporarily unavailable. */
 function isGone(error: unknown): boolean {
   return error instanceof ApiError && error.reason === 'ServiceUnavailable';
 }

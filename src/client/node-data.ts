@@ -1,4 +1,7 @@
-/** What would be lost with a node, according to the API: volumes, snapshots and the last copies of image layers. */
+/**
+ * Lists the data that would be lost with a node, according to the API: volumes, snapshots and the last copies of image
+ * layers.
+ */
 import type { Node, PersistentVolume } from '../api/generated/types/core-v1.ts';
 import type { CSINode } from '../api/generated/types/storage-v1.ts';
 import {
@@ -19,7 +22,7 @@ import type { ApiClient } from './types.ts';
 /** Descriptions by node name. Includes nodes whose Node object is gone. */
 export type NodeData = ReadonlyMap<string, readonly string[]>;
 
-/** Commands on a host read its disks instead of the API, and name what they find in the same words. */
+/** Also used by commands that read a host's disks instead of the API, so that both use the same wording. */
 export function describeDatum(
   kind: 'volume' | 'snapshot',
   name: string | undefined,
@@ -33,10 +36,10 @@ export function describeLayers(count: number): string {
 }
 
 /**
- * A layer with several copies is attributed to exactly one holder, so that all other holders may go at the same time.
- * That is the ready one that comes first in `nodes`.
+ * Returns the data of each node. A layer with several copies is attributed to exactly one holder, the first ready one
+ * in `nodes`, so that all other holders can be removed at the same time.
  *
- * @throws ApiError when something cannot be listed: unknown does not mean empty
+ * @throws ApiError if a list fails, because an unknown result must not count as empty
  */
 export async function readNodeData(client: Pick<ApiClient, 'list'>, nodes: readonly Node[]): Promise<NodeData> {
   const list = <T extends TypedObject>(resource: GroupVersionResource): Promise<readonly T[]> =>
@@ -53,7 +56,7 @@ export async function readNodeData(client: Pick<ApiClient, 'list'>, nodes: reado
   };
   for (const volume of await list<PersistentVolume>(resources.persistentVolumes)) {
     const { claimRef: claim, csi } = volume.spec ?? {};
-    // A local disk that is only offered to claims holds nothing.
+    // An unclaimed local disk holds no data.
     if (claim || csi) add(homeOf(volume, nodes)?.node, describeDatum('volume', volume.metadata?.name, claim));
   }
   // After a restore, volumes that are newer than the backup have no PersistentVolume.

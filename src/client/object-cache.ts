@@ -7,7 +7,7 @@ import type { TypedObject } from '../api/types.ts';
 import { assert } from '../lib/assert.ts';
 import type { ObjectKey } from './types.ts';
 
-/** The values under which an object is found; none: not in this index. */
+/** Returns the index values of an object. An empty array leaves it out of the index. */
 export type Indexer<T> = (object: T) => readonly string[];
 
 /** `namespace/name`, or `name` for cluster-scoped objects: also the key of every work queue. */
@@ -27,7 +27,7 @@ interface Index<T> {
   readonly keysByValue: Map<string, Keys>;
 }
 
-/** Most values are those of one object, as a uid is, and a Set takes 400 bytes. */
+/** A single key is stored as a string: most values, such as a UID, match only one object, and a Set takes 400 bytes. */
 type Keys = string | Set<string>;
 
 export class ObjectCache<T extends TypedObject> {
@@ -39,7 +39,7 @@ export class ObjectCache<T extends TypedObject> {
     for (const [name, indexer] of Object.entries(indexers)) this.addIndexer(name, indexer);
   }
 
-  /** Builds the index over what is there already. The first indexer of a name wins: a name means one thing. */
+  /** Adds an index and builds it over the cached objects. If the name is already taken, the existing indexer stays. */
   addIndexer(name: string, indexer: Indexer<T>): void {
     if (this.#indexes.has(name)) return;
     const index = { indexer, keysByValue: new Map<string, Keys>() };
@@ -63,11 +63,11 @@ export class ObjectCache<T extends TypedObject> {
     return this.#objects.keys();
   }
 
-  /** In no particular order. */
+  /** Returns the objects with this index value, in no particular order. */
   byIndex(name: string, value: string): T[] {
     const index = this.#indexes.get(name);
     assert(index, 'no such index in this cache', { name });
-    // Who looks for an owner asks the caches of all kinds, and most kinds have no objects.
+    // Fast path: an owner lookup queries the caches of all kinds, and most are empty.
     const keys = this.#objects.size > 0 ? index.keysByValue.get(value) : undefined;
     if (keys === undefined) return [];
     if (typeof keys === 'string') return [this.#objects.get(keys)!];
@@ -81,14 +81,14 @@ export class ObjectCache<T extends TypedObject> {
     return typeof keys === 'string' ? 1 : (keys?.size ?? 0);
   }
 
-  /** Returns what was there before. */
+  /** Stores the object and returns its previous state, if any. */
   put(object: T): T | undefined {
     const key = keyOf(object);
     const old = this.#objects.get(key);
     for (const index of this.#indexes.values()) {
       const values = index.indexer(object);
       const before = old ? index.indexer(old) : [];
-      // Most changes are of what no index looks at.
+      // Most updates do not change any indexed value.
       if (before.length === values.length && values.every((value, at) => value === before[at])) continue;
       removeFrom(index, key, before);
       addTo(index, key, values);

@@ -19,7 +19,7 @@ export interface ObjectGuard {
   isHeld(work: Work): boolean;
   /** Called whenever any object is released, until the signal aborts. */
   onRelease(listener: () => void, signal: AbortSignal): void;
-  /** Both pass on what `task` returns or throws. */
+  /** `run` and `runSync` return or throw whatever `task` does. */
   run<R>(work: Work, task: () => Promise<R>): Promise<R>;
   runSync<R>(work: Work, task: () => R): R;
 }
@@ -27,11 +27,11 @@ export interface ObjectGuard {
 export interface LoopGuardOptions extends Omit<Work, 'object'> {
   readonly guard: ObjectGuard | undefined;
   readonly signal: AbortSignal;
-  /** An object that was skipped may have been released. */
+  /** Called for a skipped object that may have been released from quarantine. */
   resume(key: string): void;
 }
 
-/** The guard as one loop uses it for one resource. */
+/** Binds the guard to one loop and one resource. */
 export class LoopGuard {
   readonly #options: LoopGuardOptions;
   #skipped: Set<string> | undefined;
@@ -40,7 +40,7 @@ export class LoopGuard {
     this.#options = options;
   }
 
-  /** True: the loop must leave the object alone until `resume` is called with `key`, by default `namespace/name`. */
+  /** Whether the loop must skip the object until `resume` is called with `key`, which defaults to `namespace/name`. */
   skips(object: TypedObject, key?: string): boolean {
     const { guard, loop, resource, signal } = this.#options;
     if (!guard?.isHeld({ loop, resource, object })) return false;

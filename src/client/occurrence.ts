@@ -1,8 +1,8 @@
-/** What is particular about one of many Events that a component writes for the same reason. */
+/** The fields that differ between Events that a component writes with the same reason. */
 import type { Event, ObjectReference } from '../api/generated/types/core-v1.ts';
 
 export interface Occurrence {
-  /** Of the Event. */
+  /** The name of the Event. */
   readonly name: string;
   readonly involvedObject: ObjectReference;
   readonly message: string;

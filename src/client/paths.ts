@@ -4,7 +4,7 @@ import { ApiError } from '../api/status.ts';
 import type { GroupVersionResource } from '../api/types.ts';
 import type { ListOptions, ObjectKey } from './types.ts';
 
-/** `/apis/apps/v1/namespaces/default/deployments/hello/status`. */
+/** Returns a path such as `/apis/apps/v1/namespaces/default/deployments/hello/status`. */
 export function resourcePath(
   resource: GroupVersionResource,
   namespace?: string,
@@ -19,7 +19,9 @@ export function resourcePath(
   return `/${parts.map(encodeURIComponent).join('/')}`;
 }
 
-/** URL parsers resolve `.` and `..`, so these address the collection or the namespace, as an empty name does. */
+/**
+ * Whether `name` is safe as a path segment. An empty name, `.` and `..` would address the collection or the namespace.
+ */
 export function isPathName(name: unknown): name is string {
   return typeof name === 'string' && name !== '' && name !== '.' && name !== '..';
 }

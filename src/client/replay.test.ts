@@ -10,7 +10,7 @@ import { FakeApiClient } from './testing/fake-api-client.ts';
 const names = Array.from({ length: 40 }, (_, index) => `map-${index}`);
 
 test.each([1, 2, 3])('late handlers see a consistent history while objects change (seed %i)', async (seed) => {
-  // One object per turn.
+  // Makes the replay yield after every object.
   const due = vi.spyOn(Slices.prototype, 'due', 'get').mockReturnValue(true);
   const ending = new AbortController();
   onTestFinished(() => {

@@ -1,8 +1,8 @@
 /**
- * Shows a filled cache to late handlers in time slices. All handlers see an object in one go, because a pass over a large
- * cache is dominated by fetching the objects from memory.
+ * Replays a filled cache to handlers that were added late, in time slices. Each object goes to all handlers at once,
+ * because memory access dominates the cost of a pass over a large cache.
  *
- * A change of an object that was not shown yet is not passed on: the replay reaches the object in its latest state.
+ * Changes to an object that has not been replayed yet are not forwarded: the replay will deliver its latest state.
  */
 import { Slices } from '../lib/async/time-slices.ts';
 

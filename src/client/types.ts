@@ -1,6 +1,6 @@
 /**
- * How everything but the API server itself sees the API: leader loops through an in-process side (`src/apiserver/local-client.ts`),
- * the CLI and others over HTTP (`src/client/http-client.ts`). Every failure is an `ApiError`.
+ * The API client interface. Leader loops use the in-process implementation (`src/apiserver/local-client.ts`); the CLI
+ * and others use HTTP (`src/client/http-client.ts`). Every failure is an `ApiError`.
  */
 
 import type { Event, PodCondition } from '../api/generated/types/core-v1.ts';
@@ -19,39 +19,42 @@ export interface ObjectVersion extends ObjectKey {
 }
 
 export interface GetOptions {
-  /** Absent: linearizable. `0`: from memory at once. */
+  /** If absent, the read is linearizable. `0` reads from local memory without waiting. */
   readonly resourceVersion?: string | undefined;
-  /** Such as `scale`: that comes instead of the object. */
+  /** A subresource, such as `scale`, to return instead of the object. */
   readonly subresource?: string | undefined;
 }
 
 export interface ListOptions {
-  /** Absent: all namespaces. */
+  /** If absent, all namespaces. */
   readonly namespace?: string | undefined;
   readonly labelSelector?: string | undefined;
   readonly fieldSelector?: string | undefined;
-  /** Absent: linearizable. `0`: from memory at once. */
+  /** If absent, the read is linearizable. `0` reads from local memory without waiting. */
   readonly resourceVersion?: string | undefined;
-  /** What there was at `resourceVersion`, and nothing later. Absent: no older than that. */
+  /** `Exact` returns the state at exactly `resourceVersion`. If absent, the result is at least that new. */
   readonly resourceVersionMatch?: 'Exact' | undefined;
   readonly limit?: number | undefined;
   readonly continue?: string | undefined;
-  /** Within a master: of objects for which this is true nobody needs more than the metadata, so that may be all that comes. */
+  /** In-process only: objects for which this returns true may be returned with only their metadata. */
   readonly headSuffices?: HeadSuffices | undefined;
-  /** Within a master: nobody needs `managedFields`, so they may be missing. */
+  /** In-process only: allows `managedFields` to be omitted. */
   readonly lean?: boolean | undefined;
-  /** Within a master: what the caller has already need not be decoded again. */
+  /** In-process only: looks up objects that the caller already has, so that they need not be decoded again. */
   readonly known?: KnownObjects | undefined;
-  /** Of a watch within a master: what the caller has under `namespace/name`, so that an object that is deleted need not be decoded again. */
+  /**
+   * In-process watches only: returns the caller's copy of `namespace/name`, so that a deleted object need not be
+   * decoded.
+   */
   readonly cached?: ((key: string) => TypedObject | undefined) | undefined;
-  /** Of a watch within a master: how often it says up to where it has told everything; default once a minute. */
+  /** In-process watches only: the interval between bookmarks, by default one minute. */
   readonly bookmarkIntervalMs?: number | undefined;
-  /** Of a watch within a master: once it is open, this receives a function that queues a bookmark at once. */
+  /** In-process watches only: once the watch is open, this receives a function that queues a bookmark immediately. */
   readonly offerBookmarks?: ((sendBookmark: () => void) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The object of the listed kind that was written at that revision, as far as it is known. */
+/** Returns the object of the listed kind that was written at `revision`, if the caller has it. */
 export type KnownObjects = (revision: number) => TypedObject | undefined;
 
 export type HeadSuffices = (head: TypedObject) => boolean;
@@ -67,13 +70,13 @@ export type WatchEvent<T> =
   | { readonly type: 'BOOKMARK'; readonly object: TypedObject }
   | { readonly type: 'ERROR'; readonly object: Status };
 
-/** `apply`: server-side apply of a configuration; needs a `fieldManager`, and creates what is not there. */
+/** `apply` is server-side apply. It needs a `fieldManager`, and creates the object if it does not exist. */
 export type PatchType = 'json' | 'merge' | 'strategic' | 'apply';
 
 export interface PatchOptions {
-  /** Who owns the fields from now on; absent: the client's own name. */
+  /** The manager that will own the fields. Defaults to the client's name. */
   readonly fieldManager?: string | undefined;
-  /** Of an apply: takes over what others own, instead of failing with `Conflict`. */
+  /** For `apply`: takes over fields that other managers own, instead of failing with `Conflict`. */
   readonly force?: boolean | undefined;
 }
 
@@ -95,19 +98,19 @@ export interface DeleteOptions {
 export interface ApiClient {
   get<T extends TypedObject>(resource: GroupVersionResource, key: ObjectKey, options?: GetOptions): Promise<T>;
   list<T extends TypedObject>(resource: GroupVersionResource, options?: ListOptions): Promise<ListResult<T>>;
-  /** Ends when `signal` aborts, or with a last ERROR event. `resourceVersion` is where the list ended. */
+  /** Yields events until `signal` aborts or after an ERROR event. Pass the `resourceVersion` of the preceding list. */
   watch<T extends TypedObject>(resource: GroupVersionResource, options: ListOptions): AsyncIterable<WatchEvent<T>>;
   create<T extends TypedObject>(resource: GroupVersionResource, object: T): Promise<T>;
   /**
-   * So many of an object with a `generateName`. Each settles by itself, but after a failure it may be that no more are tried. Within a master
-   * this costs less than as many creates.
+   * Creates `count` copies of an object that has a `generateName`, with a separate result for each. After a failure,
+   * the rest may not be attempted. In-process, this is cheaper than individual creates.
    */
   createCopies<T extends TypedObject>(
     resource: GroupVersionResource,
     object: T,
     count: number,
   ): Promise<PromiseSettledResult<T>[]>;
-  /** Replaces; conflicts (reason `Conflict`) when `metadata.resourceVersion` is set and stale. */
+  /** Replaces the object. Fails with `Conflict` if `metadata.resourceVersion` is set and stale. */
   update<T extends TypedObject>(resource: GroupVersionResource, object: T, subresource?: string): Promise<T>;
   patch<T extends TypedObject>(
     resource: GroupVersionResource,
@@ -121,27 +124,36 @@ export interface ApiClient {
   deleteCollection(resource: GroupVersionResource, options: ListOptions & DeleteOptions): Promise<void>;
   /** POST to `/binding`: assigns a pod to a node, once. */
   bind(pod: ObjectKey & { readonly uid?: string | undefined }, nodeName: string): Promise<void>;
-  /** POST to `/eviction`: deletes the pod. @throws ApiError TooManyRequests: its disruption budget does not let it go now */
+  /**
+   * Deletes the pod with a POST to `/eviction`.
+   * @throws ApiError TooManyRequests if a disruption budget currently forbids it
+   */
   evict(pod: ObjectKey & { readonly uid?: string | undefined }): Promise<void>;
-  /** Within a master: new Events that differ in their occurrences only, for less than as many creates. Each settles by itself. */
+  /**
+   * In-process only: creates Events that differ only in their occurrence, with a separate result for each. This is
+   * cheaper than individual creates.
+   */
   readonly createEvents?:
     | ((common: Event, occurrences: readonly Occurrence[]) => Promise<PromiseSettledResult<unknown>[]>)
     | undefined;
-  /** Within a master: removes those of the Events that are unchanged, for less than as many deletes. */
+  /** In-process only: deletes each of the Events if it is unchanged. This is cheaper than individual deletes. */
   readonly expireEvents?: ((events: readonly ObjectVersion[]) => Promise<void>) | undefined;
-  /** Within a master: gives the pod a condition that says why it goes, and deletes it, in one write. No budget is asked. */
+  /**
+   * In-process only: adds a condition with the reason to the pod and deletes it, in one write. Ignores disruption
+   * budgets.
+   */
   readonly disrupt?:
     | ((pod: ObjectKey & { readonly uid?: string | undefined }, why: PodCondition) => Promise<void>)
     | undefined;
 }
 
-/** What a leader loop is given when this replica begins to lead, and the signal that ends it. */
+/** The context that a leader loop receives when this master becomes leader. `signal` stops the loop. */
 export interface LeaderContext {
   readonly client: ApiClient;
-  /** The same for a controller that writes under its own name, such as `deployment-controller`. Absent in tests: all write as one. */
+  /** Returns a client that writes under a controller's name, such as `deployment-controller`. Absent in tests. */
   readonly clientOf?: ((controller: string) => ApiClient) | undefined;
   readonly term: number;
-  /** Whether there is more to do at the moment than can wait, such as telling what was done; default no. */
+  /** Whether the leader is busy, so that deferrable work such as writing Events should wait. Absent means not busy. */
   readonly isBusy?: (() => boolean) | undefined;
   readonly signal: AbortSignal;
 }

@@ -5,7 +5,7 @@ import type { FaultKind, RecordedOperation } from '../types.ts';
 import type { Period, WatchTimes } from '../watchers.ts';
 import type { CheckResult } from './check-history.ts';
 
-/** The way whose clients must be moved to a master that serves. Every other way leads to one master. */
+/** The endpoint whose clients must be moved to a serving master. Every other endpoint is a single master. */
 const balancedWay = 'lb';
 /** These separate masters from each other but not from their clients, so a master can always end its watches. */
 export const peerFaults: readonly FaultKind[] = ['partition', 'one-way-loss', 'mtu-black-hole'];

@@ -1,4 +1,4 @@
-/** Every check is shown a history that is fine and histories with one thing wrong; each wrong thing must be found. */
+/** Runs the checks on a valid history and on histories with one defect each. Every defect must be detected. */
 import { expect, test } from 'vitest';
 import { inputOf } from '../history.ts';
 import type { RecordedList, RecordedOperation, Request, WatchedEvent } from '../types.ts';

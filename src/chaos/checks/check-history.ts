@@ -1,6 +1,6 @@
 /**
- * Judges a run by what its clients saw. Each check is independent of the others: linearizability trusts only values and times, the rest compares
- * what was told through different doors (answers, lists, watches) by revision.
+ * Checks the history that the clients of a run recorded. The checks are independent: linearizability uses only values
+ * and times, and the others compare responses, lists and watch events by revision.
  */
 import { checkLinearizability, type Operation } from '../../lib/linearizability/index.ts';
 import type { RecordedList, RecordedOperation, WatchedEvent } from '../types.ts';
@@ -9,9 +9,9 @@ import type { WatchLog } from '../watchers.ts';
 export interface CheckResult {
   readonly name: string;
   readonly ok: boolean;
-  /** What was looked at, or what is wrong. */
+  /** A summary of what was checked, or of the failure. */
   readonly detail: string;
-  /** The first few findings, for people. */
+  /** The first few findings, as readable text. */
   readonly findings: readonly string[];
 }
 
@@ -41,7 +41,7 @@ function result(name: string, findings: readonly string[], detail: string): Chec
   return { name, ok, detail: ok ? detail : more, findings: findings.slice(0, shownFindings) };
 }
 
-/** Key by key: operations, and what each list showed of the key. */
+/** Checks linearizability per key, over the operations and the value that each list returned for the key. */
 function linearizable({ operations, lists }: RunHistory): CheckResult {
   const byKey = new Map<string, Operation[]>();
   for (const operation of operations) {
@@ -61,7 +61,7 @@ function linearizable({ operations, lists }: RunHistory): CheckResult {
   return result('linearizable', findings, `${count} operations on ${byKey.size} keys`);
 }
 
-/** A list is a read of every key. Of a key that nobody uses yet or any more, only a list that shows it says something. */
+/** Treats a list as a read of every key. A key that is not in use at that time counts only if the list contains it. */
 function* readsOfLists(
   lists: readonly RecordedList[],
   byKey: ReadonlyMap<string, readonly Operation[]>,
@@ -87,7 +87,10 @@ function* readsOfLists(
   }
 }
 
-/** A write gets a higher revision than everything that had been answered before it began; a list shows at least that. */
+/**
+ * Checks that a write gets a higher revision than every write acknowledged before it began, and that a list has at
+ * least that revision.
+ */
 function realTimeOrder({ operations, lists }: RunHistory): CheckResult {
   const writes = operations.filter(
     (one) => one.type !== 'read' && one.outcome === 'done' && one.revision !== undefined,
@@ -137,7 +140,10 @@ function acknowledgedKept({ operations, watches }: RunHistory, events: ReadonlyM
   return result('no acknowledged write lost', findings, `${count} acknowledged writes are in the log of events`);
 }
 
-/** What was refused, or whose condition did not hold, left no trace; and nothing happened that nobody asked for. */
+/**
+ * Checks that refused writes and failed conditional writes left no event, and that every written value came from a
+ * client.
+ */
 function nothingRefusedSeen({ operations }: RunHistory, events: ReadonlyMap<number, WatchedEvent>): CheckResult {
   const possible = new Map<string, RecordedOperation>();
   for (const operation of operations) if (operation.value !== undefined) possible.set(operation.value, operation);
@@ -178,7 +184,7 @@ function mergeEvents(watches: readonly WatchLog[]): MergedEvents {
   return { byRevision, revisions: [...byRevision.keys()].sort((a, b) => a - b), conflicts };
 }
 
-/** Every watcher saw every event once, in order, and the same as the others. */
+/** Checks that all watchers received the same events, each once and in order. */
 function watchesComplete({ watches }: RunHistory, { revisions, conflicts }: MergedEvents): CheckResult {
   const findings = [...conflicts];
   for (const { via, fromRevision, events } of watches) {
@@ -201,7 +207,7 @@ function watchesComplete({ watches }: RunHistory, { revisions, conflicts }: Merg
   return result('watches complete and in order', findings, detail);
 }
 
-/** A list is the state at its revision, as the events make it. */
+/** Checks that each list equals the state obtained by replaying the events up to its revision. */
 function listsAreSnapshots({ lists }: RunHistory, events: ReadonlyMap<number, WatchedEvent>): CheckResult {
   const ordered = [...events.values()].sort((a, b) => a.revision - b.revision);
   const state = new Map<string, string>();

@@ -1,4 +1,7 @@
-/** The result of a run as one HTML file without anything from elsewhere: the verdict, the figures, and a timeline of leaders, faults and latencies. */
+/**
+ * Renders the result of a run as a self-contained HTML file: the verdict, the measurements, and a timeline of leaders,
+ * faults and latencies.
+ */
 import type { Measures } from '../measures.ts';
 import type { ChaosResult } from '../run.ts';
 import { countFaults, ms, notes, renderOperations, seconds, verdict } from './text.ts';

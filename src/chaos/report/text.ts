@@ -1,4 +1,4 @@
-/** The result of a run for a terminal. */
+/** Renders the result of a run for a terminal. */
 import type { CheckResult } from '../checks/check-history.ts';
 import type { Latencies, Measures } from '../measures.ts';
 import type { ChaosResult } from '../run.ts';
@@ -25,7 +25,7 @@ export function renderText(result: ChaosResult): string {
   return `${lines.join('\n')}\n`;
 }
 
-/** What a reader must know to weigh the verdict. */
+/** Returns caveats about the verdict, such as faults that did not run. */
 export function notes({ notRun = [], warnings = [], faults, options }: ChaosResult): string[] {
   const lines = [...Map.groupBy(notRun, ({ reason }) => reason)].map(
     ([reason, skipped]) => `Not run: ${skipped.map(({ kind }) => kind).join(', ')}: ${reason}.`,

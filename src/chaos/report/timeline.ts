@@ -1,4 +1,4 @@
-/** The timeline as SVG: one row per master with the stretches in which it led, the faults, and how long answers took. */
+/** Renders the timeline as SVG: each master's periods as leader, the faults, and the response latencies. */
 import type { ChaosResult } from '../run.ts';
 import type { FaultKind } from '../types.ts';
 import { seconds } from './text.ts';
@@ -8,7 +8,7 @@ const right = 16;
 const rowHeight = 26;
 const latencyHeight = 160;
 const axisHeight = 24;
-/** Wide enough that a fault is more than a hair; the page scrolls. */
+/** Wide enough to keep short faults visible. The page scrolls horizontally. */
 const pixelsPerSecond = 12;
 const widths = { least: 1_000, most: 16_000 };
 const ticksMs = [1_000, 5_000, 10_000, 30_000, 60_000, 300_000] as const;
@@ -96,7 +96,7 @@ export function renderTimeline(result: ChaosResult): string {
   return `<svg xmlns="http://www.w3.org/2000/svg" width="${left + inner + right}" height="${height}" role="img" aria-label="${label}">${parts.join('')}</svg>`;
 }
 
-/** For every pixel column the slowest answer, on a logarithmic scale; unknown outcomes as marks on top. */
+/** Draws the slowest response of each pixel column on a logarithmic scale, and marks unknown outcomes above it. */
 function renderLatencies(
   name: string,
   operations: ChaosResult['apis'][number]['operations'],

@@ -1,4 +1,4 @@
-/** Puts the files of a report into a folder: `report.html`, `report.json`, and the history of what failed. */
+/** Writes `report.html` and `report.json` to a directory, and `history.jsonl` if the run failed. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ChaosResult } from '../run.ts';

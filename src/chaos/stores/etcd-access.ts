@@ -1,4 +1,4 @@
-/** Chaos over etcd's v3 interface: a prefix of its own, clients on every master. */
+/** Runs the chaos workload through the etcd v3 API, under a dedicated key prefix, with clients on every master. */
 import { clientCredentials, type TlsFiles } from '../../lib/grpc/service.ts';
 import type { StoreAccess } from '../types.ts';
 import { EtcdStore } from './etcd-store.ts';
@@ -7,7 +7,7 @@ export interface EtcdAccessOptions {
   readonly tls: TlsFiles;
   /** Ends with a slash. */
   readonly prefix: string;
-  /** Ways into the cluster: a name for reports, and `host:port`. */
+  /** The cluster's endpoints: a name for reports, and `host:port`. */
   readonly ways: readonly { readonly via: string; readonly address: string }[];
 }
 

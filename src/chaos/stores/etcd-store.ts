@@ -1,6 +1,6 @@
 /**
- * Registers over etcd's v3 interface. Each register is two keys that are only written together, in one transaction, and read together: a
- * transaction that is done by halves shows as a value that nobody wrote.
+ * Implements registers on the etcd v3 API. Each register is two keys that are always written and read in one
+ * transaction, so a partially applied transaction appears as a value that no client wrote.
  */
 
 import type { MessageInitShape } from '@bufbuild/protobuf';
@@ -30,7 +30,7 @@ import {
 import { paddingFor } from './padding.ts';
 
 const callTimeoutMs = 3_000;
-/** What the server says only when nothing was, and nothing will be, written. */
+/** Errors that the server returns only when the write was not applied and never will be. */
 const definite = /^etcdserver: (no leader|too many requests|key |mvcc: |request is too large)/;
 const unconnected = /No connection established|ECONNREFUSED/;
 
@@ -46,7 +46,7 @@ export class EtcdStore implements RegisterStore {
   /** Keys begin with `prefix`, which ends with a slash. */
   constructor(via: string, address: string, credentials: ChannelCredentials, prefix: string) {
     this.via = via;
-    // A member that was down is tried again soon.
+    // A short backoff reconnects quickly to a member that was down.
     const options = { 'grpc.max_reconnect_backoff_ms': 1_000, 'grpc.use_local_subchannel_pool': 1 };
     this.#kv = new GrpcClient(KV, address, credentials, options);
     this.#watch = new GrpcClient(Watch, address, credentials, options);
@@ -114,7 +114,7 @@ export class EtcdStore implements RegisterStore {
     this.#watch.close();
   }
 
-  /** Of the whole run. */
+  /** Deletes every key that the run has written. */
   async deleteAll(): Promise<void> {
     const range = { key: Buffer.from(this.#prefix), rangeEnd: endOf(Buffer.from(this.#prefix)) };
     await this.#kv.unary(KV.method.deleteRange, range, { deadline: Date.now() + callTimeoutMs });
@@ -159,7 +159,7 @@ function conditionOf(key: Buffer, request: Exclude<Request, { type: 'read' }>): 
   return { key, target: Compare_CompareTarget.CREATE, result, targetUnion: { case: 'createRevision', value: 0n } };
 }
 
-/** Of the register's two keys. When they differ, a value that nobody wrote. */
+/** Returns the value of the register's two keys. If they differ, returns a "torn" value that fails the checks. */
 function heldOf(responses: TxnResponse['responses']): Held | undefined {
   const [first, second] = responses.map(({ response }) => (response.value as RangeResponse).kvs[0]);
   if (!first && !second) return undefined;

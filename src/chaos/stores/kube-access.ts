@@ -1,4 +1,7 @@
-/** Chaos over the Kubernetes API: a namespace of its own, clients on the load balancer and on every master. */
+/**
+ * Runs the chaos workload through the Kubernetes API, in a dedicated namespace, with clients on the load balancer and
+ * on every master.
+ */
 import { isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
 import { HttpClient } from '../../client/http-client.ts';
@@ -9,7 +12,7 @@ import { KubeStore } from './kube-store.ts';
 export interface KubeAccessOptions {
   readonly access: ClusterAccess;
   readonly namespace: string;
-  /** Ways into the cluster: a name for reports, and `https://host:port`. */
+  /** The cluster's endpoints: a name for reports, and `https://host:port`. */
   readonly ways: readonly { readonly via: string; readonly server: string }[];
 }
 

@@ -1,4 +1,7 @@
-/** Registers as ConfigMaps, over the Kubernetes REST API: a value is `data.value`, its revision is `metadata.resourceVersion`. */
+/**
+ * Implements registers as ConfigMaps on the Kubernetes REST API. The value is `data.value`, and its revision is
+ * `metadata.resourceVersion`.
+ */
 import { ApiError } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
 import { HttpsTransport } from '../../client/https-transport.ts';
@@ -15,7 +18,7 @@ import {
 } from '../types.ts';
 import { paddingFor } from './padding.ts';
 
-/** Longer than the server waits for consensus would hide its own answer; shorter makes more outcomes unknown. */
+/** The timeout of each request. A shorter timeout leaves more operations with an unknown outcome. */
 const callTimeoutMs = 3_000;
 const mergePatch = 'application/merge-patch+json';
 
@@ -113,7 +116,7 @@ function dataOf(value: string): Record<string, string> {
   return { value, padding: paddingFor(value) };
 }
 
-/** The namespace has ConfigMaps that are not ours. */
+/** Whether the ConfigMap is a register. The namespace also contains other ConfigMaps. */
 function isRegister(object: ConfigMapObject): boolean {
   return object.data?.value !== undefined;
 }
@@ -130,7 +133,7 @@ function conditionFailed(request: Request, error: unknown): boolean {
   return error.reason === 'Conflict' && request.type === 'compare-and-set';
 }
 
-/** What the transport made of a failure to get an answer, as opposed to the server's own word. */
+/** Whether the transport created this error because no response arrived. Other errors come from the server. */
 function isTransport(error: ApiError): boolean {
   return error.cause !== undefined;
 }

@@ -1,4 +1,4 @@
-/** The judge of workloads finds what it is there for; it needs no cluster. */
+/** Checks that the workload judge detects each kind of violation. These tests need no cluster. */
 import { expect, test } from 'vitest';
 import type { Deployment, ReplicaSet, StatefulSet } from '../../api/generated/types/apps-v1.ts';
 import type { Job } from '../../api/generated/types/batch-v1.ts';
@@ -8,7 +8,7 @@ import { Judge } from './judge.ts';
 
 const ownedBy = (kind: string, name: string) => [{ apiVersion: '', kind, name, uid: name, controller: true }];
 
-/** What the judge says to these states, one after the other. */
+/** Passes the states to a judge in order, and returns its findings. */
 function judge(...states: [resource: string, object: TypedObject, isGone?: boolean][]): string[] {
   const one = new Judge();
   for (const [index, [resource, object, isGone = false]] of states.entries())

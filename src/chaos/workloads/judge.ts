@@ -1,9 +1,9 @@
 /**
- * What must hold for workloads at every single revision, whoever leads and whoever has just died. It is told all changes in the order in which
- * they were written, and collects what does not fit.
+ * Checks the invariants that workloads must satisfy at every revision, also during failovers. The judge receives all
+ * changes in revision order and collects the violations.
  *
- * A controller works on what it has seen last. Its status says which generation of an object that was at least, so until it has caught up,
- * every size that was asked for since then is allowed.
+ * A controller acts on its cached copy of an object, which is at least as new as `status.observedGeneration`. Every
+ * size requested since that generation is therefore allowed.
  */
 import type { Deployment, ReplicaSet, StatefulSet } from '../../api/generated/types/apps-v1.ts';
 import type { Job } from '../../api/generated/types/batch-v1.ts';
@@ -15,7 +15,7 @@ import type { Change } from './object-log.ts';
 const indexAnnotation = 'batch.kubernetes.io/job-completion-index';
 const scheduledAnnotation = 'batch.kubernetes.io/cronjob-scheduled-timestamp';
 
-/** How many of something may be there: what each generation asks for. */
+/** The allowed number of replicas: the largest size among the generations that the controller may still act on. */
 class Allowance {
   readonly #sizes = new Map<number, number>();
 
@@ -32,12 +32,12 @@ class Allowance {
 
 export class Judge {
   readonly findings: string[] = [];
-  /** How much there was to judge. */
+  /** Counts of the checked pods, bindings and Job indexes. */
   readonly seen = { pods: 0, bindings: 0, indexes: 0 };
   readonly #allowed = new Map<string, Allowance>();
   readonly #pods = new Map<string, Pod>();
   readonly #replicaSets = new Map<string, ReplicaSet>();
-  /** `uid of the Job/index` → its pods, also such that are gone. */
+  /** Maps `<Job UID>/<index>` to the pods of that index, including deleted ones. */
   readonly #runs = new Map<string, Pod[]>();
   readonly #starts = new Set<string>();
 
@@ -86,7 +86,7 @@ export class Judge {
       if (alive.length > allowed)
         found(`${name} is one of ${alive.length} pods of ${owner.name}, asked for ${allowed}`);
     }
-    // Names count here, not the number: a set that shrinks fills its gaps before its last pods go.
+    // Checks the ordinal, not the count: a shrinking StatefulSet fills its gaps before it deletes its last pods.
     if (owner?.kind === 'StatefulSet' && Number(name.slice(owner.name.length + 1)) >= allowed)
       found(`${name} is none of the ${allowed} pods that were asked for`);
     const run = runOf(pod);
@@ -99,7 +99,7 @@ export class Judge {
     this.#runs.set(run, [...earlier, pod]);
   }
 
-  /** The last state of each pod that ran for an index. */
+  /** Records the latest state of a pod that runs a Job index. */
   #remember(pod: Pod): void {
     const runs = this.#runs.get(runOf(pod) ?? '');
     const at = runs?.findIndex(({ metadata }) => metadata!.uid === pod.metadata!.uid) ?? -1;
@@ -132,7 +132,7 @@ export class Judge {
   }
 }
 
-/** The Job and the index that it runs for. */
+/** Returns `<Job UID>/<index>` for a pod of an indexed Job. */
 function runOf(pod: Pod): string | undefined {
   const index = pod.metadata?.annotations?.[indexAnnotation];
   return index === undefined ? undefined : `${controllerOf(pod)?.uid}/${index}`;

@@ -1,6 +1,7 @@
 /**
- * Every change of some kinds in one namespace, told by all masters at once: the first to tell counts, so the log goes on while a master is
- * dead, and a change is seen when the first client could have seen it.
+ * Logs every change to some kinds in one namespace by watching all masters at once. The first report of a change
+ * counts, so the log continues while a master is down, and has the earliest time at which a client could see the
+ * change.
  */
 import type { GroupVersionResource, TypedObject } from '../../api/types.ts';
 import type { ApiClient } from '../../client/types.ts';
@@ -10,20 +11,20 @@ export interface Change {
   readonly revision: number;
   readonly isGone: boolean;
   readonly object: TypedObject;
-  /** When it was seen, on the clock of `performance.now()`. */
+  /** When the change was received, as a value of `performance.now()`. */
   readonly atMs: number;
 }
 
 interface Kind {
   readonly resource: GroupVersionResource;
   readonly present: Map<string, TypedObject>;
-  /** The last change, and who told it: others may be behind. */
+  /** The revision of the last change; `teller` is the master that reported it. Other masters may lag. */
   revision: number;
   teller: string;
 }
 
 const pauseMs = 20;
-/** Dialling a dead master more often would take processor time from those that are choosing its successor. */
+/** Reconnecting to a dead master more often would take CPU time from the masters that are electing a leader. */
 const redialMs = 500;
 const catchUpMs = 60_000;
 
@@ -36,13 +37,13 @@ export class ObjectLog {
   readonly #listeners = new Set<(change: Change) => void>();
   #changes: Change[] = [];
 
-  /** `masters`: a client of each, by name. */
+  /** `masters` maps the name of each master to a client for it. */
   constructor(masters: ReadonlyMap<string, ApiClient>, namespace: string) {
     this.#namespace = namespace;
     this.#masters = masters;
   }
 
-  /** The namespace is still empty. */
+  /** Starts the watches. The namespace must still be empty. */
   async start(kinds: readonly GroupVersionResource[]): Promise<void> {
     const [first] = this.#masters.values();
     for (const resource of kinds) {
@@ -58,18 +59,21 @@ export class ObjectLog {
     await Promise.all(this.#running);
   }
 
-  /** As it is, as far as this log has been told. */
+  /** Returns the current objects, according to the events received so far. */
   list<T extends TypedObject>(resource: GroupVersionResource): T[] {
     return [...this.#kinds.get(resource.resource)!.present.values()] as T[];
   }
 
-  /** `onChange` gets each change once; the returned function ends that. */
+  /** Calls `onChange` once per change. The returned function unsubscribes. */
   listen(onChange: (change: Change) => void): () => void {
     this.#listeners.add(onChange);
     return () => this.#listeners.delete(onChange);
   }
 
-  /** All changes since the last call, in the order in which they were written. Nothing may be writing: it waits until all was told. */
+  /**
+   * Returns all changes since the last call, in revision order. It waits until the log has caught up, so there must be
+   * no concurrent writes.
+   */
   async take(via: ApiClient): Promise<Change[]> {
     const deadlineMs = performance.now() + catchUpMs;
     for (const { resource, present } of this.#kinds.values()) {
@@ -86,7 +90,7 @@ export class ObjectLog {
     return changes;
   }
 
-  /** Goes on from where it was, whatever ends the connection. */
+  /** Watches one master, and resumes from the last revision whenever the connection closes. */
   async #follow(kind: Kind, master: string, client: ApiClient): Promise<void> {
     const { signal } = this.#ending;
     let from = kind.revision;
@@ -99,7 +103,7 @@ export class ObjectLog {
           if (event.type !== 'BOOKMARK') this.#told(kind, master, from, event.type === 'DELETED', event.object);
         }
       } catch (error) {
-        // A master that is dead, or begins: the others tell meanwhile, and `take` notices what nobody told.
+        // The master is down or starting. The others report changes meanwhile, and `take` detects missed changes.
         if (signal.aborted) return;
         if (!(error instanceof Error)) throw error;
       }

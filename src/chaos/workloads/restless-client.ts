@@ -1,4 +1,7 @@
-/** A client that never leaves its workloads alone: it makes, scales, rolls and deletes them, and at the end waits until all are as they were asked for. */
+/**
+ * A client that continuously creates, scales, updates and deletes workloads. `unsettled` reports which of them have not
+ * converged to their spec.
+ */
 import type { Deployment, ReplicaSet, StatefulSet } from '../../api/generated/types/apps-v1.ts';
 import type { Job } from '../../api/generated/types/batch-v1.ts';
 import type { Pod, PodSpec } from '../../api/generated/types/core-v1.ts';
@@ -17,11 +20,11 @@ export const watchedKinds = [
   resources.jobs,
   resources.cronJobs,
 ];
-/** What is in use at any time; a deleted one comes again under its name. */
+/** The names of the workloads. A deleted workload is recreated under the same name. */
 const names = { deployments: ['web', 'api', 'shop'], statefulSets: ['db', 'queue'], cronJobs: ['tick'] } as const;
 const keptJobs = 6;
 const mostReplicas = 6;
-/** Requests that a dead master has left without an answer do not hold up the others. */
+/** The limit of concurrent requests. It is above 1, so that a request to a dead master does not block the others. */
 const mostPending = 4;
 
 export class RestlessClient {
@@ -63,7 +66,7 @@ export class RestlessClient {
     }
   }
 
-  /** Makes it where it is not there; else scales it, rolls it out anew, or deletes it. */
+  /** Scales, updates or deletes the object at random. Creates it if an update finds it missing. */
   async #change(resource: GroupVersionResource, wanted: TypedObject): Promise<unknown> {
     const key = { namespace: this.#namespace, name: wanted.metadata!.name! };
     const act = this.#prng.integer(0, 9);
@@ -144,7 +147,7 @@ export function podSpec(command: readonly string[], restartPolicy: string): PodS
   return { restartPolicy, terminationGracePeriodSeconds: 0, containers };
 }
 
-/** What a client meets whose master dies, or who is one of several that change things. */
+/** Ignores the errors that failovers and concurrent writers cause, and rethrows all others. */
 function expected(error: unknown): void {
   const reasons = ['ServiceUnavailable', 'Timeout', 'Conflict', 'NotFound', 'AlreadyExists', 'TooManyRequests'];
   if (!(error instanceof ApiError) || !reasons.includes(error.reason)) throw error;
@@ -157,7 +160,7 @@ function isComplete({ status }: Job): boolean {
 const isReady = ({ status }: Pod) =>
   status?.conditions?.some(({ type, status: value }) => type === 'Ready' && value === 'True');
 
-/** What is not yet as it was asked for; empty: all is. */
+/** Describes each object that has not reached its desired state. Empty when all have. */
 export function unsettled(log: ObjectLog): string[] {
   const pods = log.list<Pod>(resources.pods);
   const owners = new Map<string | undefined, TypedObject>();

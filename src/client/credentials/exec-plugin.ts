@@ -39,8 +39,8 @@ export class ExecPlugin implements CredentialSource {
   #running: Promise<Credentials> | undefined;
 
   /**
-   * @param directory of the kubeconfig; a command with a slash is relative to it.
-   * @param cluster for plugins that ask for `provideClusterInfo`.
+   * @param directory The kubeconfig's directory. A command that contains a slash is relative to it.
+   * @param cluster Passed to plugins that set `provideClusterInfo`.
    * @throws Error for an invalid configuration
    */
   constructor(config: ExecConfig, directory: string, cluster: object) {

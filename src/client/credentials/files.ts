@@ -1,9 +1,12 @@
-/** Credentials in files that others rotate: a projected service account token, a renewed client certificate. */
+/**
+ * Reads credentials from files that another process rotates, such as a projected service account token or a renewed
+ * client certificate.
+ */
 import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 import type { CredentialSource, Credentials } from './source.ts';
 
-/** As in client-go. */
+/** The same interval as in client-go. */
 export const rereadIntervalMs = 60_000;
 
 /** Absolute paths. A file takes precedence over the fixed value of the same name. */
@@ -14,7 +17,7 @@ export class FileCredentials implements CredentialSource {
   #current: Credentials;
   #readAtMs = performance.now();
 
-  /** @throws Error if a file cannot be read; a fixed token stands in for its file */
+  /** @throws Error if a file cannot be read, except that a fixed token replaces an unreadable token file */
   constructor(files: CredentialFiles, fixed: Credentials = {}) {
     this.#files = files;
     this.#current = {
@@ -23,7 +26,7 @@ export class FileCredentials implements CredentialSource {
     };
   }
 
-  /** As last read. */
+  /** The credentials from the last read. */
   get current(): Credentials {
     return this.#current;
   }

@@ -1,6 +1,6 @@
 /** Credentials that change while a client runs. */
 
-/** PEM, and a bearer token. */
+/** A bearer token, and a client certificate and key in PEM format. */
 export interface Credentials {
   readonly token?: string | undefined;
   readonly cert?: string | undefined;
@@ -9,9 +9,15 @@ export interface Credentials {
 
 /** One source serves all connections of a client. */
 export interface CredentialSource {
-  /** Cached between requests. @throws Error that says why there are none */
+  /**
+   * Returns the credentials, which are cached between requests.
+   * @throws Error that says why none are available
+   */
   get(): Promise<Credentials>;
-  /** The server answered 401 to these, so the next `get` fetches new ones, unless that has happened already. */
+  /**
+   * Reports that the server returned 401 for `used`. The next `get` fetches new credentials, unless they were already
+   * replaced.
+   */
   reject(used: Credentials): void;
 }
 

@@ -1,4 +1,7 @@
-/** JavaScript callers have no compiler, and an ignored `dryRun` or misspelt selector destroys data: options are checked. Pure. */
+/**
+ * Validates options at run time. JavaScript callers have no type checks, and an ignored `dryRun` or a misspelled
+ * selector would destroy data. Pure.
+ */
 import { ApiError } from '../../api/status.ts';
 
 type Types = Readonly<Record<string, 'string' | 'number' | 'boolean' | 'object' | 'function'>>;
@@ -43,7 +46,10 @@ export function checkOptions(call: keyof typeof known, options: unknown): void {
   }
 }
 
-/** Catches options that were passed in its position. @throws ApiError BadRequest */
+/**
+ * Rejects an options object that was passed in the position of the subresource.
+ * @throws ApiError BadRequest
+ */
 export function checkSubresource(call: 'update' | 'patch', subresource: unknown): void {
   if (subresource && typeof subresource !== 'string') throw invalid(call, 'the subresource must be a string');
 }

@@ -1,4 +1,4 @@
-/** `trimast/client` against a real API server: credentials as client-go handles them, and checked options. */
+/** Tests `trimast/client` against a real API server: client-go's credential handling, and option validation. */
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';

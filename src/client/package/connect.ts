@@ -1,4 +1,4 @@
-/** `trimast/client`: a cluster as programs use it. */
+/** Implements `connect` of the public package `trimast/client`. */
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
 import { ApiError } from '../../api/status.ts';
 import type { TypedObject } from '../../api/types.ts';
@@ -23,10 +23,13 @@ import { findAccess } from './find-access.ts';
 import type { Kind } from './kinds.ts';
 import type { Cluster, ConnectOptions, InformerOptions, Informer as PublicInformer } from './types.ts';
 
-/** HTTP statuses that a retry does not cure. */
+/** HTTP statuses that a retry cannot fix. */
 const lastingStatuses = [400, 401, 403, 404, 405, 422];
 
-/** Resolves when the cluster has answered. @throws ApiError, or Error when it is not known where the cluster is */
+/**
+ * Resolves when the cluster has responded.
+ * @throws ApiError, or Error if no cluster configuration is found
+ */
 export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
   checkOptions('connect', options);
   const access = findAccess(options);
@@ -55,14 +58,14 @@ class ConnectedCluster extends MastersClient implements Cluster {
     this.#log = { warn: tell, error: tell } as unknown as Logger;
   }
 
-  /** Now, and whenever they change. */
+  /** Discovers the masters, and keeps following changes to them. */
   async findMasters(): Promise<void> {
     const { resource, ...selection } = kubernetesService;
     try {
       const { items } = await this.list<EndpointSlice>(resource, selection);
       await this.follow(items);
     } catch (error) {
-      // It may do without: the server of the kubeconfig goes on being asked.
+      // Discovery is optional: without it, all requests go to the kubeconfig's server.
       if (error instanceof ApiError && error.reason === 'Forbidden') return;
       throw error;
     }
@@ -78,7 +81,7 @@ class ConnectedCluster extends MastersClient implements Cluster {
     const { onAdd, onUpdate, onDelete, signal, ...selection } = options;
     const stopped = new AbortController();
     const ended = AbortSignal.any([stopped.signal, this.#closed.signal, ...(signal ? [signal] : [])]);
-    // The informer retries every failure. Those that retrying does not cure are the caller's to see.
+    // The informer would retry every failure forever, so permanent errors are detected first and thrown to the caller.
     await this.#probe(kind, { ...selection, signal: ended }).catch((error: unknown) => {
       if (error instanceof ApiError && lastingStatuses.includes(error.code)) throw error;
     });
@@ -97,7 +100,10 @@ class ConnectedCluster extends MastersClient implements Cluster {
     };
   }
 
-  /** An informer needs both rights; with `list` alone it would fill its cache and never update it. */
+  /**
+   * Checks the permissions to list and to watch. With `list` alone, an informer would fill its cache and never update
+   * it.
+   */
   async #probe(kind: Kind<TypedObject>, options: ListOptions): Promise<void> {
     const { resourceVersion } = await this.list(kind, { ...options, limit: 1 });
     await this.checkWatch(kind, { ...options, resourceVersion });

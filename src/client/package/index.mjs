@@ -1,4 +1,4 @@
-/** `trimast/client`. */
+/** The entry point of `trimast/client`. */
 import { requireSources } from './require-sources.mjs';
 
 const modules = ['./connect.ts', './kinds.ts', '../../api/status.ts'];

@@ -1,4 +1,7 @@
-/** Kinds by name, each with the type of its objects. Any other, custom ones too, is `{ group, version, resource } as Kind<Type>`. */
+/**
+ * The built-in kinds, each typed with its object type. For any other kind, including custom resources, write `{ group,
+ * version, resource } as Kind<Type>`.
+ */
 import type { CustomResourceDefinition } from '../../api/generated/types/apiextensions-v1.ts';
 import type { DaemonSet, Deployment, ReplicaSet, StatefulSet } from '../../api/generated/types/apps-v1.ts';
 import type { HorizontalPodAutoscaler } from '../../api/generated/types/autoscaling-v2.ts';
@@ -24,7 +27,7 @@ import type { StorageClass } from '../../api/generated/types/storage-v1.ts';
 import type { GroupVersionResource } from '../../api/types.ts';
 
 export interface Kind<T> extends GroupVersionResource {
-  /** Only for the compiler. */
+  /** Carries the object type for the compiler. It is never set at run time. */
   readonly object?: T | undefined;
 }
 

@@ -1,4 +1,7 @@
-/** npm puts the sources below `node_modules`, where Node.js strips no types: this does it while they are loaded. */
+/**
+ * Loads the TypeScript sources and strips their types. Node.js does not strip types under `node_modules`, where npm
+ * installs the package.
+ */
 import { readFileSync } from 'node:fs';
 import { createRequire, registerHooks, stripTypeScriptTypes } from 'node:module';
 import { fileURLToPath } from 'node:url';
@@ -26,7 +29,7 @@ export function requireSources(from, paths) {
   }
 }
 
-/** Without the warning that this function of Node.js is young: whoever imports this package has no part in that. */
+/** Strips types and suppresses Node.js's ExperimentalWarning, which users of this package cannot act on. */
 function withoutTypes(source) {
   const { emitWarning } = process;
   process.emitWarning = () => undefined;

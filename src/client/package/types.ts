@@ -1,4 +1,7 @@
-/** What `trimast/client` gives: only types, so that TypeScript reads this file below `node_modules`, too. */
+/**
+ * The public types of `trimast/client`. This file contains only types, so that TypeScript can also read it under
+ * `node_modules`.
+ */
 import type { Status } from '../../api/generated/types/meta-v1.ts';
 import type { TypedObject } from '../../api/types.ts';
 import type {
@@ -15,7 +18,7 @@ import type { Kind } from './kinds.ts';
 export interface ConnectOptions {
   /** Path of a kubeconfig. Default: the files in `KUBECONFIG`, merged, then `~/.kube/config`; in a pod its service account. */
   readonly kubeconfig?: string | undefined;
-  /** Of the kubeconfig; default: its current one. */
+  /** The kubeconfig context to use. Defaults to the current context. */
   readonly context?: string | undefined;
   /** The user agent in audit logs, and the default field manager. Default `trimast-client`. */
   readonly program?: string | undefined;
@@ -78,7 +81,7 @@ export interface InformerOptions<T> extends Selection {
 
 /** Objects are shared: copy before changing. */
 export interface Informer<T> {
-  /** By `namespace/name`, or `name`. */
+  /** Returns the object with the key `namespace/name`, or `name` if it is cluster-scoped. */
   get(key: string): T | undefined;
   list(): T[];
   byNamespace(namespace: string): T[];

@@ -94,7 +94,7 @@ export class StartedTrimastContainer extends AbstractStartedContainer {
   }
 
   async getLeader(): Promise<string | undefined> {
-    // The exit code tells whether the cluster is healthy, which is not asked here.
+    // Ignores the exit code, which only says whether the cluster is healthy.
     const { stdout, stderr } = await this.exec(['trimast', 'status', '--output=json']);
     if (!stdout.startsWith('{')) throw new Error(`trimast status: ${stderr.trim()}`);
     const { members } = JSON.parse(stdout) as { members: { name: string; leader?: boolean }[] };

@@ -1,7 +1,7 @@
-/** Types of `trimast/testcontainers`. */
+/** The type declarations of `trimast/testcontainers`. */
 import { AbstractStartedContainer, GenericContainer } from 'testcontainers';
 
-/** A whole cluster in one privileged container: three masters and one worker, unless told otherwise. */
+/** A whole cluster in one privileged container, by default with three masters and one worker. */
 export declare class TrimastContainer extends GenericContainer {
   /** `image`: from `trimast package --format image`, such as `trimast:0.2.0`. */
   constructor(image: string);
@@ -11,7 +11,7 @@ export declare class TrimastContainer extends GenericContainer {
   withSimulatedNodes(): this;
   /** Real pods then need `withAddedCapabilities` and `withSecurityOpt`. */
   withoutPrivilegedMode(): this;
-  /** More options of `trimast up`. */
+  /** Passes additional options to `trimast up`. */
   withUpOptions(...options: string[]): this;
   /** Resolves when all nodes are Ready. */
   start(): Promise<StartedTrimastContainer>;

@@ -69,7 +69,7 @@ const pathOf = (resource: GroupVersionResource, namespace: string | undefined, n
 const isResource = (a: GroupVersionResource, b: GroupVersionResource): boolean =>
   a.group === b.group && a.resource === b.resource;
 
-/** Of a kind that has its replicas and its selector where Deployments do. */
+/** Returns the Scale of an object whose replicas and selector fields are laid out like a Deployment's. */
 function scaleOf({ metadata, spec, status }: KubernetesObject): KubernetesObject {
   const { replicas = 0, selector } = (spec ?? {}) as { replicas?: number; selector?: LabelSelector };
   const running = (status as { replicas?: number } | undefined)?.replicas ?? 0;
@@ -84,7 +84,7 @@ function scaleOf({ metadata, spec, status }: KubernetesObject): KubernetesObject
 
 export class FakeApiClient implements ApiClient {
   readonly calls: FakeCall[] = [];
-  /** Runs before each request; what it throws is the request's failure. */
+  /** Runs before each request. If it throws, the request fails with that error. */
   intercept: ((call: FakeCall) => void | Promise<void>) | undefined;
   readonly #clock: Clock;
   #objects = new Map<string, KubernetesObject>();
@@ -104,7 +104,7 @@ export class FakeApiClient implements ApiClient {
     return String(this.#revision);
   }
 
-  /** Puts an object in as it is, status, uid and all; fills what is missing. */
+  /** Stores an object as given, including its status and UID, and fills in missing metadata. */
   seed<T extends TypedObject>(resource: GroupVersionResource, object: T): T {
     const copy = structuredClone(object) as unknown as KubernetesObject;
     this.#fill(copy);
@@ -123,7 +123,7 @@ export class FakeApiClient implements ApiClient {
     this.#remove(pathOf(resource, key.namespace, key.name));
   }
 
-  /** What is stored, for assertions. */
+  /** Returns the stored objects, for assertions. */
   all<T extends TypedObject>(resource: GroupVersionResource, namespace?: string): T[] {
     const prefix =
       namespace === undefined ? `${resource.group}/${resource.resource}/` : pathOf(resource, namespace, '');
@@ -134,7 +134,7 @@ export class FakeApiClient implements ApiClient {
     return this.#objects.get(pathOf(resource, key.namespace, key.name)) as unknown as T | undefined;
   }
 
-  /** From now on watchers of these resources see nothing, until released: a cache that is behind. */
+  /** Pauses the watches of these resources until `releaseWatches`, to simulate a stale cache. */
   holdWatches(...held: GroupVersionResource[]): void {
     for (const resource of held) this.#held.add(qualifiedResource(resource));
   }
@@ -144,18 +144,18 @@ export class FakeApiClient implements ApiClient {
     this.#notify();
   }
 
-  /** Watches from before the present end with 410 Expired. */
+  /** Makes watches from any earlier revision fail with 410 Expired. */
   compact(): void {
     this.#compactedRevision = this.#revision;
     this.#notify();
   }
 
-  /** Resolves as soon as `check` holds; it is looked at after every write and every call. */
+  /** Resolves as soon as `check` returns true. It is evaluated after every write and every call. */
   async until(check: () => boolean): Promise<void> {
     while (!check()) await Promise.race([this.#nextChange(), this.#nextCall.promise]);
   }
 
-  /** Lets everything that is runnable run, a few turns of the event loop. */
+  /** Yields for a few event loop turns, so that pending work can run. */
   async idle(turns = 20): Promise<void> {
     for (let turn = 0; turn < turns; turn++) await new Promise((resolve) => setImmediate(resolve));
   }
@@ -308,7 +308,7 @@ export class FakeApiClient implements ApiClient {
     this.#put(resources.pods, copy);
   }
 
-  /** Heeds what the status of PodDisruptionBudgets says, and spends it. */
+  /** Evicts the pod if the status of its PodDisruptionBudgets allows it, and decrements `disruptionsAllowed`. */
   async evict({ uid, ...key }: ObjectKey & { readonly uid?: string | undefined }): Promise<void> {
     await this.#call({ verb: 'evict', resource: resources.pods, ...key });
     const { metadata } = this.#find(resources.pods, key);
@@ -390,7 +390,7 @@ export class FakeApiClient implements ApiClient {
     const result = structuredClone(old);
     if (subresource === 'status') {
       result.status = wanted.status;
-      // Unlike labels and all else of the metadata, these may be written with it.
+      // A status update may change annotations, but no other metadata.
       if (wanted.metadata?.annotations) result.metadata!.annotations = wanted.metadata.annotations;
     } else if (subresource === 'scale')
       result.spec = { ...(old.spec as object), replicas: (wanted.spec as { replicas: number }).replicas };
@@ -414,7 +414,7 @@ export class FakeApiClient implements ApiClient {
     return this.#put(resource, result);
   }
 
-  /** A deleted object without finalizers goes, unless its node still has to stop it. */
+  /** Whether a deleted object can be removed: it has no finalizers, and no node still has to stop it. */
   #isFinished(resource: GroupVersionResource, object: KubernetesObject): boolean {
     if ((object.metadata?.finalizers ?? []).length > 0) return false;
     if (isResource(resource, resources.namespaces))
