@@ -41,7 +41,7 @@ function nemesis(
   return new Nemesis({ target, plan, durationMs: 60_000, nowMs, signal, leader: async () => 'm2' });
 }
 
-test('a plan that is behind ends with the run: no fault begins after it', async () => {
+test("starts no further fault after the run's end when the plan is behind schedule", async () => {
   const { target, done } = fakeTarget();
   let nowMs = 50_000;
   const run = nemesis(target, () => (nowMs += 2_000));
@@ -51,14 +51,14 @@ test('a plan that is behind ends with the run: no fault begins after it', async 
   expect(done.slice(0, 2)).toEqual(['kill m2', 'start m2']);
 });
 
-test('a kind that had no turn yet has it also after the end, once', async () => {
+test("runs each fault kind that has not run yet once, even after the run's end", async () => {
   const { target } = fakeTarget();
   const run = nemesis(target, () => 70_000, undefined, ['kill', 'pause', 'partition']);
   await run.run();
   expect(run.faults.map(({ kind }) => kind).sort()).toEqual(['kill', 'partition', 'pause']);
 });
 
-test('after a step that fails everything is healed, and the failure is told', async () => {
+test('heals everything and reports the failure after a step fails', async () => {
   const { target, done } = fakeTarget('kill');
   const controller = new AbortController();
   const run = nemesis(target, () => 10_000, controller.signal);

@@ -4,12 +4,12 @@ import type { FaultKind } from './types.ts';
 
 const options = { seed: 5, durationMs: 60_000, everyMs: 3_000, faults: ['kill', 'pause', 'partition'] as FaultKind[] };
 
-test('the same seed gives the same faults, another seed others', () => {
+test('the same seed gives the same faults, and another seed gives different ones', () => {
   expect(planFaults(options)).toEqual(planFaults(options));
   expect(planFaults({ ...options, seed: 6 })).not.toEqual(planFaults(options));
 });
 
-test('faults are in order, about as often as asked for, after a quiet start and healed before the end', () => {
+test('faults are ordered, occur at about the requested rate, start after a quiet period and heal before the end', () => {
   const planned = planFaults(options);
   expect(planned.length).toBeGreaterThan(14);
   expect(planned.length).toBeLessThan(27);
@@ -20,11 +20,11 @@ test('faults are in order, about as often as asked for, after a quiet start and 
   }
 });
 
-test('every kind has its turn before one comes again', () => {
+test('every fault kind runs once before any repeats', () => {
   const kinds = planFaults(options).map(({ kind }) => kind);
   for (let at = 0; at + 3 <= kinds.length; at += 3) expect(new Set(kinds.slice(at, at + 3)).size).toBe(3);
 });
 
-test('without faults there is no plan', () => {
+test('the plan is empty when no fault kinds are given', () => {
   expect(planFaults({ ...options, faults: [] })).toEqual([]);
 });

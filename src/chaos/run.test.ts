@@ -42,7 +42,7 @@ async function run(isDown: (atMs: number, killed: number) => boolean, options: P
   return { result, check: result.apis[0]!.checks.find(({ name }) => name === 'writes available')! };
 }
 
-test('a gap below the limit passes, and the first leader is no election', async () => {
+test('a gap below the limit passes, and the first leader does not count as an election', async () => {
   const { result, check } = await run((atMs) => atMs > 2_000 && atMs < 4_000);
   expect(check.ok).toBe(true);
   expect(result.elections).toBe(0);

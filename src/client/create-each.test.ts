@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { createEach } from './create-each.ts';
 
-it('tries more at a time, and none after a failure', async () => {
+it('creates in growing batches, and starts no batch after a failure', async () => {
   let tried = 0;
   const create = async () => {
     if (++tried > 20) throw new Error('full');

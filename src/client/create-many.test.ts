@@ -37,7 +37,7 @@ const configMap = (name: string): TypedObject => ({
 });
 const stored = (name: string) => http.find(resources.configMaps, { namespace: 'default', name });
 
-test('many objects settle in their order, each by itself', async () => {
+test('returns a separate result for each object, in input order', async () => {
   const client = clientOf(http.server.port);
   const names = Array.from({ length: 1_000 }, (_, index) => `one-${index}`);
   const created = await client.createMany(resources.configMaps, [...names, 'one-7', 'Größe'].map(configMap));
@@ -55,7 +55,7 @@ test('many objects settle in their order, each by itself', async () => {
   expect(await client.createMany(resources.configMaps, [])).toEqual([]);
 });
 
-test('what has no message is refused by itself, with the reason', async () => {
+test('rejects an object that cannot be encoded, with the reason, and creates the others', async () => {
   const client = clientOf(http.server.port);
   const created = await client.createMany(resources.configMaps, [
     configMap('before'),
@@ -74,7 +74,7 @@ test('what has no message is refused by itself, with the reason', async () => {
 test.for([
   ['HTTP/1.1 only', createServer],
   ['no such call', createHttp2Server as unknown as typeof createServer],
-] as const)('a server without such streams is asked for each: %s', async ([, create]) => {
+] as const)('falls back to one request per object if the server has no CreateMany streams: %s', async ([, create]) => {
   const { certFile, keyFile } = http.pki.files('master');
   const tls = { cert: readFileSync(certFile), key: readFileSync(keyFile), allowHTTP1: true };
   let posts = 0;
@@ -92,7 +92,7 @@ test.for([
   expect(posts).toBe(2);
 });
 
-test('a server that cannot write is not asked for all the others', async () => {
+test('stops sending objects when the server cannot write', async () => {
   const { certFile, keyFile } = http.pki.files('master');
   const status = JSON.stringify(new ApiError('ServiceUnavailable', 'no majority').toStatus());
   // `Created` with a `Failure` that has the status as its third field.
@@ -131,7 +131,7 @@ function varintBytesOf(value: number): number[] {
   return value < 128 ? [value] : [(value & 127) | 128, value >> 7];
 }
 
-test('what cannot have arrived is created by another master', async () => {
+test('sends objects to another master if the first cannot have received them', async () => {
   const client = clientOf(await freePort(), ownHost);
   const alone = await client.createMany(resources.configMaps, [configMap('nobody')]);
   expect(alone).toMatchObject([{ status: 'rejected', reason: { reason: 'ServiceUnavailable' } }]);

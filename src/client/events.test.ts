@@ -12,7 +12,7 @@ const recorderOf = (client: FakeApiClient) =>
   new EventRecorder({ client, component: 'test', logger: silentLogger, delayMs: 0 });
 
 describe('EventRecorder', () => {
-  it('writes repeats as one event with a count, also when they come while the first is being written', async () => {
+  it('merges repeats into one event with a count, even while the first is being written', async () => {
     const client = new FakeApiClient();
     const recorder = recorderOf(client);
     for (let i = 0; i < 3; i++) recorder.record(pod, 'Normal', 'Pulled', 'image is there');
@@ -28,7 +28,7 @@ describe('EventRecorder', () => {
     expect(events[0]?.involvedObject).toMatchObject({ kind: 'Pod', name: 'p', namespace: 'n', uid: 'u' });
   });
 
-  it('tells the many that differ in their message only as one, with the last of them', async () => {
+  it('combines many events that differ only in their message, and keeps the last message', async () => {
     const client = new FakeApiClient();
     const recorder = recorderOf(client);
     for (let i = 0; i < 1_000; i++) recorder.record(pod, 'Normal', 'Created', `pod ${i}`);
@@ -41,7 +41,7 @@ describe('EventRecorder', () => {
     expect(client.all<Event>(resources.events, 'n')).toHaveLength(52);
   });
 
-  it('keeps the events of 10,000 pods until the burst is over, and a warning passes them', async () => {
+  it('holds back the events of 10,000 pods until the burst is over, but writes a warning at once', async () => {
     const clock = new ManualClock();
     const client = new FakeApiClient();
     const recorder = new EventRecorder({ client, component: 'test', logger: silentLogger, clock });
@@ -54,7 +54,7 @@ describe('EventRecorder', () => {
     await expect.poll(() => client.all(resources.events, 'n').length, { timeout: 20_000 }).toBe(10_001);
   });
 
-  it('lets what others wait for go first', async () => {
+  it('delays normal events, so that other writes go first', async () => {
     const clock = new ManualClock();
     const client = new FakeApiClient();
     const recorder = new EventRecorder({ client, component: 'test', logger: silentLogger, clock });
@@ -67,7 +67,7 @@ describe('EventRecorder', () => {
     expect(client.all<Event>(resources.events).map(({ count }) => count)).toEqual([2]);
   });
 
-  it('writes them all after a while, however busy it is', async () => {
+  it('writes delayed events after a maximum delay, even while more keep arriving', async () => {
     const clock = new ManualClock();
     const client = new FakeApiClient();
     const recorder = new EventRecorder({ client, component: 'test', logger: silentLogger, clock });
@@ -82,7 +82,7 @@ describe('EventRecorder', () => {
     expect(client.all(resources.events)).toHaveLength(149);
   });
 
-  it('tells events in the order in which they happened, whichever was written first', async () => {
+  it('names events so that they sort in the order of occurrence, not of writing', async () => {
     const clock = new ManualClock();
     const client = new FakeApiClient();
     const recorder = new EventRecorder({ client, component: 'test', logger: silentLogger, clock });
@@ -96,7 +96,7 @@ describe('EventRecorder', () => {
     expect(events.map(({ reason }) => reason)).toEqual(['Scheduled', 'Failed']);
   });
 
-  it('makes a new event when the old one has expired', async () => {
+  it('creates a new event when the old one has expired', async () => {
     const client = new FakeApiClient();
     const recorder = recorderOf(client);
     recorder.record(pod, 'Normal', 'A', 'b');

@@ -34,7 +34,7 @@ afterAll(async () => {
   await http.stop();
 });
 
-it('creates, reads, changes and deletes, with the reasons of the server', async () => {
+it("creates, reads, updates and deletes objects, and reports the server's error reasons", async () => {
   const created = await client.create(resources.configMaps, configMap('a', { x: '1' }));
   expect(await client.get<ConfigMap>(resources.configMaps, key('a'))).toEqual(created);
   await expect(client.create(resources.configMaps, configMap('a'))).rejects.toMatchObject({ reason: 'AlreadyExists' });
@@ -70,7 +70,7 @@ it('lists in pages and deletes collections by selector', async () => {
   expect((await client.list(resources.configMaps, selection)).items).toEqual([]);
 });
 
-it('binds a pod and feeds an informer over the wire', async () => {
+it('binds a pod, and an informer receives the update over HTTPS', async () => {
   const stop = new AbortController();
   const informer = new Informer<Pod>({ client, resource: resources.pods, logger: silentLogger });
   const ended = informer.run(stop.signal);
@@ -89,7 +89,7 @@ it('binds a pod and feeds an informer over the wire', async () => {
   await ended;
 });
 
-it('finds resources by what people type and by what manifests say', async () => {
+it('finds resources by typed name, and by apiVersion and kind', async () => {
   const all = await discover((path, accept) => client.raw(path, accept));
   expect(findResource(all, 'deploy')).toMatchObject({
     group: 'apps',

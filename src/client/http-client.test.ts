@@ -86,7 +86,7 @@ beforeEach(() => {
 });
 
 describe('HttpClient', () => {
-  it('asks by the path of the resource, with its client certificate', async () => {
+  it("sends requests to the resource's path, with its client certificate", async () => {
     answer = json(200, { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'p' } });
     expect(await client.get<Pod>(resources.pods, { namespace: 'n', name: 'p' })).toMatchObject({ kind: 'Pod' });
     await client.patch(
@@ -134,7 +134,7 @@ describe('HttpClient', () => {
     expect(new URL(seen[0]!.url, 'https://x').searchParams.get('labelSelector')).toBe('a in (b,c)');
   });
 
-  it('throws what the Status says', async () => {
+  it('throws an error with the reason and message of the Status', async () => {
     answer = json(409, { kind: 'Status', reason: 'AlreadyExists', message: 'pods "p" already exists', code: 409 });
     const pod: Pod = { metadata: { name: 'p', namespace: 'n' } };
     await expect(client.create(resources.pods, pod)).rejects.toMatchObject({
@@ -145,7 +145,7 @@ describe('HttpClient', () => {
     await expect(client.raw('/version')).rejects.toMatchObject({ reason: 'ServiceUnavailable', code: 503 });
   });
 
-  it('hands on watch events as they come, also when a line arrives in pieces, and ends on abort', async () => {
+  it('yields watch events as they arrive, joins split lines, and stops on abort', async () => {
     const stop = new AbortController();
     const event = (name: string) => JSON.stringify({ type: 'ADDED', object: { metadata: { name } } });
     answer = (_, response) => {
@@ -163,7 +163,7 @@ describe('HttpClient', () => {
     expect(seen[0]!.url).toContain('watch=true');
   });
 
-  it('tells a watch that broke from one that ended', async () => {
+  it('throws for a broken watch, but not for one that closes normally', async () => {
     answer = (_, response) => {
       response.writeHead(200);
       response.write('{"type":"BOOKMARK","object":{}}\n', () => response.socket?.destroy());
@@ -176,7 +176,7 @@ describe('HttpClient', () => {
     await expect(read()).resolves.toBeUndefined();
   });
 
-  it('refuses a server whose certificate another authority signed', async () => {
+  it('rejects a server certificate signed by another CA', async () => {
     const other = await createCa('other');
     const ca = Buffer.from(other.certificatePem).toString('base64');
     const stranger = new HttpClient(parseKubeconfig(kubeconfig({ 'certificate-authority-data': ca })));
@@ -187,7 +187,7 @@ describe('HttpClient', () => {
 });
 
 describe('parseKubeconfig', () => {
-  it('names what is missing', () => {
+  it('names the missing field or context in its error', () => {
     expect(() => parseKubeconfig('{}')).toThrow('current-context');
     expect(() => parseKubeconfig(kubeconfig(), '.', 'nope')).toThrow('no context "nope"');
     expect(parseKubeconfig(kubeconfig()).namespace).toBe('team');

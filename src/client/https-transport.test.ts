@@ -30,7 +30,7 @@ const transportTo = (server: { address(): unknown }) =>
     ca: readFileSync(files.caFile, 'utf8'),
   });
 
-test('a request that waits until one of the connections is free is not taken for one that cannot connect', async () => {
+test('the connect timeout does not apply to a request that waits for a free connection', async () => {
   const held: ServerResponse[] = [];
   let taken = () => {};
   const server = createServer(
@@ -59,7 +59,7 @@ test('a request that waits until one of the connections is free is not taken for
   server.close();
 });
 
-test('who does not shake hands in time is given up, in words', async () => {
+test('a TLS handshake that times out fails with a clear error', async () => {
   let accepted = () => {};
   const called = new Promise<void>((resolve) => {
     accepted = resolve;

@@ -42,7 +42,7 @@ function start(client: FakeApiClient, clock?: ManualClock, keep?: (object: Confi
 }
 
 describe('Informer', () => {
-  it('tells adds, updates with the old state, and deletes, and keeps its indexes exact', async () => {
+  it('reports adds, updates with the old state, and deletes, and keeps its indexes exact', async () => {
     const client = new FakeApiClient();
     await client.create(resources.configMaps, configMap('a'));
     const { informer, log } = start(client);
@@ -61,7 +61,7 @@ describe('Informer', () => {
     expect(informer.byIndex('team', 'y')).toEqual([]);
   });
 
-  it('relists after 410 and tells what happened meanwhile, a re-created object as delete and add', async () => {
+  it('relists after a 410 and reports missed changes, with a recreated object as a delete and an add', async () => {
     const client = new FakeApiClient();
     await client.create(resources.configMaps, configMap('kept'));
     await client.create(resources.configMaps, configMap('gone'));
@@ -81,7 +81,7 @@ describe('Informer', () => {
     expect(client.calls.filter((call) => call.verb === 'list')).toHaveLength(2);
   });
 
-  it('lists anew when it is refreshed: it has synced again only with every write before that', async () => {
+  it('relists on refresh, and is synced again only once it has every earlier write', async () => {
     const client = new FakeApiClient();
     for (const name of ['kept', 'gone']) await client.create(resources.configMaps, configMap(name));
     const { informer, log } = start(client);
@@ -100,7 +100,7 @@ describe('Informer', () => {
     expect(log.slice(4)).toEqual(['add later']);
   });
 
-  it('takes a refresh while it lists, waits after a failure, or has ended', async () => {
+  it('handles a refresh while it lists, backs off or has stopped', async () => {
     const client = new FakeApiClient();
     const clock = new ManualClock();
     client.intercept = () => {
@@ -143,7 +143,7 @@ describe('Informer', () => {
     expect(await informer.synced).toBe(true);
   });
 
-  it('ends when the signal aborts, also before it has synced', async () => {
+  it('stops when the signal aborts, even before it has synced', async () => {
     const client = new FakeApiClient();
     client.intercept = (call) => (call.verb === 'list' ? new Promise<void>(() => undefined) : undefined);
     const { informer, controller } = start(client);
@@ -156,7 +156,7 @@ describe('Informer', () => {
     await second.ended;
   });
 
-  it('keeps of an object what it was told to keep, listed or watched', async () => {
+  it('applies `keep` to both listed and watched objects', async () => {
     const client = new FakeApiClient();
     const large = (name: string) => ({ ...configMap(name), data: { large: 'x' } });
     await client.create(resources.configMaps, large('listed'));
@@ -172,7 +172,7 @@ describe('Informer', () => {
     }
   });
 
-  it('a large list lets others have their turn', async () => {
+  it('yields to the event loop while it processes a large list', async () => {
     const client = new FakeApiClient();
     for (let i = 0; i < 50; i++) await client.create(resources.configMaps, configMap(`m${i}`));
     const { informer } = start(client);
@@ -191,7 +191,7 @@ describe('Informer', () => {
     expect(turns.some((seen) => seen > 0 && seen < 50)).toBe(true);
   });
 
-  it('goes on when a handler throws', async () => {
+  it('continues when a handler throws', async () => {
     const client = new FakeApiClient();
     const { informer, log } = start(client);
     informer.addHandler({

@@ -25,7 +25,7 @@ function setUp() {
   return { clock, client, candidate, pass, spec: () => client.find<Lease>(resources.leases, lease)?.spec };
 }
 
-test('one leads and renews; the next takes over once the record has not changed for its duration', async () => {
+test('the leader renews, and another candidate takes over once the lease is unchanged for its duration', async () => {
   const { candidate, pass, spec } = setUp();
   const [a, b] = [candidate('a'), candidate('b')];
   const endOfA = new AbortController();
@@ -48,7 +48,7 @@ test('one leads and renews; the next takes over once the record has not changed 
   end.abort();
 });
 
-test('a lease that is given back is free at once', async () => {
+test('a released lease can be acquired without waiting for it to expire', async () => {
   const { candidate, pass } = setUp();
   const [a, b] = [candidate('a'), candidate('b')];
   const { signal } = new AbortController();
@@ -61,7 +61,7 @@ test('a lease that is given back is free at once', async () => {
   expect(await taken).toBe(true);
 });
 
-test('who cannot renew stops before others start, also when no answer comes at all', async () => {
+test('a leader whose renewals get no response stops leading at the renew deadline', async () => {
   const { client, candidate, pass } = setUp();
   const a = candidate('a');
   const { signal } = new AbortController();
@@ -77,7 +77,7 @@ test('who cannot renew stops before others start, also when no answer comes at a
   expect([isHeld, a.isLeading]).toEqual([false, false]);
 });
 
-test('a process that stood still does not take itself for the leader', async () => {
+test('a process that was paused past the renew deadline no longer considers itself leader', async () => {
   const { clock, candidate } = setUp();
   const a = candidate('a');
   await a.acquire(new AbortController().signal);
@@ -85,7 +85,7 @@ test('a process that stood still does not take itself for the leader', async () 
   expect(a.isLeading).toBe(false);
 });
 
-test('a lease that somebody deletes is made again', async () => {
+test('the leader recreates a deleted lease', async () => {
   const { client, candidate, pass, spec } = setUp();
   const a = candidate('a');
   const end = new AbortController();
@@ -97,13 +97,13 @@ test('a lease that somebody deletes is made again', async () => {
   end.abort();
 });
 
-test('times with which two could lead are refused', () => {
+test('timings that would allow two leaders are rejected', () => {
   const options = { client: new FakeApiClient(), lease, identity: 'a', logger };
   const times = { ...defaultElectionTimes, renewDeadlineMs: 15_000 };
   expect(() => new LeaderElection({ ...options, times })).toThrow('longer than the deadline');
 });
 
-test.each([1, 2, 3])('never two at once, whatever requests do: seed %i', async (seed) => {
+test.each([1, 2, 3])('there are never two leaders, despite delayed and lost requests: seed %i', async (seed) => {
   const { clock, client, candidate, pass } = setUp();
   const random = new Prng(seed);
   // Each request may be delayed or lost, or its response may be lost.

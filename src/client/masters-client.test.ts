@@ -69,7 +69,7 @@ const clientOf = ({ port }: Master) =>
 const key = { namespace: 'default', name: 'any' };
 const object = { apiVersion: 'v1', kind: 'ConfigMap', metadata: key };
 
-test('reads and watches leave a master that falls silent, and wait for one that is only quiet', async () => {
+test('reads and watches leave an unresponsive master, but stay with an idle one that responds to probes', async () => {
   const [frozen, healthy] = [await master('frozen'), await master('healthy')];
   const client = clientOf(healthy);
   await client.follow([sliceOf(frozen), sliceOf(healthy)]);
@@ -102,7 +102,7 @@ test('a master whose endpoint is not ready gets no requests', async () => {
   client.close();
 });
 
-test('masters take turns, and the others go on for one that is gone', async () => {
+test('requests rotate among the masters, and skip a master that is down', async () => {
   const [given, a, b] = await Promise.all(['given', 'a', 'b'].map((name) => master(name)));
   const client = clientOf(given!);
   await client.follow([sliceOf(a!), sliceOf(b!)]);

@@ -5,7 +5,7 @@ import { keyOf, ObjectCache } from './object-cache.ts';
 
 const labelsOf = (object: TypedObject) => Object.keys(object.metadata?.labels ?? {});
 
-test('indexes stay exact through puts and removes, with one object for a value and with many', () => {
+test('indexes stay exact through random puts and removes, for values with one object and with many', () => {
   const prng = new Prng(7);
   const cache = new ObjectCache<TypedObject>({ label: labelsOf });
   const present = new Map<string, TypedObject>();

@@ -83,7 +83,7 @@ const failing = (history: RunHistory) =>
     .filter((check) => !check.ok)
     .map((check) => check.name);
 
-test('a history that is fine passes every check', () => {
+test('a valid history passes every check', () => {
   expect(checkHistory(good).flatMap((check) => check.findings)).toEqual([]);
 });
 

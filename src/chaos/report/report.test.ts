@@ -54,7 +54,7 @@ const result: ChaosResult = {
   ok: false,
 };
 
-test('measure: latencies during and between faults, the longest gaps and whose doing they are', () => {
+test('measure reports latencies during and between faults, and the longest gaps with their faults', () => {
   const measures = measure(operations, faults);
   expect(measures.operations).toEqual({ done: 5, refused: 0, unknown: 1 });
   expect(measures.duringFaults).toMatchObject({ count: 2, maxMs: 380 });
@@ -66,7 +66,7 @@ test('measure: latencies during and between faults, the longest gaps and whose d
   expect(measures.gapsByFault.kill).toEqual({ count: 1, medianMs: 1_900, maxMs: 1_900 });
 });
 
-test("measure: a gap over several faults is the last one's", () => {
+test('measure attributes a gap that spans several faults to the last fault', () => {
   const later: FaultRecord[] = [...faults, { kind: 'pause', detail: 'x', startMs: 2_500, healMs: 2_600, endMs: 2_700 }];
   const measures = measure(operations, later);
   expect(measures.longestGaps[0]!.fault).toBe('pause x');
@@ -76,14 +76,14 @@ test("measure: a gap over several faults is the last one's", () => {
   });
 });
 
-test('the text names the failing check, what was found and how to have it again', () => {
+test('the text report names the failed check, its findings and the seed that repeats the run', () => {
   const text = renderText(result);
   expect(text).toContain('FAILED  linearizable: 1 finding\n      stale <read>');
   expect(text).toContain('FAILED: linearizable. The same faults again: --seed 3');
   expect(text).toContain('1 × kill');
 });
 
-test('the page has the timeline and escapes what it shows', () => {
+test('the HTML report contains the timeline and escapes its text', () => {
   const html = renderHtml(result);
   expect(html).toContain('<svg');
   expect(html).toContain('master-2 leads term 2');

@@ -53,14 +53,14 @@ const job = (name: string, due: string): ['jobs', Job] => {
   return ['jobs', { metadata: { name, uid: name, annotations, ownerReferences: ownedBy('CronJob', 'tick') } }];
 };
 
-test('a pod is bound once, and not born on a node', () => {
+test('reports a pod that is bound twice or created with a node', () => {
   const one = [deployment(2, 0), set(2), pod('a'), pod('a', 'n1')] as const;
   expect(judge(...one, pod('a', 'n1'))).toEqual([]);
   expect(judge(...one, pod('a', 'n2'))).toEqual(['at revision 5: pod a was bound to n1, then to n2']);
   expect(judge(...one, pod('b', 'n1'))).toEqual(['at revision 5: pod b was created on n1']);
 });
 
-test('no more pods than asked for, by the last size that the controller may not have seen yet', () => {
+test('reports surplus pods, but allows an older size until the controller has observed the new one', () => {
   const two = [deployment(2, 0), set(2), pod('a'), pod('b')] as const;
   expect(judge(...two)).toEqual([]);
   expect(judge(...two, pod('c'))).toEqual(['at revision 5: c is one of 3 pods of web-1, asked for 2']);
@@ -68,7 +68,7 @@ test('no more pods than asked for, by the last size that the controller may not 
   expect(judge(...two, [...pod('b'), true], set(1, 2, 2), pod('c'))).toHaveLength(1);
 });
 
-test('a StatefulSet that shrinks fills a gap before it lets its last pod go, and makes none beyond its size', () => {
+test('allows a shrinking StatefulSet to fill a gap first, but reports a pod beyond its size', () => {
   const sized = (replicas: number, generation: number): ['statefulsets', StatefulSet] => [
     'statefulsets',
     {
@@ -85,13 +85,13 @@ test('a StatefulSet that shrinks fills a gap before it lets its last pod go, and
   ]);
 });
 
-test('a rollout stays within its surge', () => {
+test('reports a rollout that exceeds maxSurge', () => {
   const rolling = (maxSurge: number) => judge(deployment(2, maxSurge), set(2), set(1, 1, 1, 'web-2'));
   expect(rolling(1)).toEqual([]);
   expect(rolling(0)).toEqual(['at revision 3: web-2 brings web to 3 pods, allowed are 2']);
 });
 
-test('an index runs again only after it has failed, a start of a CronJob never', () => {
+test('reports a Job index that reruns without having failed, and a second Job for one CronJob time', () => {
   expect(judge(run('a', 'Failed'), run('b', 'Running'), run('c', 'Running', '1'))).toEqual([]);
   expect(judge(run('a', 'Running'), run('b', 'Pending'))).toHaveLength(1);
   expect(

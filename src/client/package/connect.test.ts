@@ -190,18 +190,18 @@ describe('kubeconfigs', () => {
     [{ token: 't' }, { 'proxy-url': 'http://proxy.invalid' }, 'proxy-url is not supported'],
     [{ 'client-certificate': 'admin.crt' }, {}, 'client-key is not'],
     [{ exec: { command: 'sh', apiVersion: 'client.authentication.k8s.io/v1alpha1' } }, {}, 'exec.apiVersion'],
-  ])('%j %j is refused', (user, clusterFields, message) => {
+  ])('user %j with cluster %j is rejected', (user, clusterFields, message) => {
     expect(() => loadKubeconfig(kubeconfigOf(user, clusterFields))).toThrow(message);
   });
 
-  it('leftovers of older sign-in methods do not stand in the way of a token', () => {
+  it('unsupported legacy credentials are ignored when the user has a token', () => {
     const user = { token: 't', username: 'a', password: 'b', 'auth-provider': { name: 'oidc' } };
     expect(loadKubeconfig(kubeconfigOf(user, {})).token).toBe('t');
   });
 });
 
 describe('calls', () => {
-  it('an option that is not understood is an error, and nothing is written', async () => {
+  it('an unknown or invalid option is an error, and nothing is written', async () => {
     const client = await admin();
     const kept = await client.create(kinds.configMaps, configMap('kept'));
     const key = { namespace, name: 'kept' };

@@ -17,7 +17,7 @@ const pod = (name: string, spec: object = {}) => ({
 });
 
 describe('FakeApiClient', () => {
-  it('refuses a second object of a name and a stale update', async () => {
+  it('rejects a duplicate name and a stale update', async () => {
     const client = new FakeApiClient();
     const first = await client.create(resources.configMaps, configMap('a'));
     await expect(client.create(resources.configMaps, configMap('a'))).rejects.toMatchObject({
@@ -29,7 +29,7 @@ describe('FakeApiClient', () => {
     });
   });
 
-  it('keeps an assigned pod until it is deleted with grace 0, and an unassigned one not at all', async () => {
+  it('keeps a bound pod until it is deleted with grace period 0, and removes an unbound pod at once', async () => {
     const client = new FakeApiClient();
     await client.create(resources.pods, pod('assigned'));
     await client.bind({ namespace: 'default', name: 'assigned' }, 'node-1');
@@ -40,7 +40,7 @@ describe('FakeApiClient', () => {
     expect(client.all(resources.pods)).toEqual([]);
   });
 
-  it('keeps status and spec apart', async () => {
+  it('updates status and spec independently', async () => {
     const client = new FakeApiClient();
     const created = await client.create(resources.pods, pod('a'));
     const updated = await client.update(resources.pods, { ...created, status: { phase: 'Running' } });
