@@ -150,7 +150,10 @@ export class LeaderElection implements Election {
     try {
       this.#lease = await this.#options.client.update<Lease>(resources.leases, { ...lease, spec });
     } catch (error) {
-      this.#options.logger.warn({ error: String(error) }, 'the lease was not given back: others wait until it is over');
+      this.#options.logger.warn(
+        { error: String(error) },
+        'could not release the lease; other candidates must wait until it expires',
+      );
     }
   }
 

@@ -11,7 +11,7 @@ metrics.sampled({ name: 'workqueue_depth', help: 'Keys that wait for a worker.',
   [...depths].map(([name, { depth }]) => [[name], depth] as const),
 );
 const retries = metrics.counter({ name: 'workqueue_retries_total', help: 'Reconciliations that failed.', labels });
-const adds = metrics.counter({ name: 'workqueue_adds_total', help: 'Keys that were to be worked on.', labels });
+const adds = metrics.counter({ name: 'workqueue_adds_total', help: 'Keys that were added to the queue.', labels });
 const waits = metrics.histogram({
   name: 'workqueue_queue_duration_seconds',
   help: 'Time that a key waited for a worker.',

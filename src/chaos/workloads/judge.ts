@@ -140,7 +140,7 @@ function runOf(pod: Pod): string | undefined {
 
 function surgeOf({ spec }: Deployment): number {
   const surge = spec?.strategy?.rollingUpdate?.maxSurge;
-  if (typeof surge !== 'number') throw new Error('the judge knows surges in numbers of pods only');
+  if (typeof surge !== 'number') throw new Error('the workload check supports maxSurge only as a number of pods');
   return surge;
 }
 

@@ -81,7 +81,7 @@ export class ObjectLog {
         const { items } = await via.list(resource, { namespace: this.#namespace });
         if (versionsOf(items) === versionsOf([...present.values()])) break;
         if (performance.now() > deadlineMs)
-          throw new Error(`watchers were not told all changes of ${resource.resource}`);
+          throw new Error(`the watches did not deliver all changes of ${resource.resource}`);
         await new Promise((resolve) => setTimeout(resolve, pauseMs));
       }
     }
@@ -98,7 +98,8 @@ export class ObjectLog {
       try {
         const options = { namespace: this.#namespace, resourceVersion: String(from), signal };
         for await (const event of client.watch(kind.resource, options)) {
-          if (event.type === 'ERROR') throw new Error(`${master} cannot go on from ${from}: ${event.object.message}`);
+          if (event.type === 'ERROR')
+            throw new Error(`${master} cannot resume the watch from revision ${from}: ${event.object.message}`);
           from = Number(event.object.metadata!.resourceVersion);
           if (event.type !== 'BOOKMARK') this.#told(kind, master, from, event.type === 'DELETED', event.object);
         }

@@ -122,6 +122,7 @@ export class StartedTrimastContainer extends AbstractStartedContainer {
 
 async function run(container: StartedTestContainer, command: string[]): Promise<string> {
   const { exitCode, stdout, stderr } = await container.exec(command);
-  if (exitCode !== 0) throw new Error(`${command.join(' ')} ended with ${exitCode}: ${(stderr || stdout).trim()}`);
+  if (exitCode !== 0)
+    throw new Error(`${command.join(' ')} exited with code ${exitCode}: ${(stderr || stdout).trim()}`);
   return stdout;
 }
