@@ -1,13 +1,17 @@
 /**
- * Keys to work on. A key is handed to one worker at a time; added again while it is worked on, it comes once more afterwards; added
- * ten times while it waits, it comes once. So memory is bounded by the number of keys, and level-based reconcilers lose nothing.
+ * A deduplicating queue of keys. Only one worker processes a key at a time. A key that is added during processing is
+ * requeued once afterwards, and a key that is already waiting is not added again. Memory is therefore bounded by the
+ * number of keys, and level-based reconcilers miss nothing.
  */
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { backoffMs } from './backoff.ts';
 import { observeQueue, type QueueMetrics } from './work-queue-metrics.ts';
 
-/** Node.js fires later timers at once. A key that comes too early asks to come again. */
+/**
+ * Node.js fires timers with a longer delay immediately. Longer delays are capped, and the reconciler then requeues the
+ * key.
+ */
 const maxTimerMs = 2 ** 31 - 1;
 
 export interface WorkQueueOptions {
@@ -21,7 +25,7 @@ export class WorkQueue {
   readonly #clock: Clock;
   readonly #baseDelayMs: number;
   readonly #maxDelayMs: number;
-  /** Each with when it came. */
+  /** The waiting keys, each with the time at which it was added. */
   readonly #waiting = new Map<string, number>();
   readonly #active = new Set<string>();
   readonly #again = new Set<string>();
@@ -37,7 +41,7 @@ export class WorkQueue {
     this.#maxDelayMs = options.maxDelayMs ?? 60_000;
   }
 
-  /** Keys that wait for a worker; not those that wait for their time. */
+  /** The number of queued keys, including those requeued during processing. Delayed keys do not count. */
   get length(): number {
     return this.#waiting.size + this.#again.size;
   }
@@ -60,7 +64,7 @@ export class WorkQueue {
     taker(key);
   }
 
-  /** Adds the key after `delayMs`; an earlier time already set for it stands. */
+  /** Adds the key after `delayMs`. If it is already scheduled for an earlier time, that time stays. */
   addAfter(key: string, delayMs: number): void {
     if (this.#closed) return;
     if (delayMs <= 0) {
@@ -90,12 +94,14 @@ export class WorkQueue {
     this.#failures.delete(key);
   }
 
-  /** Keys that wait for a worker. */
+  /** The number of keys that are ready for a worker. */
   get depth(): number {
     return this.#waiting.size;
   }
 
-  /** The next key, or undefined once the queue is closed. Each key taken must be given to {@link done}. */
+  /**
+   * Resolves to the next key, or to undefined once the queue is closed. The caller must pass each key to {@link done}.
+   */
   take(): Promise<string | undefined> {
     if (this.#closed) return Promise.resolve(undefined);
     for (const [key, sinceMs] of this.#waiting) {
@@ -112,13 +118,13 @@ export class WorkQueue {
     if (this.#again.delete(key)) this.add(key);
   }
 
-  /** Counts what comes from now on, and what waits already. */
+  /** Starts recording metrics, and counts the keys that are already waiting as adds. */
   countIn(metrics: Pick<QueueMetrics, 'adds' | 'waits'>): void {
     metrics.adds.add(this.#waiting.size);
     this.#metrics = metrics;
   }
 
-  /** Forgets everything; takers get undefined. */
+  /** Discards all keys and timers. Pending `take` calls resolve to undefined. */
   close(): void {
     this.#closed = true;
     for (const { cancel } of this.#timers.values()) cancel();
@@ -129,7 +135,7 @@ export class WorkQueue {
   }
 }
 
-/** What a reconciler may ask for: to be called again after a time even if nothing changes. */
+/** Lets a reconciler request another call after a delay, even if nothing changes. */
 export interface ReconcileResult {
   readonly requeueAfterMs?: number | undefined;
   /** No work was tried, so the backoff of earlier failures stays. */
@@ -138,7 +144,10 @@ export interface ReconcileResult {
 
 export type Reconcile = (key: string, signal: AbortSignal) => Promise<ReconcileResult | undefined>;
 
-/** Works on the queue with `count` workers until the signal aborts; a failed key comes again after its back-off. Never rejects. */
+/**
+ * Processes the queue with `count` workers until the signal aborts. A failed key is retried with backoff. Never
+ * rejects.
+ */
 export async function runWorkers(
   queue: WorkQueue,
   count: number,

@@ -1,4 +1,4 @@
-/** The masters behind the load balancer: which ones there are, how healthy they are, and when their clients must move. */
+/** Tracks the masters behind the load balancer and their health, and decides when their clients must move. */
 import type { Socket } from 'node:net';
 import { LifelineWatch } from '../lib/cluster-protocol/lifeline.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -21,15 +21,15 @@ export interface Backend extends HostAndPort {
   /** Client sockets that this backend serves. */
   readonly clients: Set<Socket>;
   readonly silence: Silence;
-  /** When it had last been silent for half of `unresponsiveMs`. */
+  /** The last time at which the backend had been silent for at least half of `unresponsiveMs`. */
   silentAtMs?: number;
-  /** The first check of the present series that it answered with "not ready". */
+  /** The time since which every health check response has been "not ready". */
   unreadySinceMs?: number | undefined;
-  /** The first check of the present series that it answered with "ready". */
+  /** The time since which the backend has been continuously ready. */
   readySinceMs?: number | undefined;
   lifeline?: LifelineWatch;
   stopCheck?: () => void;
-  /** Why it was last not ready. */
+  /** The reason for the backend's last ejection. */
   reason?: string;
 }
 
@@ -71,7 +71,7 @@ export class BackendPool {
     this.#updateBackends();
   }
 
-  /** The best backend that was not tried yet. */
+  /** Returns the best backend that is not in `tried`. */
   choose(tried: ReadonlySet<string>): Backend | undefined {
     const name = this.balancer.choose(tried);
     return name === undefined ? undefined : this.#backends.get(name);
@@ -98,7 +98,7 @@ export class BackendPool {
       this.#backends.delete(name);
       this.#news.heard(name, undefined);
     }
-    // A backend that has moved under its name loses its health with this first call.
+    // This first call drops the removed backends, so a backend whose address changed starts as unhealthy.
     this.balancer.setNames([...this.#backends.keys()]);
     const spare = wanted.filter((target) => target.spare).map(({ name }) => name);
     this.balancer.setNames(
@@ -125,7 +125,7 @@ export class BackendPool {
     if (this.#news.heard(backend.name, health.state === 'ready' ? health.masters : undefined)) {
       this.#logger.info({ masters: this.#news.masters }, 'these are the masters now');
       this.#updateBackends();
-      // The backend may have another name now.
+      // The update may have replaced or removed this backend.
       if (this.#backends.get(backend.name) !== backend) return;
     }
     if (health.lifelinePort !== undefined) this.#watchLifeline(backend, health.lifelinePort);
@@ -143,7 +143,10 @@ export class BackendPool {
     this.#firstReady.resolve();
   }
 
-  /** A master that stays unready while another serves is cut off, and an earlier version keeps its watches open then. */
+  /**
+   * A master that stays unready while another serves is partitioned. Earlier versions keep their watches open in that
+   * state, so the load balancer closes the connections.
+   */
   #onUnready(backend: Backend, { reason }: Health): void {
     this.eject(backend, reason);
     backend.silence.heard();
@@ -167,14 +170,20 @@ export class BackendPool {
     this.#moveClients(backend, isSteady, 'backend silent; connections closed');
   }
 
-  /** Without a steady backend, clients are better off waiting: a master that is only slow would get all of them back. */
+  /**
+   * Resets the backend's clients, but only if a steady backend exists. Otherwise they would all reconnect to the same
+   * slow master.
+   */
   #moveClients(backend: Backend, isSteady: (other: Backend) => boolean, message: string): void {
     if (backend.clients.size === 0 || ![...this.#backends.values()].some(isSteady)) return;
     this.#logger.warn({ backend: backend.name, connections: backend.clients.size }, message);
     resetClients(backend);
   }
 
-  /** The kernel closes the connections of a killed process only after it has freed its memory. */
+  /**
+   * Watches the lifeline to detect a killed master early: the kernel closes its other connections only after freeing
+   * its memory.
+   */
   #watchLifeline(backend: Backend, port: number): void {
     if (backend.lifeline?.port === port && backend.lifeline.watching) return;
     backend.lifeline?.stop();

@@ -1,6 +1,7 @@
 /**
- * Which backend the next connection goes to. Pure state: no sockets, no time. Healthy backends come first, slow and spare ones behind the others, then by fewest
- * open connections, then the one chosen longest ago; unhealthy ones are kept as a last resort, since a health check can lag behind a start.
+ * Chooses the backend for the next connection, without I/O or timers. It prefers, in this order: healthy, not slow, not
+ * spare, fewest open connections, least recently chosen. Unhealthy backends are a last resort, because a health check
+ * can lag behind a master's start.
  */
 
 export interface BackendState {
@@ -12,7 +13,7 @@ export interface BackendState {
 interface Entry {
   readonly name: string;
   healthy: boolean;
-  /** Busy or frozen: it has stopped answering for a moment. */
+  /** The backend's health check is overdue, because it is busy or frozen. */
   slow: boolean;
   spare: boolean;
   connections: number;
@@ -24,7 +25,7 @@ export class Balancer {
   readonly #entries: Map<string, Entry>;
   #choices = 0;
 
-  /** No backend is healthy until told so. */
+  /** Every backend starts as unhealthy. */
   constructor(names: readonly string[]) {
     if (names.length === 0) throw new RangeError('load balancer: no backend is configured');
     this.#entries = new Map(names.map((name) => [name, newEntry(name)]));
@@ -33,7 +34,10 @@ export class Balancer {
     }
   }
 
-  /** A new one is not healthy until told so; one that is left out gets no new connections. `spare`: those of them that only stand in. */
+  /**
+   * Replaces the set of backends. New ones start as unhealthy, and removed ones get no new connections. `spare` names
+   * the backends that serve only as a fallback.
+   */
   setNames(names: readonly string[], spare: ReadonlySet<string> = new Set()): void {
     for (const name of this.#entries.keys()) if (!names.includes(name)) this.#entries.delete(name);
     for (const name of names) {
@@ -43,7 +47,7 @@ export class Balancer {
     }
   }
 
-  /** The best backend that is not in `tried`; it counts as chosen. Undefined when all were tried. */
+  /** Returns the best backend that is not in `tried` and marks it as chosen. Returns undefined if all were tried. */
   choose(tried: ReadonlySet<string> = new Set()): string | undefined {
     let best: Entry | undefined;
     for (const entry of this.#entries.values()) {
@@ -53,7 +57,7 @@ export class Balancer {
     return best?.name;
   }
 
-  /** Returns true when this changes what is known. */
+  /** Returns true if the backend's health changed. */
   setHealthy(name: string, healthy: boolean): boolean {
     const entry = this.#entries.get(name);
     if (!entry) return false;
@@ -73,7 +77,7 @@ export class Balancer {
 
   closed(name: string): void {
     const entry = this.#entries.get(name);
-    // It may have left while the connection was open.
+    // The backend may have been removed while the connection was open.
     if (entry) entry.connections = Math.max(0, entry.connections - 1);
   }
 

@@ -1,4 +1,4 @@
-/** The fields of lb.json, for checks and docs/reference/configuration.md. */
+/** The fields of lb.json, for validation and for docs/reference/configuration.md. */
 import { clientTlsFields } from '../lib/config/common-fields.ts';
 import { type FieldsOf, largest } from '../lib/config/fields.ts';
 import type { LoadBalancerConfig } from './config.ts';

@@ -15,7 +15,7 @@ async function listen(onConnection: (socket: Socket) => void): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-/** Carries bytes to a backend that answers when it is told to. */
+/** Starts a proxy to a backend whose responses the test writes by hand. */
 async function start() {
   const conversations = new Connections();
   const backends: Socket[] = [];
@@ -34,7 +34,7 @@ async function start() {
       heard += piece;
     });
     socket.write(text);
-    // Rejects after a reset.
+    // Rejects if the connection is reset.
     const ended = once(socket, 'end').then(() => heard);
     const known = backends.length;
     while (backends.length === known) await new Promise(setImmediate);

@@ -1,32 +1,34 @@
 /**
- * What a load balancer carries between clients and backends. It copies bytes and knows nothing of requests, but who spoke last says whether somebody waits
- * for an answer: so it can end without taking one away.
+ * Tracks the load balancer's connections for graceful shutdown. The load balancer does not parse requests, so it
+ * assumes that a response is pending if the client sent data last.
  */
 import type { Socket } from 'node:net';
 import { setTimeout } from 'node:timers/promises';
 
-/** An answer in several pieces has no longer pauses, mostly. */
+/** Pauses within a response rarely last longer than this. */
 const longestQuietMs = 20;
 const shortestQuietMs = 2;
 
 interface Conversation {
   backend?: Socket;
-  /** The client has said something since it was last answered. */
+  /** Whether the client has sent data since the backend last did. */
   isAwaited: boolean;
-  /** When one of them spoke last. */
+  /** The last time at which either side sent data. */
   heardAtMs: number;
 }
 
 export class Connections {
   readonly #open = new Map<Socket, Conversation>();
 
-  /** A client is here, until its connection closes. */
+  /** Tracks a client until its connection closes. */
   begin(client: Socket): void {
     this.#open.set(client, { isAwaited: true, heardAtMs: performance.now() });
     client.once('close', () => this.#open.delete(client));
   }
 
-  /** To be called in the turn in which the two are joined, as listening makes data flow. */
+  /**
+   * Must be called in the same event loop turn that pipes the two sockets, because a `data` listener starts the flow.
+   */
   follow(client: Socket, backend: Socket): void {
     const conversation = this.#open.get(client);
     if (!conversation) return;
@@ -44,8 +46,9 @@ export class Connections {
   }
 
   /**
-   * Each client's connection ends, properly, when it is quiet and nobody waits for an answer there. Resolves when all have ended, at the latest after
-   * `timeoutMs`. A connection that is in use all the time has short pauses only: the more time has passed, the shorter one will do.
+   * Gracefully closes each connection once it is idle and no response is pending. Resolves when all are closed, or
+   * after `timeoutMs`. The required idle time shrinks as the deadline nears, because a busy connection has only short
+   * pauses.
    */
   async finish(timeoutMs: number): Promise<void> {
     const deadlineMs = performance.now() + timeoutMs;

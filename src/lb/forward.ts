@@ -15,7 +15,7 @@ export interface Forwarding {
   readonly logger: Logger;
 }
 
-/** `sent`: what the client has sent to backends that closed without a response. */
+/** Forwards a client to a backend. `sent` holds the data already sent to backends that closed without a response. */
 export function forward(context: Forwarding, client: Socket, tried = new Set<string>(), sent: Buffer[] = []): void {
   const { pool, logger } = context;
   const backend = pool.choose(tried);
@@ -61,7 +61,8 @@ function dial({ host, port }: Backend): Socket {
   const giveUp = () => {
     if (upstream.connecting) upstream.destroy(new Error(`no connection within ${connectTimeoutMs} ms`));
   };
-  // If this process was paused, the connection has succeeded meanwhile, and its event comes before the immediate.
+  // If this process was paused, the connection may have succeeded meanwhile. Its event is handled before `setImmediate`
+  // fires.
   const deadline = setTimeout(() => setImmediate(giveUp), connectTimeoutMs);
   for (const event of ['connect', 'close']) upstream.once(event, () => clearTimeout(deadline));
   return upstream;
@@ -80,7 +81,7 @@ function join({ connections }: Forwarding, client: Socket, upstream: Socket, bac
 
 /** The start of a client's TLS handshake. Until a backend has responded to it, another backend can take it. */
 class Greeting {
-  /** Undefined once it cannot be replayed. */
+  /** The recorded data, or undefined once it can no longer be replayed. */
   chunks: Buffer[] | undefined;
   readonly #client: Socket;
 

@@ -36,7 +36,7 @@ test('a backend that closes the connection is asked again at once while it is re
     host: '127.0.0.1',
     port: (server.address() as AddressInfo).port,
     certificates: { current: pemsOf('admin') },
-    // Never in the time of this test.
+    // Long enough that no periodic check runs during the test.
     intervalMs: 3_600_000,
     timeoutMs: 60_000,
     onResult: ({ state }) => states.push(state),

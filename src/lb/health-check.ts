@@ -1,6 +1,6 @@
 /**
- * Asks one backend for `/readyz` again and again over one kept TLS connection. The connection is a sensor of its own: a backend that begins to end
- * closes it, as the kernel does for one that dies, and then the next question is asked at once instead of at the next interval.
+ * Polls one backend's `/readyz` over a persistent TLS connection. The connection closes when the backend shuts down or
+ * dies, which triggers the next check immediately instead of at the next interval.
  */
 import { Agent, request } from 'node:https';
 import type { Socket } from 'node:net';
@@ -10,13 +10,13 @@ import { isCertificateError } from '../lib/tls/certificate-problem.ts';
 import { explainConnection } from '../lib/tls/explain-connection.ts';
 import type { IdentityPems, ReloadingCertificates } from '../lib/tls/reloading-certificates.ts';
 
-/** ready: 200. unready: it answered something else. late: no answer yet. unreachable: the connection failed. */
+/** `ready`: status 200. `unready`: any other status. `late`: no response yet. `unreachable`: the connection failed. */
 export interface Health {
   readonly state: 'ready' | 'unready' | 'late' | 'unreachable';
   readonly reason: string;
-  /** Of the backend, if it told one; see src/lib/cluster-protocol/lifeline.ts. */
+  /** The backend's lifeline port, if it sent one; see src/lib/cluster-protocol/lifeline.ts. */
   readonly lifelinePort?: number;
-  /** Who is a master, if the backend told it. */
+  /** The list of masters, if the backend sent one. */
   readonly masters?: KnownMasters | undefined;
 }
 
@@ -27,14 +27,17 @@ export interface HealthCheckOptions {
   /** Default `/readyz`. */
   readonly path?: string | undefined;
   readonly intervalMs: number;
-  /** Without an answer the backend is late, and once more after each further one. */
+  /** The backend is reported as `late` each time that this much time passes without a response. */
   readonly timeoutMs: number;
   readonly onResult: (health: Health) => void;
 }
 
 /** A backend that closes every connection at once must not make the check spin. */
 const minimumPauseMs = 20;
-/** A question is given up after this many timeouts: a new connection would cost a slow backend more than the answer does. */
+/**
+ * A check is abandoned only after this many timeouts, because a new TLS connection costs a slow backend more than the
+ * response.
+ */
 const patience = 10;
 const unauthorized = 401;
 const maxRefusalLength = 1_000;
@@ -56,14 +59,14 @@ export function startHealthCheck(options: HealthCheckOptions): () => void {
     if (!stopped) timer = setTimeout(check, delayMs);
   }
 
-  /** Of a backend that was not ready a closed connection is no news. */
+  /** Runs the next check early after the connection has closed, unless the backend was already not ready. */
   function hurry(): void {
     if (!wasReady) return;
     if (checking) again = true;
     else plan(minimumPauseMs);
   }
 
-  /** The next question goes over a connection with the certificate of today. */
+  /** Replaces the connection if the certificate or CA has changed. */
   function useCurrent(): void {
     const { current } = options.certificates;
     if (current.cert === pems.cert && current.ca === pems.ca) return;
@@ -92,7 +95,7 @@ export function startHealthCheck(options: HealthCheckOptions): () => void {
       { agent, host: options.host, port: options.port, path: options.path ?? '/readyz' },
       (response) => {
         let refusal = '';
-        // Then it says what is wrong with our certificate.
+        // The body of a 401 explains what is wrong with the client certificate.
         if (response.statusCode === unauthorized)
           response.on('data', (piece: Buffer) => {
             if (refusal.length < maxRefusalLength) refusal += `${refusal === '' ? ': ' : ''}${piece}`;
@@ -111,7 +114,7 @@ export function startHealthCheck(options: HealthCheckOptions): () => void {
         response.once('error', (error) => settle({ state: 'unreachable', reason: error.message }));
       },
     );
-    // Where it was this process that stood still, the answer is there and has its turn before the immediate.
+    // If this process was paused, the response may already be waiting. It is handled before `setImmediate` fires.
     const deadline = setInterval(() => setImmediate(overdue), options.timeoutMs);
     const overdue = () => {
       if (settled || stopped) return;

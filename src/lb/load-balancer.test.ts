@@ -24,16 +24,19 @@ interface Master {
   readonly address: string;
   readonly sockets: Set<Socket>;
   ready: boolean;
-  /** It answers nothing any more, and holds on to its connections. */
+  /** The master responds to nothing, but keeps its connections open. */
   silent?: boolean;
-  /** It answers everything but health checks. */
+  /** The master responds to everything except health checks. */
   holdsChecks?: boolean;
   lifeline?: Lifeline;
-  /** Whom it calls masters. */
+  /** The list of masters that this master reports. */
   tells?: KnownMasters;
 }
 
-/** A stand-in for a master: HTTPS with client certificates, `/readyz`, `/name`, and `/stream`, which answers and stays open. */
+/**
+ * The tests use fake masters: HTTPS servers with client certificates that serve `/readyz`, `/name`, and `/stream`,
+ * which responds and stays open.
+ */
 describe('startLoadBalancer', () => {
   let folder: string;
   let pki: PkiDirectory;
@@ -133,7 +136,7 @@ describe('startLoadBalancer', () => {
     const first = await startLoadBalancer(config, silentLogger);
     cleanups.push(() => first.close());
     await vi.waitFor(() => expect(healthy(first)).toEqual(['a', 'c']), patienceMs);
-    // Still ready, and no master any more.
+    // The old master is still ready, but is no longer a member.
     old.tells = { index: 8, masters: both.slice(1) };
     await vi.waitFor(() => expect(readKept(mastersFile)).toHaveLength(1), patienceMs);
     for (let turn = 0; turn < 4; turn++) expect(await get(first, '/name')).toBe('c');
@@ -153,7 +156,7 @@ describe('startLoadBalancer', () => {
     expect(await get(first, '/name')).toBe('a');
     let firstHasEnded: Promise<void> | undefined;
     const second = await startLoadBalancer(config, silentLogger, () => {
-      // Later than the first attempt to listen.
+      // The predecessor closes only after the first attempt to listen.
       setTimeout(() => {
         firstHasEnded = first.close();
       }, 10);
@@ -164,7 +167,7 @@ describe('startLoadBalancer', () => {
   });
 
   it('goes to the next master when one ends a new connection without a word', async () => {
-    // As a master does that has just closed its port: the connection was made, and nobody takes it.
+    // Imitates a master that has just closed its port: the connection is established, but never served.
     const ending = createTcpServer((socket) => socket.once('data', () => socket.resetAndDestroy()));
     await new Promise<void>((resolve) => ending.listen(0, ownHost, resolve));
     cleanups.push(() => ending.close());
@@ -263,7 +266,7 @@ describe('startLoadBalancer', () => {
     cleanups.push(() => balancer.close());
     await expect.poll(() => healthy(balancer), { timeout: patienceMs }).toEqual(['busy', 'quick']);
     busy!.holdsChecks = true;
-    // The balancer has given one check up, and asks again on a new connection.
+    // Waits until the balancer has abandoned one check and opened a new connection.
     await new Promise((resolve) => busy!.server.once('connection', resolve));
     expect(healthy(balancer)).toEqual(['busy', 'quick']);
     await expect.poll(() => get(balancer, '/name'), { timeout: patienceMs }).toBe('quick');

@@ -29,19 +29,23 @@ export interface LoadBalancer {
   readonly port: number;
   state(): BackendState[];
   /**
-   * What the configuration names. Masters tell of others, which are used before these.
-   * Connections to backends that are left out go on until they end. @throws RangeError for a list that cannot work
+   * Replaces the configured backends. Discovered masters take precedence over them. Open connections to removed
+   * backends stay open.
+   * @throws RangeError for an invalid list
    */
   setBackends(backends: LoadBalancerConfig['backends']): void;
-  /** Stops listening at once. Clients get the answers that they wait for, then their connections end; resolves when all have, or after a while. */
+  /**
+   * Stops listening at once, and closes each connection after its pending response. Resolves when all are closed, or
+   * after a timeout.
+   */
   finish(): Promise<void>;
   /** Stops listening and closes every connection. */
   close(): Promise<void>;
 }
 
 /**
- * `endPredecessor`: stops another load balancer, which holds the address until then.
- * @throws RangeError for a configuration that cannot work; Error when the address is taken or a file cannot be read.
+ * Starts a load balancer. `endPredecessor` stops another load balancer that currently holds the address.
+ * @throws RangeError for an invalid configuration, or Error if the address is in use or a file cannot be read
  */
 export async function startLoadBalancer(
   config: LoadBalancerConfig,
@@ -81,7 +85,7 @@ export async function startLoadBalancer(
   };
 }
 
-/** Also keeps the certificate of the health checks renewed. */
+/** Starts the health checks, and keeps their client certificate renewed. */
 function startCheckingBackends(config: LoadBalancerConfig, logger: Logger): { pool: BackendPool; stopChecks(): void } {
   const certificates = new ReloadingCertificates(config.tls, (problem) => logger.error({ problem }, 'certificates'));
   const pool = new BackendPool(config, certificates, logger);

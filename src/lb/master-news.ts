@@ -1,4 +1,7 @@
-/** What masters said of who is a master, each with its last answer. The newest word of those that are ready counts, and is kept over restarts. */
+/**
+ * Tracks the list of masters that each backend reports in its health check. The newest list from a ready backend wins,
+ * and is stored across restarts.
+ */
 
 import type { KnownMasters, NamedMaster } from '../lib/cluster-protocol/masters-header.ts';
 import { readKept, writeKept } from '../lib/fs/state-file.ts';
@@ -10,7 +13,7 @@ export class MasterNews {
   readonly #answers = new Map<string, KnownMasters>();
   #masters: readonly NamedMaster[] = [];
 
-  /** Without a file nothing is kept. */
+  /** If `file` is undefined, the list is not stored. */
   constructor(file: string | undefined, logger: Logger) {
     this.#file = file;
     this.#logger = logger;
@@ -22,7 +25,10 @@ export class MasterNews {
     return this.#masters;
   }
 
-  /** An answer of that backend; undefined: it is not ready, or says nothing. Returns true when {@link masters} has changed. */
+  /**
+   * Records a backend's list, or undefined if it is not ready or sent none. Returns true if {@link masters} has
+   * changed.
+   */
   heard(backend: string, answer: KnownMasters | undefined): boolean {
     if (answer) this.#answers.set(backend, answer);
     else this.#answers.delete(backend);

@@ -30,7 +30,7 @@ test('MasterNews: of masters that are ready the one that is furthest on is belie
   expect(news.heard('x', { index: 5, masters: two })).toBe(true);
   expect(news.heard('y', { index: 4, masters: one })).toBe(false);
   expect(news.masters).toEqual(two);
-  // Such as after a restore, when the others are gone.
+  // The index can go back, for example after a restore when the other masters are gone.
   expect(news.heard('x', undefined)).toBe(true);
   expect(news.masters).toEqual(one);
   expect(news.heard('y', undefined)).toBe(false);

@@ -1,8 +1,11 @@
-/** Which masters a load balancer uses: those that masters name, and behind them what the configuration names. Pure. */
+/** Merges the discovered masters with the configured backends, which become spares. Pure. */
 import type { NamedMaster } from '../lib/cluster-protocol/masters-header.ts';
 
 export interface Target extends NamedMaster {
-  /** Gets connections only while none of the others is ready: it is an older address of a master, another name for it, or one that has left. */
+  /**
+   * A spare gets connections only while no other backend is ready. It is a master's old or alternative address, or a
+   * removed master.
+   */
   readonly spare: boolean;
 }
 

@@ -3,7 +3,10 @@ export interface HostAndPort {
   readonly port: number;
 }
 
-/** `host:port` or `[v6]:port`; port 0 lets the system choose. @throws RangeError for anything else. */
+/**
+ * Parses `host:port` or `[v6]:port`. Port 0 lets the system choose.
+ * @throws RangeError for any other text
+ */
 export function parseAddress(address: string): HostAndPort {
   const match = /^(?:\[([0-9a-fA-F:.]+)\]|([^:[\]\s]+)):(\d{1,5})$/.exec(address);
   const port = Number(match?.[3]);

@@ -1,4 +1,7 @@
-/** For how long a backend has shown no sign of life: neither an answer to a health check nor a byte on any connection. A busy one is not gone. */
+/**
+ * Measures how long a backend has sent neither a health check response nor data on any connection. This distinguishes a
+ * busy backend from a dead one.
+ */
 export class Silence {
   #sinceMs: number | undefined;
 
@@ -6,7 +9,7 @@ export class Silence {
     this.#sinceMs = undefined;
   }
 
-  /** A health check was not answered. Returns the milliseconds since the first one of which that is true. */
+  /** Records a health check without a response. Returns the milliseconds since the first such check in a row. */
   unanswered(nowMs: number): number {
     this.#sinceMs ??= nowMs;
     return nowMs - this.#sinceMs;

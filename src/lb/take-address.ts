@@ -1,10 +1,13 @@
-/** Listens. A predecessor that has the address until then is ended first: whoever connects meanwhile finds nobody for a few milliseconds. */
+/**
+ * Binds the listening address, after stopping a predecessor that holds it. Connections are refused for a few
+ * milliseconds during the handover.
+ */
 import type { Server } from 'node:net';
 import { setTimeout } from 'node:timers/promises';
 import type { HostAndPort } from './parse-address.ts';
 
 const retryMs = 2;
-/** It stops listening as soon as it is told to end. */
+/** The predecessor normally stops listening as soon as it is signaled. */
 const handOverTimeoutMs = 10_000;
 
 /** @throws Error when the address stays taken */

@@ -8,7 +8,10 @@ import type { Route } from '../../node-agent/streaming/routes.ts';
 
 const everything = { verb: '*', resource: { group: '*', version: '*', resource: '*' }, path: '' };
 
-/** The caller has the right to `nodes/proxy` for the request's verb. @throws ApiError Forbidden */
+/**
+ * Applies the agent's rules to a caller that is already authorized for `nodes/proxy` with the request's verb.
+ * @throws ApiError Forbidden
+ */
 export async function authorizeAgentCall(authorizer: Authorizer, call: AgentCall): Promise<void> {
   const { user, node, method, path } = call;
   const route = await routeOf(path);
@@ -17,16 +20,16 @@ export async function authorizeAgentCall(authorizer: Authorizer, call: AgentCall
   const needed = access
     ? { verb: access.verb, resource: resources.nodes, subresource: 'proxy', name: node, path: '' }
     : everything;
-  // Only exec and its kin need more than the request's own verb.
+  // Only exec and similar routes need more than the request's own verb.
   if (access && access.verb !== 'create') return;
   if ((await authorizer.authorize({ user, ...needed })).allowed) return;
   const why = access ? 'that needs the verb "create" on nodes/proxy' : 'only cluster administrators may';
   throw new ApiError('Forbidden', `User "${user.name}" cannot use ${path.split('?')[0]} of node "${node}": ${why}`);
 }
 
-/** Undefined for a path that only a stock kubelet has. */
+/** Returns undefined for a path that only a stock kubelet serves. */
 async function routeOf(path: string): Promise<Route | undefined> {
-  // Loads parts of the agent, which a master seldom needs.
+  // Imported lazily, because it loads agent code that a master seldom needs.
   const { parseRoute } = await import('../../node-agent/streaming/routes.ts');
   try {
     return parseRoute(path);

@@ -1,4 +1,4 @@
-/** Revocation, rules, limits and audit, at each entrance of a master. */
+/** Tests revocation, access rules, limits and audit on each port of a master. */
 
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
@@ -70,7 +70,7 @@ const audited = (user: string) =>
     .filter((event) => event.user.username === user)
     .map(({ verb, requestURI, responseStatus }) => `${verb} ${requestURI} ${responseStatus.code}`);
 
-/** Resolves once the watch is open. `ended` resolves when it is over. */
+/** Resolves once the watch is open. `ended` resolves when it closes. */
 async function restWatch(as: string) {
   const target = { host: '127.0.0.1', port: e.http.server.port, path: `${servicesPath}?watch=true`, agent: false };
   const [response] = await once(get({ ...target, ...e.http.tlsOf(as) }), 'response');
@@ -195,7 +195,7 @@ test("a removed node is refused, with its pods' tokens; a node that was only del
 
   await pki.ensure('node1', agentCertificate('n1', ['127.0.0.1']), { force: true });
   expect(await register()).toBe(201);
-  // An agent that kept running uses the new certificate, because its refused connection does not last.
+  // An agent that kept running picks up the new certificate, because its refused connection is closed.
   certificates.refresh();
   await expect.poll(() => agent.unary(Health.method.check, {}), patience).toBeDefined();
 });

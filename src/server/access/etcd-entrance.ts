@@ -1,6 +1,6 @@
 /**
- * Takes etcd's port through the gate. Who calls is settled once per connection, so that a call costs nothing more
- * unless it is for administrators or audit is on. The audit log gets the decision, not the call's result or keys.
+ * Applies the gate to the etcd port. The caller is identified once per connection, so a call has no extra cost unless
+ * it is for administrators or audit is on. The audit log records the decision, not the call's result or keys.
  */
 import { ApiError } from '../../api/status.ts';
 import { endTrail, type Gate } from '../../apiserver/gate/index.ts';
@@ -46,7 +46,7 @@ export function etcdEntrance(gate: Gate): EtcdEntrance {
         if (!(error instanceof ApiError)) throw error;
         const info = { kind: 'other', verb: 'connect', path: '/etcd' } as const;
         endTrail(gate.audit({ user, info, source: socket.remoteAddress }), error);
-        // The server itself refuses other organizations, in etcd's words.
+        // The etcd server itself refuses other organizations, with etcd's error text.
         return error.reason === 'Unauthorized' ? error.message : undefined;
       }
     },

@@ -1,4 +1,4 @@
-/** Takes every call on the gRPC port through the gate, before its handler sees it. */
+/** Applies the gate to every call on the gRPC port, before its handler runs. */
 import type { TLSSocket } from 'node:tls';
 import * as grpc from '@grpc/grpc-js';
 import { ApiError } from '../../api/status.ts';
@@ -8,7 +8,7 @@ import { identities, type UserInfo } from '../../apiserver/types.ts';
 import { toGrpcFailure } from '../../grpc-api/grpc-status.ts';
 import { grpcRules, membershipQuestion } from './grpc-rules.ts';
 
-/** For the audit log, which has HTTP's codes. */
+/** Maps gRPC codes to the HTTP codes that the audit log uses. */
 const httpCodes: Readonly<Partial<Record<grpc.status, number>>> = {
   [grpc.status.OK]: 200,
   [grpc.status.INVALID_ARGUMENT]: 400,
@@ -25,20 +25,20 @@ const httpCodes: Readonly<Partial<Record<grpc.status, number>>> = {
 
 interface Peer {
   readonly socket: TLSSocket;
-  /** Undefined: its certificate names nobody. */
+  /** Undefined if the client certificate does not have exactly one common name. */
   readonly user: UserInfo | undefined;
 }
 
 export class GrpcEntrance {
   readonly #gate: Gate;
-  /** By both ends of the connection. grpc-js would parse the certificate again for each call. */
+  /** Caches peers by remote and local address, because grpc-js would parse the certificate again for each call. */
   readonly #peers = new Map<string, Peer>();
 
   constructor(gate: Gate) {
     this.#gate = gate;
   }
 
-  /** For `listenForGrpc`. */
+  /** The connection callback for `listenForGrpc`. */
   readonly onConnection = (socket: TLSSocket): void => {
     const key = keyOf(socket);
     this.#peers.set(key, { socket, user: userOf(socket) });
@@ -47,7 +47,7 @@ export class GrpcEntrance {
     });
   };
 
-  /** For the server's `interceptors`. */
+  /** The interceptor to pass in the server's `interceptors` option. */
   readonly interceptor: grpc.ServerInterceptor = ({ path }, next) => {
     let end: EndCall | undefined;
     const listener: grpc.ServerListener = {
@@ -60,7 +60,7 @@ export class GrpcEntrance {
         }
         proceed(metadata);
       },
-      // Called at the end of every call. Without a status before, the caller has closed its stream.
+      // Called at the end of every call. If no status was sent, the caller closed its stream.
       onCancel: () => end?.(200),
     };
     return new grpc.ServerInterceptingCall(next, {
@@ -86,7 +86,7 @@ export class GrpcEntrance {
     if (path === membershipQuestion && user.name.startsWith(identities.masterUserPrefix))
       return this.#gate.enter({ ...call, user: { name: user.name, groups: user.groups } }, rule);
     if (rule !== 'rbac') return this.#gate.enter(call, rule, socket);
-    // The handler's client limits and audits the call as the API request that it is.
+    // The handler's API client applies limits and audit to the call, as for any API request.
     try {
       this.#gate.admit(user, socket);
       return undefined;

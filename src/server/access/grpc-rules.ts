@@ -1,4 +1,4 @@
-/** Who may call each method on the gRPC port. A method that is not listed is refused. */
+/** The access rule of each method on the gRPC port. A method that is not listed is refused. */
 import type { AccessRule } from '../../apiserver/gate/rules.ts';
 
 const services: Readonly<Record<string, Readonly<Record<string, AccessRule>>>> = {
@@ -39,12 +39,12 @@ const services: Readonly<Record<string, Readonly<Record<string, AccessRule>>>> =
   'grpc.reflection.v1alpha.ServerReflection': { ServerReflectionInfo: 'public' },
 };
 
-/** By path: `/package.Service/Method`. */
+/** The rules by method path, `/package.Service/Method`. */
 export const grpcRules: ReadonlyMap<string, AccessRule> = new Map(
   Object.entries(services).flatMap(([service, methods]) =>
     Object.entries(methods).map(([method, rule]) => [`/${service}/${method}`, rule] as const),
   ),
 );
 
-/** The one call left to a removed master: `leave` and `reset` learn from it that the removal is done. */
+/** The only call that a removed master may make. `leave` and `reset` use it to learn that the removal is complete. */
 export const membershipQuestion = '/trimast.cluster.v1.ClusterService/GetCluster';

@@ -1,4 +1,4 @@
-/** Who may use each route below `/trimast/`. A route that is not listed does not exist. */
+/** The access rule of each route under `/trimast/`. A route that is not listed returns 404. */
 import type { IncomingMessage } from 'node:http';
 import type { TLSSocket } from 'node:tls';
 import { ApiError } from '../../api/status.ts';
@@ -6,7 +6,7 @@ import type { EndCall, Gate } from '../../apiserver/gate/index.ts';
 import type { AccessRule } from '../../apiserver/gate/rules.ts';
 import { userOf } from './grpc-entrance.ts';
 
-/** `METHOD PATH`. A last `*` stands for any rest. */
+/** Keyed by `METHOD PATH`. A trailing `*` matches any suffix. */
 export const machineRoutes: Readonly<Record<string, AccessRule>> = {
   'GET /trimast/join': 'public',
   'POST /trimast/join/reach': 'join-token',
@@ -45,7 +45,10 @@ export function machineRule(method: string | undefined, path: string): AccessRul
   return rule;
 }
 
-/** For these routes on the gRPC port, where no API server stands in front of them. @throws ApiError */
+/**
+ * Applies the gate to these routes on the gRPC port, where requests do not pass through the API server.
+ * @throws ApiError
+ */
 export function enterMachineRoute(
   gate: Gate,
   { method = '', url: path = '', socket, headers }: IncomingMessage,

@@ -7,7 +7,7 @@ import { createMemoryStore } from '../../store/testing/memory-proposer.ts';
 import { guardRaftPort, leaseMs, renewEveryMs } from './raft-entrance.ts';
 import { RevokedIdentities } from './revoked-identities.ts';
 
-/** A replica that has the records of a user and of m3, which is not a member. */
+/** Starts a replica with revocations for a user and for m3, which is not a member. */
 async function start(hasQuorum: boolean) {
   const clock = new ManualClock(1_000);
   const members = new Set<string>();

@@ -1,9 +1,9 @@
 /**
- * Has the Raft port refuse the certificates of removed masters.
+ * Makes the Raft port refuse the certificates of removed masters.
  *
- * A replica that lags may not know that a master was added again, and that master may be the leader from which it has
- * to learn so. A refusal is therefore a lease: it starts from a read that a quorum has confirmed, and runs out unless
- * another such read renews it. A replica that is behind, restored or without a quorum soon refuses no master.
+ * A lagging replica may not know that a master was added again, and that master may be the leader from which it must
+ * learn this. A refusal is therefore a lease: it starts with a read that a quorum has confirmed, and expires unless
+ * another such read renews it. A replica that lags, was restored or has no quorum soon stops refusing masters.
  */
 import { identities } from '../../apiserver/types.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -37,7 +37,7 @@ export function guardRaftPort(
     const endMs = clock.monotonicMs() + leaseMs;
     raft.readBarrier({ signal, timeoutMs: renewEveryMs }).then(
       () => raft.refusePeers(removed(), endMs - clock.monotonicMs()),
-      // Without a quorum the lease runs out.
+      // Without a quorum the lease expires.
       () => undefined,
     );
   };

@@ -7,22 +7,23 @@ import type { MemberRegistry } from '../cluster/member-registry.ts';
 
 type Directory = Pick<MemberDirectory, 'list'>;
 
-/** For `RevocationsOptions.isMaster`. */
+/** Implements `RevocationsOptions.isMaster`. */
 export function isAdmittedMaster(
   directory: Directory,
   registry: Pick<MemberRegistry, 'hasSince'>,
   name: string,
   revision: number,
 ): boolean {
-  // A member that `etcdctl member add` has entered has no name until it arrives.
+  // A member added with `etcdctl member add` has no name until it starts.
   return (
     directory.list().some((member) => member.name === name || member.name === '') || registry.hasSince(name, revision)
   );
 }
 
 /**
- * To be called before the removal: the record has no effect on a member, and a master that removes itself cannot write
- * afterwards. A failure does not stop the removal, which may be what the cluster needs to recover.
+ * Revokes a master's certificate. Call it before the removal: the record has no effect while the master is a member,
+ * and a master that removes itself cannot write afterwards. A failure does not stop the removal, which the cluster may
+ * need in order to recover.
  */
 export async function revokeMaster(
   revocations: Pick<Revocations, 'revoke'>,

@@ -1,4 +1,4 @@
-/** The revocations in force, for the ports that cannot read the store: those of agents, and Raft's. */
+/** The active revocations, for the ports that cannot read the store: the agents' ports and the Raft port. */
 import type { Revocations } from '../../apiserver/authentication/revocations.ts';
 import { identities } from '../../apiserver/types.ts';
 import type { RevokedIdentity } from '../../lib/cluster-protocol/revoked-identity.ts';
@@ -12,7 +12,7 @@ export class RevokedIdentities {
     this.#revocations = revocations;
   }
 
-  /** The same array until something changes. */
+  /** Returns the same array instance until the revocations change. */
   current(): readonly RevokedIdentity[] {
     return this.#current;
   }
@@ -21,11 +21,11 @@ export class RevokedIdentities {
     this.#listeners.add(listener);
   }
 
-  /** To be called when revocations or the masters have changed. */
+  /** Must be called when the revocations or the masters change. */
   refresh(): void {
     const next = this.#revocations.list().flatMap(({ name, cutoffMs }) => {
       if (!name.startsWith(identities.masterUserPrefix)) return [{ name, cutoffMs }];
-      // For a master, membership decides and not the age of its certificate.
+      // A master is refused based on its membership, not on the age of its certificate.
       const isRemoved = this.#revocations.problem({ holder: name, issuedMs: 0 }) !== undefined;
       return isRemoved ? [{ name, cutoffMs: Number.MAX_SAFE_INTEGER }] : [];
     });

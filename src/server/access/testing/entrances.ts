@@ -1,4 +1,6 @@
-/** A master's three ports over one store and one gate, in this process, with the audit events in a list. */
+/**
+ * Runs a master's three ports in this process, over one store and one gate, and collects the audit events in a list.
+ */
 import { Auditor } from '../../../apiserver/audit/index.ts';
 import { parsePolicy } from '../../../apiserver/audit/policy.ts';
 import { Revocations } from '../../../apiserver/authentication/revocations.ts';
