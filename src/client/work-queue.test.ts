@@ -7,7 +7,7 @@ import { runWorkers, WorkQueue } from './work-queue.ts';
 const turn = () => new Promise((resolve) => setImmediate(resolve));
 
 describe('WorkQueue', () => {
-  it('hands out a key once however often it is added, and again when it was added during the work', async () => {
+  it('deduplicates waiting keys, and requeues a key that was added while it was being processed', async () => {
     const queue = new WorkQueue({ clock: new ManualClock() });
     queue.add('a');
     queue.add('a');
@@ -34,7 +34,7 @@ describe('WorkQueue', () => {
     expect(queue.length).toBe(1);
   });
 
-  it('gives undefined to those who wait when it is closed', async () => {
+  it('resolves pending and later `take` calls with undefined once it is closed', async () => {
     const queue = new WorkQueue();
     const taken = queue.take();
     queue.close();
@@ -73,7 +73,7 @@ describe('runWorkers', () => {
     expect(most).toBe(3);
   });
 
-  it('backs a failing key off exponentially, up to the limit, and forgets on success', async () => {
+  it('backs off a failing key exponentially up to the limit, and resets the backoff on success', async () => {
     const clock = new ManualClock();
     const queue = new WorkQueue({ clock, baseDelayMs: 10, maxDelayMs: 40 });
     const stop = new AbortController();
@@ -99,7 +99,7 @@ describe('runWorkers', () => {
   });
 });
 
-it('metrics tell how many keys came and how long they waited', async () => {
+it('reports in metrics how many keys were added and how long they waited', async () => {
   const queue = new WorkQueue();
   for (const key of ['a', 'b', 'a']) queue.add(key);
   const ending = new AbortController();

@@ -22,7 +22,7 @@ describe('Balancer', () => {
     expect(balancer.choose()).toBe('c');
   });
 
-  it('takes other names: what stays keeps its health, a connection to what left may still end', () => {
+  it('setNames keeps the health of remaining backends, and tolerates a late close on a removed one', () => {
     const balancer = new Balancer(['a', 'b']);
     balancer.setHealthy('a', true);
     balancer.setHealthy('b', true);
@@ -36,26 +36,26 @@ describe('Balancer', () => {
     ]);
   });
 
-  it('goes round among equals', () => {
+  it('rotates among equal backends', () => {
     const balancer = new Balancer(['a', 'b', 'c']);
     const chosen = new Set([balancer.choose(), balancer.choose(), balancer.choose()]);
     expect(chosen.size).toBe(3);
   });
 
-  it('falls back to unhealthy backends, and ends when all were tried', () => {
+  it('falls back to unhealthy backends, and returns undefined when all were tried', () => {
     const balancer = new Balancer(['a', 'b']);
     balancer.setHealthy('a', true);
     expect(balancer.choose(new Set(['a']))).toBe('b');
     expect(balancer.choose(new Set(['a', 'b']))).toBeUndefined();
   });
 
-  it('refuses no backends, the same name twice and unknown names', () => {
+  it('rejects an empty list, duplicate names and unknown names', () => {
     expect(() => new Balancer([])).toThrow('no backend');
     expect(() => new Balancer(['a', 'a'])).toThrow('twice');
     expect(() => new Balancer(['a']).opened('b')).toThrow('"b"');
   });
 
-  it('keeps connections even when nothing is ever closed', () => {
+  it('spreads connections evenly when none is closed', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 7 }), fc.integer({ min: 1, max: 100 }), (backends, connections) => {
         const names = Array.from({ length: backends }, (_, index) => `b${index}`);
@@ -70,7 +70,7 @@ describe('Balancer', () => {
   });
 });
 
-it('Balancer puts a slow backend behind the healthy ones and before the others', () => {
+it('Balancer ranks a slow backend after the other healthy ones and before unhealthy ones', () => {
   const balancer = new Balancer(['unready', 'slow', 'quick']);
   for (const name of ['slow', 'quick']) balancer.setHealthy(name, true);
   balancer.setSlow('slow', true);

@@ -45,7 +45,7 @@ async function start() {
   return { conversations, ask };
 }
 
-test('finish: who was answered gets a proper end at once, who waits gets the answer first', async () => {
+test('finish closes an idle connection at once, and a waiting one after its response', async () => {
   const { conversations, ask } = await start();
   const idle = await ask('a');
   idle.backend.write('A');
@@ -59,7 +59,7 @@ test('finish: who was answered gets a proper end at once, who waits gets the ans
   await finished;
 });
 
-test('finish: whoever is never answered is left after a while, and cut', async () => {
+test('finish times out on a connection without a response, and cut closes it', async () => {
   const { conversations, ask } = await start();
   const { socket } = await ask('a');
   await conversations.finish(1);

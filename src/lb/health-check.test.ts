@@ -23,7 +23,7 @@ function pemsOf(name: string) {
   return { ca: readFileSync(caFile), cert: readFileSync(certFile), key: readFileSync(keyFile) };
 }
 
-test('a backend that closes the connection is asked again at once while it is ready, and in its turn once it is not', async () => {
+test('a closed connection triggers an immediate check of a ready backend, but not of an unready one', async () => {
   let ready = true;
   const sockets: Socket[] = [];
   const server = createServer(pemsOf('master'), (_, response) => {

@@ -121,7 +121,7 @@ describe('startLoadBalancer', () => {
       .filter((state) => state.healthy)
       .map((state) => state.name);
 
-  it('follows what masters say of who is one, and remembers it when all that it was given are gone', async () => {
+  it('discovers masters from health checks, and remembers them when all configured ones are gone', async () => {
     const [old, fresh] = [await startMaster('a'), await startMaster('c')];
     const mastersFile = join(folder, 'masters.json');
     const config = {
@@ -147,7 +147,7 @@ describe('startLoadBalancer', () => {
     expect(await get(second, '/name')).toBe('c');
   });
 
-  it('takes the address of its predecessor, and of nobody else', async () => {
+  it('takes over the address of its predecessor, but fails if the address is otherwise in use', async () => {
     const master = await startMaster('a');
     const first = await start([master]);
     const listen = `127.0.0.1:${first.port}`;
@@ -166,7 +166,7 @@ describe('startLoadBalancer', () => {
     expect(await get(second, '/name')).toBe('a');
   });
 
-  it('goes to the next master when one ends a new connection without a word', async () => {
+  it('tries the next master when one closes a new connection without sending data', async () => {
     // Imitates a master that has just closed its port: the connection is established, but never served.
     const ending = createTcpServer((socket) => socket.once('data', () => socket.resetAndDestroy()));
     await new Promise<void>((resolve) => ending.listen(0, ownHost, resolve));
@@ -205,7 +205,7 @@ describe('startLoadBalancer', () => {
     await expect.poll(() => healthy(balancer)).toEqual(['second']);
   });
 
-  it('cuts the connections of a master whose lifeline is cut, while its sockets are still open', async () => {
+  it('closes the connections of a master whose lifeline breaks while its sockets are still open', async () => {
     const [dying, other] = await Promise.all([startMaster('dying'), startMaster('other')]);
     dying.lifeline = await holdLifeline(ownHost, 0);
     const balancer = await start([dying, other], 60_000);
@@ -220,7 +220,7 @@ describe('startLoadBalancer', () => {
     for (const client of clients) client.destroy();
   });
 
-  it('takes a master back when it answers again', async () => {
+  it('uses a master again once it responds', async () => {
     const first = await startMaster('first');
     const balancer = await start([first]);
     await expect.poll(() => healthy(balancer)).toEqual(['first']);
@@ -230,7 +230,7 @@ describe('startLoadBalancer', () => {
     await expect.poll(() => healthy(balancer)).toEqual(['first']);
   });
 
-  it('leaves open connections alone when their master is not ready any more', async () => {
+  it('keeps open connections when their master becomes unready', async () => {
     const master = await startMaster('a');
     const balancer = await start([master]);
     await expect.poll(() => healthy(balancer)).toEqual(['a']);
@@ -274,7 +274,7 @@ describe('startLoadBalancer', () => {
     expect(await get(balancer, '/name')).toBe('busy');
   }, 60_000);
 
-  it('cuts the connections of a silent master once there is another to go to, and not before', async () => {
+  it('closes the connections of a silent master only once another master is ready', async () => {
     const [silent, other] = await Promise.all([startMaster('silent'), startMaster('other')]);
     other.ready = false;
     const backends = [silent, other];
@@ -318,7 +318,7 @@ describe('startLoadBalancer', () => {
     await expect.poll(() => client.destroyed).toBe(true);
   });
 
-  it('passes on a half-closed connection, and all bytes', async () => {
+  it('forwards a half-close and all bytes', async () => {
     const echo = createTcpServer({ allowHalfOpen: true }, (socket) => {
       const chunks: Buffer[] = [];
       socket.on('data', (chunk: Buffer) => chunks.push(chunk));
@@ -349,7 +349,7 @@ describe('startLoadBalancer', () => {
     await expect(get(balancer, '/name')).rejects.toThrow();
   });
 
-  it('says which address is taken', async () => {
+  it('names the address in the error when it is in use', async () => {
     const master = await startMaster('a');
     await expect(
       startLoadBalancer({ listen: master.address, backends: [master], tls: pki.files('admin') }, silentLogger),

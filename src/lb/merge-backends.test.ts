@@ -6,7 +6,7 @@ import { mergeBackends } from './merge-backends.ts';
 
 const at = (name: string, address: string) => ({ name, address });
 
-test('mergeBackends: the configuration until masters tell, then theirs, with the rest as spare', () => {
+test('mergeBackends uses the configured backends until masters are discovered, then keeps the rest as spares', () => {
   const configured = [at('a', 'h1:1'), at('b', 'h2:1')];
   expect(mergeBackends([], configured).map(({ spare }) => spare)).toEqual([false, false]);
   expect(mergeBackends([at('a', 'h9:1'), at('c', 'h2:1')], configured)).toEqual([
@@ -16,7 +16,7 @@ test('mergeBackends: the configuration until masters tell, then theirs, with the
   ]);
 });
 
-test('the header of a health check says who is a master', () => {
+test('the masters header of a health check round-trips, and malformed values are ignored', () => {
   const known = { index: 12, masters: [at('master 1 = ü', '[fd00::1]:6443'), at('b', 'b.example:1')] };
   expect(formatMasters(known)).toMatch(/^[\x21-\x7e ]+$/);
   expect(parseMasters(formatMasters(known))).toEqual(known);
@@ -24,7 +24,7 @@ test('the header of a health check says who is a master', () => {
     expect(parseMasters(wrong)).toBeUndefined();
 });
 
-test('MasterNews: of masters that are ready the one that is furthest on is believed', () => {
+test('MasterNews uses the list with the highest index among the ready masters', () => {
   const news = new MasterNews(undefined, silentLogger);
   const [one, two] = [[at('a', 'h:1')], [at('b', 'h:2')]];
   expect(news.heard('x', { index: 5, masters: two })).toBe(true);

@@ -25,7 +25,7 @@ test.each([
   await call(['* *'], 'POST', path);
 });
 
-test('reading is not enough for exec, whatever the method', async () => {
+test('exec requires the verb create, even with the method GET', async () => {
   for (const path of ['/metrics', '/stats/summary', '/logs/syslog']) await call(['get nodes'], 'GET', path);
   await expect(call(['get nodes'], 'GET', '/exec/shop/web/main')).rejects.toThrow('the verb "create"');
   await call(['create nodes'], 'GET', '/exec/shop/web/main');

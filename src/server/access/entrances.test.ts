@@ -89,7 +89,7 @@ async function grpcWatch(as: string) {
 }
 
 describe('a user', () => {
-  test('has the role in the namespaces that were named, until the time that was named', async () => {
+  test('gets the role only in the given namespaces, and a certificate with the given lifetime', async () => {
     const { body } = await addUser('alice', { groups: ['developers'] });
     const certificate = new X509Certificate(body.certificate);
     expect(certificate.subject).toBe('O=developers\nCN=alice');
@@ -113,7 +113,7 @@ describe('a user', () => {
     expect((await addUser(name, change)).body.message).toContain(message);
   });
 
-  test('who is revoked loses streams and sessions at every entrance, and a new certificate works', async () => {
+  test('loses streams and sessions on every port when revoked, and can use a new certificate', async () => {
     await addUser('bob');
     const { code } = (await e.http.call('POST', '/ui/codes', { as: 'bob' })).body;
     const signedIn = await e.http.call('POST', '/ui/session', { as: 'none', headers: ownPage, body: { code } });
@@ -138,7 +138,7 @@ describe('a user', () => {
     expect([await codeOf('bob3'), await codeOf('bob2')]).toEqual([200, 401]);
   });
 
-  test("from `pki issue-user` is revoked with force, at etcd's port too", async () => {
+  test('issued by `pki issue-user` can be revoked with force, also on the etcd port', async () => {
     await e.http.pki.ensure('root', userCertificate('root', ['system:masters']));
     const watch = connect(Watch, 'root', e.etcdAddress).bidiStream(Watch.method.watch);
     const ended = new Promise((resolve) => watch.on('error', resolve));
@@ -154,12 +154,12 @@ describe('a user', () => {
     await expect(cluster).rejects.toThrow('were revoked');
   });
 
-  test('cannot be one on which the cluster depends', async () => {
+  test('cannot be revoked if the cluster depends on that identity', async () => {
     for (const name of ['kubernetes-admin', 'trimast:master:m1', 'system:node:n1', 'system:serviceaccount:a:b'])
       expect((await revoke(`${name}?force=true`)).status, name).toBe(400);
   });
 
-  test('whose certificate has expired is refused on a connection or session that is older', () => {
+  test('with an expired certificate is refused, even on an existing connection or session', () => {
     const user = { ...admin, credential: { holder: 'u', issuedMs: 0, expiresMs: 10 } };
     new Gate({ clock: { nowMs: () => 10 } }).admit(user);
     expect(() => new Gate({ clock: { nowMs: () => 11 } }).admit(user)).toThrow('expired');
@@ -200,7 +200,7 @@ test("a removed node is refused, with its pods' tokens; a node that was only del
   await expect.poll(() => agent.unary(Health.method.check, {}), patience).toBeDefined();
 });
 
-test('a removed master can only ask who the members are, until it is one again', async () => {
+test('a removed master can only query the membership, until it is added again', async () => {
   const client = connect(ClusterService, 'master');
   const hashes = () => client.unary(ClusterService.method.getHashes, {});
   e.masters.add('m1');
@@ -214,7 +214,7 @@ test('a removed master can only ask who the members are, until it is one again',
   expect(await codeOf('master')).toBe(200);
 });
 
-describe('rules', () => {
+describe('access rules', () => {
   test('are declared for every method of the gRPC port and of etcd', () => {
     const served = [ResourceService, DispatcherService, NetworkService, ClusterService, EncryptionService];
     const paths = [...served, Health, ServerReflection].flatMap(({ typeName, methods }) =>
@@ -225,7 +225,7 @@ describe('rules', () => {
     expect([...etcd.keys()].filter((path) => etcdRule(path) === undefined)).toEqual([]);
   });
 
-  test('keep a user out of every route that is for members or administrators', async () => {
+  test('deny an ordinary user every route for members or administrators', async () => {
     const isClosed = ([, rule]: [string, string]) => !['public', 'join-token', 'rbac'].includes(rule);
     for (const [route] of Object.entries(machineRoutes).filter(isClosed)) {
       const [method, path] = route.replace('*', 'x').split(' ');
@@ -239,7 +239,7 @@ describe('rules', () => {
       });
   });
 
-  test("keep etcd's clients from changing the membership", async () => {
+  test('prevent etcd clients from changing the membership', async () => {
     const remove = (as: string) => connect(Cluster, as, e.etcdAddress).unary(Cluster.method.memberRemove, { ID: 9n });
     await expect(remove('etcd-client')).rejects.toMatchObject({ code: status.PERMISSION_DENIED });
     await expect(remove('admin')).rejects.toThrow('member not found');
@@ -262,7 +262,7 @@ test('a user at the limit of watches or calls is refused, and another is served'
   await expect.poll(() => client.unary(Health.method.check, {}), patience).toBeDefined();
 });
 
-test('allowed and refused calls of every entrance are in the audit log', async () => {
+test('allowed and refused calls on every port appear in the audit log', async () => {
   await addUser('carol');
   const resourceClient = connect(ResourceService, 'carol');
   const read = (namespace: string) =>

@@ -47,7 +47,7 @@ test('a removed master is refused for as long as a quorum confirms that, and not
   expect(revoked.current()).toEqual([{ name: 'alice', cutoffMs: 1_000 }]);
 });
 
-test('a replica that is cut off, and so may have missed a new admission, soon refuses nobody', async () => {
+test('a partitioned replica, which may have missed a readmission, soon stops refusing peers', async () => {
   const { state, refusedAfter } = await start(true);
   expect(await refusedAfter(0)).toEqual(['m3']);
   state.hasQuorum = false;
@@ -56,7 +56,7 @@ test('a replica that is cut off, and so may have missed a new admission, soon re
   expect(await refusedAfter(renewEveryMs)).toEqual(['m3']);
 });
 
-test('a replica that starts from old data refuses nobody before it has caught up', async () => {
+test('a replica that starts from old data refuses no peer until it has caught up', async () => {
   const { refusedAfter } = await start(false);
   expect([await refusedAfter(0), await refusedAfter(leaseMs)]).toEqual([[], []]);
 });
