@@ -80,7 +80,7 @@ export class BackendPool {
   eject(backend: Backend, reason: string): void {
     const about = { backend: backend.name, reason };
     if (this.balancer.setHealthy(backend.name, false)) this.#logger.warn(about, 'backend ejected');
-    else if (backend.reason === undefined) this.#logger.info(about, 'backend is not ready yet, will be asked again');
+    else if (backend.reason === undefined) this.#logger.info(about, 'backend is not ready yet, will be checked again');
     backend.reason = reason;
     backend.readySinceMs = undefined;
   }
@@ -123,7 +123,7 @@ export class BackendPool {
 
   #observe(backend: Backend, health: Health): void {
     if (this.#news.heard(backend.name, health.state === 'ready' ? health.masters : undefined)) {
-      this.#logger.info({ masters: this.#news.masters }, 'these are the masters now');
+      this.#logger.info({ masters: this.#news.masters }, 'the list of masters has changed');
       this.#updateBackends();
       // The update may have replaced or removed this backend.
       if (this.#backends.get(backend.name) !== backend) return;
@@ -188,7 +188,7 @@ export class BackendPool {
     if (backend.lifeline?.port === port && backend.lifeline.watching) return;
     backend.lifeline?.stop();
     backend.lifeline = new LifelineWatch(backend.host, port, () => {
-      this.eject(backend, 'its process has ended');
+      this.eject(backend, 'its process has exited');
       resetClients(backend);
     });
   }

@@ -40,7 +40,10 @@ export class MasterNews {
       if (this.#file !== undefined) writeKept(this.#file, newest.masters);
     } catch (error) {
       const { message: reason } = error as Error;
-      this.#logger.warn({ reason }, 'the list of masters is not kept for the next start: name a file in mastersFile');
+      this.#logger.warn(
+        { reason },
+        'could not store the list of masters for the next start; set mastersFile to a writable file',
+      );
     }
     return true;
   }
