@@ -1,4 +1,6 @@
-/** Admission across masters: webhooks of a process of their own, policies in CEL, and quotas that no crowd exceeds. */
+/**
+ * Tests admission across masters: webhooks in a separate process, CEL policies, and quotas under concurrent requests.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -20,7 +22,7 @@ let url: string;
 let port: number;
 let address: string;
 let caBundle: string;
-/** One for each master. */
+/** One client for each master. */
 let masters: HttpClient[];
 
 beforeAll(async () => {
@@ -29,7 +31,7 @@ beforeAll(async () => {
   masters = members
     .filter(({ kind }) => kind === 'master')
     .map((master) => new HttpClient({ ...access, server: `https://${master.address}:${master.ports.api}` }));
-  // The load balancer's address is the machine's own, as the cluster's hosts see it.
+  // The load balancer's address is the address at which the cluster's hosts reach this machine.
   address = members.find(({ kind }) => kind === 'lb')!.address;
   await startHook();
 });
@@ -84,7 +86,7 @@ const configMap = (data: Record<string, string> = {}): ConfigMap => ({
   data,
 });
 
-/** Whether creating it through each of the masters is refused. */
+/** Creates a ConfigMap with `data` through each master, and returns whether each request was rejected. */
 async function refusals(data: Record<string, string>): Promise<boolean[]> {
   const results = await Promise.allSettled(
     masters.map((client) => client.create(resources.configMaps, configMap(data))),
@@ -158,7 +160,7 @@ test('a crowd through three masters fills a quota to the last place, and not fur
   const key = { name: 'places', namespace: 'crowded' };
   const quotas = { group: '', version: 'v1', resource: 'resourcequotas' };
   const usedOf = async () => (await masters[0]!.get<ResourceQuota>(quotas, key)).status?.used?.configmaps;
-  // The cluster's CA is in every namespace, and counts.
+  // The ConfigMap with the cluster's CA exists in every namespace and counts against the quota.
   await waitFor('what is used to be known', async () => (await usedOf()) === '1');
   const results = await Promise.allSettled(
     Array.from({ length: 60 }, (_, index) => {

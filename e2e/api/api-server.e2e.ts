@@ -1,4 +1,7 @@
-/** What a cluster's API offers besides objects: proxies, certificates, tokens in Secrets, metrics, audit, fairness, the aggregation layer. */
+/**
+ * Tests the API server's features other than object storage: proxies, certificates, tokens in Secrets, metrics, audit,
+ * priority and fairness, and the aggregation layer.
+ */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { request } from 'node:https';

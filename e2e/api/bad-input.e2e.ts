@@ -1,4 +1,6 @@
-/** What a careless or hostile client sends: a clear answer in the protocol's own form, nothing changed, nothing crashed. */
+/**
+ * Malformed or hostile requests must get a clear error in the protocol's own format, change nothing and crash nothing.
+ */
 import { readFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { connect as connectTcp } from 'node:net';
@@ -25,12 +27,12 @@ afterAll(async () => {
 
 interface Answer {
   code: number;
-  /** Empty when it is no JSON. */
+  /** Empty if the response is not JSON. */
   body: Status & Record<string, unknown>;
   text: string;
 }
 
-/** One request to the first master, as the admin unless told otherwise. */
+/** Sends one request to the first master, as the admin unless `anonymous` is set. */
 async function send(
   method: string,
   path: string,
@@ -139,7 +141,7 @@ test('broken JSON, an unknown media type and an unknown resource each get a Stat
   });
   for (const path of ['/api/v1/things', '/apis/apps/v1/namespaces/default/things'])
     expect(await send('GET', path)).toMatchObject({ code: 404, body: { kind: 'Status', reason: 'NotFound' } });
-  // Word for word as kube-apiserver has it.
+  // kube-apiserver returns exactly this text.
   expect(await send('GET', '/apis/none/v1/things')).toMatchObject({ code: 404, text: '404 page not found\n' });
 });
 

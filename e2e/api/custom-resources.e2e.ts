@@ -1,4 +1,4 @@
-/** Custom resources as operators and their users meet them: stock kubectl, through the load balancer, on every master alike. */
+/** Tests custom resources with stock kubectl, through the load balancer and on every master. */
 import { expect, test } from 'vitest';
 import { sharedCluster } from '../support/shared-cluster.ts';
 

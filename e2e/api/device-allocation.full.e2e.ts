@@ -1,4 +1,7 @@
-/** Device taints, partitions, shares, binding conditions and extended resources through kubectl, on a hollow node. */
+/**
+ * Tests device taints, partitions, shared devices, binding conditions and extended resources through kubectl, on a
+ * hollow node.
+ */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Node, Pod } from '../../src/api/generated/types/core-v1.ts';
 import { Cluster, waitFor } from '../support/cluster.ts';
@@ -20,7 +23,7 @@ const apply = (...items: object[]) =>
   cluster.kubectl('apply -f -', JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
 const object = (kind: string, name: string, spec: object) => ({ apiVersion, kind, metadata: { name }, spec });
 
-/** A class, and a pool of that name with one slice for each part. */
+/** Returns a DeviceClass, and a pool of the same name with one ResourceSlice for each of `parts`. */
 function driverOf(name: string, parts: object[], classSpec = {}) {
   const driver = `${name}.example.com`;
   const pool = { name, generation: 1, resourceSliceCount: parts.length };

@@ -1,8 +1,8 @@
 /**
- * Every identity at every route of a master, and each such call in the audit log. The routes come from the access
- * rules, the service definitions and discovery, so a new one is tested without a change here.
+ * Calls every route of a master with every identity, and checks that each call appears in the audit log. The routes
+ * come from the access rules, the service definitions and discovery, so a new route is tested without a change here.
  *
- * A call that may change something has a malformed body: it is served once the handler has refused that.
+ * A call that could change something has a malformed body. It counts as served if the handler rejects that body.
  */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -27,7 +27,7 @@ const cluster = new Cluster();
 const ports = new Entrances(cluster);
 const folder = mkdtempSync(join(tmpdir(), 'trimast-entrances-'));
 
-/** With their names in the audit log. A credential that is not accepted has none. */
+/** The identities and their user names in the audit log. A rejected credential has no user name. */
 const users = {
   anonymous: 'system:anonymous',
   joinToken: '',
@@ -72,9 +72,9 @@ interface AuditEvent {
 interface Outcome {
   readonly isServed: boolean;
   readonly detail: string;
-  /** Absent: the TLS handshake has failed, so there was no call. */
+  /** Matches the call's audit event. Undefined if the TLS handshake failed, because no call was made. */
   readonly isEvent?: ((event: AuditEvent) => boolean) | undefined;
-  /** If the call had one of its own. */
+  /** The call's unique user agent, if it had one. */
   readonly userAgent?: string;
 }
 
@@ -125,7 +125,7 @@ afterAll(async () => {
 });
 
 const isRefusal = (code: number | undefined) => code === 401 || code === 403;
-/** The authorizer's words. What admission refuses has passed the entrance. */
+/** Matches the authorizer's denial message. A request that admission rejects has already passed authorization. */
 const isDenial = /is forbidden: User .* cannot /;
 
 function httpRoute(name: string, who: readonly Identity[], port = 'api'): Route {
@@ -157,7 +157,7 @@ function httpRoute(name: string, who: readonly Identity[], port = 'api'): Route 
   };
 }
 
-/** `audited`: path and verb in the audit log, if the call stands for a REST request. */
+/** `audited` is the verb and path that the audit log records if the call corresponds to a REST request. */
 function grpcRoute(
   port: string,
   path: string,
@@ -172,7 +172,7 @@ function grpcRoute(
       const as = credentials[identity];
       const { status, message: said, isClosed } = await ports.grpc(master, port, path, message, as);
       const isServed = !isClosed && status !== 7 && status !== 16;
-      // The etcd port judges a certificate once, when it connects.
+      // The etcd port checks a client certificate once, when the client connects.
       const isScreened = port === 'etcd' && !served['etcd-client']!.includes(identity);
       const isEvent = ({ user, verb, requestURI, responseStatus }: AuditEvent) => {
         const asked = `${verb} ${requestURI.split('?')[0]}`;
@@ -214,7 +214,7 @@ async function expectTable(routes: readonly Route[]): Promise<void> {
 
 test('routes of machines and identities, at the API port', async () => {
   const routes = Object.entries(machineRoutes).map(([name, rule]) => {
-    // A node that has left is revoked. If it asks again it hears that it is done, and nothing happens.
+    // A node that has left is revoked. If it repeats the request, it gets a success response and nothing changes.
     const who = name === 'POST /trimast/leave' ? [...served[rule]!, 'revoked' as const] : served[rule]!;
     return httpRoute(rule === 'rbac' ? `${name}?namespace=default` : name, who);
   });
@@ -254,7 +254,7 @@ test('methods of the etcd port', async () => {
   await expectTable(paths.map((path) => grpcRoute('etcd', path, served[ruleOf(path)]!)));
 });
 
-/** Whom the authorizers allow this, by their own account. */
+/** Returns the identities that may perform this request, according to a SelfSubjectAccessReview. */
 async function whoMay(resourceAttributes: object): Promise<Identity[]> {
   const key = JSON.stringify(resourceAttributes);
   const body = JSON.stringify({ kind: 'SelfSubjectAccessReview', spec: { resourceAttributes } });

@@ -1,4 +1,4 @@
-/** The etcd interface of a real cluster, over mutual TLS, without etcd's own programs. */
+/** Tests the etcd API of a real cluster over mutual TLS, without etcd's own tools. */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';

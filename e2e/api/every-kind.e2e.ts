@@ -1,4 +1,4 @@
-/** What `kubectl get -o yaml` prints can be given back as it is: whatever the kind, nothing is refused and nothing changes. */
+/** For every kind, the output of `kubectl get -o yaml` can be submitted again: it is accepted and changes nothing. */
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { readYaml, writeYaml } from '../../src/lib/yaml/index.ts';
@@ -41,7 +41,7 @@ afterAll(async () => {
   await server.stop();
 });
 
-/** Each object's text as `get -o yaml` prints it, by what it is. The many default roles are like one another: they are left out. */
+/** Returns each object's `get -o yaml` text, keyed by its identity. Omits the default roles, which are all similar. */
 async function printed(kinds: readonly string[]): Promise<Record<string, string>> {
   const others = '--selector=!kubernetes.io/bootstrapping';
   const list = await cluster.kubectl(`get ${kinds.join(',')} --all-namespaces ${others} -o yaml`);
@@ -58,7 +58,7 @@ function nameOf({ apiVersion, kind, metadata }: Item): string {
   return [apiVersion, kind, metadata.namespace, metadata.name].filter(Boolean).join('/');
 }
 
-/** Lines that one text has and the other has not, of every object that changed; `- ` for those that are gone. */
+/** Returns the differing lines of each changed object. Removed lines start with `- ` and added lines with `+ `. */
 function changes(before: Record<string, string>, after: Record<string, string>): Record<string, string[]> {
   const names = new Set([...Object.keys(before), ...Object.keys(after)]);
   const changed = [...names].filter((name) => before[name] !== after[name]);
@@ -74,7 +74,7 @@ function changes(before: Record<string, string>, after: Record<string, string>):
   );
 }
 
-/** Without what applying changes by itself: the version, and kubectl's record of what was applied. */
+/** Removes the fields that every apply changes: the resource version and kubectl's last-applied annotation. */
 function content(texts: Record<string, string>): Record<string, string> {
   return Object.fromEntries(
     Object.entries(texts).map(([name, text]) => {
@@ -82,7 +82,7 @@ function content(texts: Record<string, string>): Record<string, string> {
       delete item.metadata.resourceVersion;
       delete item.metadata.annotations?.[lastApplied];
       if (Object.keys(item.metadata.annotations ?? {}).length === 0) delete item.metadata.annotations;
-      // Of this kind alone annotations count as a change that its controller has to see.
+      // Only for Deployments does a change of annotations increment the generation.
       if (item.kind === 'Deployment') delete item.metadata.generation;
       return [name, writeYaml(item)];
     }),
@@ -93,7 +93,7 @@ async function giveBack(how: string, texts: Record<string, string>): Promise<voi
   await cluster.kubectl(`${how} -f -`, Object.values(texts).join('---\n'));
 }
 
-/** Kinds that can be read and written: their objects' `apiVersion/kind`, by the name that kubectl takes. */
+/** Maps the kubectl name of each readable and writable kind to its `apiVersion/kind`. */
 async function kindsByName(): Promise<Map<string, string>> {
   const lines = (await cluster.kubectl('api-resources --verbs=get,update --no-headers')).trim().split('\n');
   const rows = lines.map((line) => line.split(/\s+/));
@@ -106,7 +106,7 @@ async function kindsByName(): Promise<Map<string, string>> {
   );
 }
 
-// Events are served by two groups: one after the other.
+// Two API groups serve the same Events, so the groups are tested separately.
 const ownEvents = 'events.k8s.io/v1/Event';
 const halves: readonly [string, (kind: string) => boolean][] = [
   ['all kinds', (kind) => kind !== ownEvents],
@@ -140,7 +140,7 @@ test.each(halves)('applied by the server, which takes note of the manager once: 
   expect(changes(applied, await printed(kinds))).toEqual({});
 });
 
-// Last: the record that it leaves is a change wherever else the object is given back.
+// Runs last, because the last-applied annotation that it leaves would appear as a change in the other tests.
 test.each(halves)('applied by kubectl, which keeps a record of it: %s', async (_, chosen) => {
   const kinds = await kindsOf(chosen);
   const before = await printed(kinds);

@@ -1,4 +1,4 @@
-/** gRPC for other services: the examples as users run them, through the end of the leader, too. */
+/** Runs the gRPC example clients as users do, including during the loss of the leader. */
 import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -21,7 +21,7 @@ import { Cluster, type Member, waitFor } from '../support/cluster.ts';
 // biome-ignore lint/suspicious/noExplicitAny: what is loaded while the test runs has no types
 type Any = any;
 
-/** The first builds of the clients in Go and Java, where they are asked for, take minutes. */
+/** The first builds of the Go and Java clients, if they are enabled, take minutes. */
 const prepareTimeoutMs = 20 * 60_000;
 const deployments = '/apis/apps/v1/namespaces/default/deployments';
 const cluster = new Cluster();
@@ -49,7 +49,7 @@ describe('the examples go on through the end of the leader', () => {
   const prepared = new Map<string, Prepared>();
   const running = new Map<string, RunningClient>();
   let road: Road;
-  /** Before any of them. */
+  /** The revision before any client started. */
   let revision: string;
 
   const annotate = (step: string) => cluster.kubectl(`annotate deployments --all --overwrite step=${step}`);
@@ -68,7 +68,7 @@ describe('the examples go on through the end of the leader', () => {
     for (const [name, program] of prepared) {
       if ('missing' in program) continue;
       const manifest = JSON.parse(text.replaceAll('typed', name));
-      // None is available before the leader has ended.
+      // Prevents the Deployments from becoming available before the leader is stopped.
       manifest.spec.minReadySeconds = 500;
       writeFileSync(join(cluster.dir, `${name}.json`), JSON.stringify(manifest));
       const args = [address, pki('ca.crt'), token, join(cluster.dir, `${name}.json`), join(example, 'retries.json')];
@@ -105,7 +105,7 @@ describe('the examples go on through the end of the leader', () => {
       .trim()
       .split('\n')
       .map((line) => JSON.parse(line).object as Deployment);
-    // Its creation is the answer to its own call.
+    // The client sees the creation in the response to its own call, not in the watch.
     const end = objects.findIndex(({ status }) => status?.availableReplicas === 2);
     expect(client.revisions).toEqual(objects.slice(1, end + 1).map(({ metadata }) => metadata!.resourceVersion));
     expect(client.output.match(new RegExp(`^hello from ${name}-`, 'gm'))).toHaveLength(2);

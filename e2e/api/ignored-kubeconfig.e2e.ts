@@ -1,4 +1,4 @@
-/** What a command does when `KUBECONFIG` names another cluster than the local one that it selects. */
+/** Tests commands when `KUBECONFIG` names a cluster other than the local cluster that they select. */
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';

@@ -1,4 +1,4 @@
-/** Server-side apply as people use it: stock kubectl, on the server that the load balancer happens to choose. */
+/** Tests server-side apply with stock kubectl, on whichever master the load balancer chooses. */
 import { beforeAll, describe, expect, test } from 'vitest';
 import { kubectlsUnderTest } from '../support/cluster.ts';
 import { sharedCluster } from '../support/shared-cluster.ts';

@@ -1,4 +1,4 @@
-/** Clients that were generated from the last release's `.proto` files, against a master of this version. */
+/** Runs clients generated from the last release's `.proto` files against a master of this version. */
 import { execFile } from 'node:child_process';
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,7 @@
-/** `trimast scheduler` as kube-scheduler's own user, against an API server without one: of two one works, and the other takes over. */
+/**
+ * Runs `trimast scheduler` as kube-scheduler's user against an API server without a scheduler. One of two instances is
+ * active, and the other takes over.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import { join, resolve } from 'node:path';

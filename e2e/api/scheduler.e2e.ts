@@ -1,6 +1,6 @@
 /**
- * The scheduler through kubectl, on hollow nodes: preemption with its budget and its traces, spreading, and the command
- * that explains it.
+ * Tests the scheduler through kubectl on hollow nodes: preemption with disruption budgets and events, spreading, and
+ * the `explain` command.
  */
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -8,7 +8,7 @@ import type { Node, Pod } from '../../src/api/generated/types/core-v1.ts';
 import { Cluster, waitFor } from '../support/cluster.ts';
 
 const cluster = new Cluster();
-/** A resource that nobody else asks for. */
+/** A resource that no other pod requests. */
 const token = 'example.com/token';
 
 beforeAll(async () => {
@@ -79,7 +79,8 @@ test('pods that must be spread preempt only where all of them can run', async ()
   await cluster.kubectl('label node -l zone!=2 hall=large');
   await cluster.kubectl('label node -l zone=2 hall=small');
   await cluster.kubectl('create priorityclass middle --value=10');
-  // Both victims in the large hall would be the least loss. They linger until the finalizer is taken away.
+  // Preempting both victims in the large hall would cost the least. The victims remain until their finalizer is
+  // removed.
   const victims = ['low', 'low', 'middle'].map((priority, zone) =>
     manifest(`victim-${zone}`, priority, 2, `nodeSelector: { zone: "${zone}" }`),
   );

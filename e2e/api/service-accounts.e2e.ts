@@ -1,4 +1,7 @@
-/** Pods speak to the API as their ServiceAccount, with what is mounted into them; tokens end with what they are bound to. */
+/**
+ * Pods authenticate to the API as their ServiceAccount with the mounted credentials. A token becomes invalid when its
+ * bound object is deleted.
+ */
 import { readFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { join } from 'node:path';
@@ -60,7 +63,7 @@ test('what a pod finds mounted lets it in as its account, on every master', asyn
   await waitFor('the token to end with its pod', async () => (await ask(token!, ca!)).code === 401);
 });
 
-/** What each port of each process shows, by member and port. */
+/** Returns the fingerprint of the certificate that each port presents, keyed by member and port. */
 async function shown(): Promise<Record<string, string>> {
   const members = await cluster.members();
   const ports = members.flatMap(({ name, address: host, ports }) =>
@@ -85,10 +88,11 @@ test('certificates are renewed while everything runs', async () => {
   await cluster.must('pki', 'renew');
   await waitFor('new certificates on every port', async () => {
     const now = await shown();
-    // The load balancer passes through what a master shows.
+    // The load balancer has no certificate of its own: it passes a master's TLS connection through.
     return Object.entries(before).every(([id, fingerprint]) => now[id] !== fingerprint || id.startsWith('lb'));
   });
-  // Between the processes too: a master to the agent, and the agent to a master that it has to find anew.
+  // Also checks internal connections: from a master to the agent, and from the agent when it must reconnect to a
+  // master.
   expect(await cluster.kubectl('exec robot -- echo there')).toBe('there\n');
   const life = 'get pod robot -o jsonpath={.metadata.uid}/{.status.containerStatuses[0].restartCount}';
   const lived = await cluster.kubectl(life);

@@ -1,4 +1,6 @@
-/** Thousands of generated scalars, read by us and by kubectl: the same values, both ways. No cluster is needed for it. */
+/**
+ * Checks that Trimast and kubectl agree on thousands of generated YAML scalars, in both directions. Needs no cluster.
+ */
 import { execFileSync } from 'node:child_process';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -7,7 +9,7 @@ import { readYaml, writeYaml } from '../../src/lib/yaml/index.ts';
 const runs = 3_000;
 const seed = 2026;
 
-/** As kubectl reads the file. It needs no server for this. */
+/** Parses the documents with kubectl, which needs no server for this. */
 function readByKubectl(documents: readonly string[]): unknown[] {
   const head = (index: number) => `apiVersion: example.com/v1\nkind: Thing\nmetadata: {name: t${index}}\n`;
   const text = documents.map((document, index) => head(index) + document).join('\n---\n');
@@ -94,7 +96,7 @@ test('texts that we write are the same texts to kubectl', () => {
   expect(theirs).toEqual(texts.map((text) => ({ [text]: text })));
 });
 
-/** Written without quotes it is a scalar, and JSON has it. */
+/** Whether `text` without quotes is a YAML scalar that JSON can represent. */
 function isPlain(text: string): boolean {
   if (text === '' || /^[-?:](\s|$)|^[%=]|: |:$|^\+?-?\.(inf|nan)$/i.test(text)) return false;
   try {

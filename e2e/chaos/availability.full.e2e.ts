@@ -1,4 +1,4 @@
-/** `trimast chaos run` with the faults of rented machines, and its verdict on availability. */
+/** Tests `trimast chaos run` with the faults typical of cloud machines, and its availability verdict. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Cluster } from '../support/cluster.ts';
 

@@ -1,4 +1,7 @@
-/** Masters as containers: killed, paused, restarted and taken off their network while clients work; then everything that clients saw must fit together. */
+/**
+ * Runs masters as containers, and kills, pauses, restarts and disconnects them under client load. The history that the
+ * clients observed must be linearizable.
+ */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { kubeAccess, renderText, runChaos } from '../../src/chaos/index.ts';
 import { waitFor } from '../support/cluster.ts';
@@ -12,7 +15,7 @@ if (reason !== undefined) console.log(`skipped: masters in containers: ${reason}
 const image = `trimast-e2e:${process.pid}`;
 const seed = Number(process.env.TRIMAST_CHAOS_SEED ?? 7);
 const durationMs = Number(process.env.TRIMAST_CHAOS_SECONDS ?? 25) * 1_000;
-/** The image has 200 MB: a busy machine takes its time. */
+/** The image is 200 MB and builds slowly on a busy machine. */
 const setUpTimeoutMs = 600_000;
 let engine: DockerEngine | undefined;
 let cluster: ContainerCluster | undefined;

@@ -1,6 +1,6 @@
 /**
- * `trimast chaos run` against a cluster of real processes, each kind of fault at least once, briefly. The long version is the same command:
- * `./trimast chaos run --duration 1h --every 4s --faults kill,kill,pause,partition`.
+ * Runs `trimast chaos run` briefly against a cluster of real processes, with each kind of fault at least once. For a
+ * long run, use `./trimast chaos run --duration 1h --every 4s --faults kill,kill,pause,partition`.
  */
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -38,7 +38,7 @@ interface Report {
   readonly apis: readonly { readonly measures: { readonly operations: { readonly done: number } } }[];
 }
 
-/** Runs it, and returns the report; whatever did not hold is the test's failure. */
+/** Runs `trimast chaos run` and returns its report. Any failed check fails the test. */
 async function chaos(name: string, ...args: string[]): Promise<Report> {
   const report = join(cluster.dir, 'chaos', name);
   const output = await cluster.trimast(
@@ -113,7 +113,7 @@ test.skipIf(!isRoot)(
       fill(ballast);
       for (let i = 0; (await state()) !== 'down'; i += writesAtATime) {
         expect(i, 'writes until the full disk is noticed').toBeLessThan(500);
-        // Some of them meet the master that ends.
+        // Some of these writes reach the master that is exiting, and fail.
         await Promise.allSettled(Array.from({ length: writesAtATime }, (_, n) => write(`full-${i + n}`)));
       }
       const log = readFileSync(join(cluster.dir, 'logs', `${smallDisk}.log`), 'utf8');
@@ -131,7 +131,7 @@ test.skipIf(!isRoot)(
   },
 );
 
-/** Leaves no room at all. */
+/** Fills the file system completely. */
 function fill(file: string): void {
   const block = Buffer.alloc(64 * 1024, 1);
   for (const size of [block.length, 4096]) {

@@ -1,4 +1,4 @@
-/** All masters are restarted, one after the other, while clients work: no call of a client with the usual retry fails. */
+/** Restarts all masters in turn under load. No call may fail for a client that uses the normal retry policy. */
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ConfigMap } from '../../src/api/generated/types/core-v1.ts';

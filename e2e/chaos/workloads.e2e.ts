@@ -1,6 +1,7 @@
 /**
- * The leader is killed again and again while workloads change: every pod is made once, bound once and runs once, and the next leader binds pods
- * at once. TRIMAST_WORKLOAD_KILLS says how often, TRIMAST_SEED repeats a run's changes and moments.
+ * Kills the leader repeatedly while workloads change. Every pod must be created, bound and run exactly once, and the
+ * next leader must bind pods promptly. TRIMAST_WORKLOAD_KILLS sets the number of kills, and TRIMAST_SEED replays a
+ * run's changes and timing.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Cluster } from '../support/cluster.ts';

@@ -1,6 +1,7 @@
 /**
- * Client libraries through a kill of the leader, all in one cluster and one kill: each program writes and watches all the while. What was acknowledged
- * is seen, in the end everyone's view is what was written, and two candidates never lead at once.
+ * Runs several client libraries in one cluster through one kill of the leader. Each program writes and watches
+ * continuously. Every acknowledged write must be observed, every client's final view must match its writes, and two
+ * candidates must never lead at once.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -41,7 +42,7 @@ beforeAll(async () => {
   await cluster.must('kill', before.name);
   await waitFor('another leader', async () => (await cluster.leader()).name !== before.name);
   await cluster.kubectl('create configmap after-the-kill');
-  // Every program writes for a while with the new leader, and then against three masters again.
+  // Lets every program write to the new leader for a while, and then to three masters again.
   await cluster.must('start', before.name);
   await waitFor('a master that serves again', async () => {
     const { members } = await cluster.status();
@@ -57,7 +58,7 @@ afterAll(async () => {
 });
 
 const why = (tool: Tool) => ('missing' in tool ? ` (skipped: ${tool.missing})` : '');
-/** Acknowledged writes; fewer would say that a program hardly ran. */
+/** The minimum number of acknowledged writes. Fewer would mean that a program barely ran. */
 const fewest = 30;
 
 test('@kubernetes/client-node: an informer sees every write that was acknowledged', () => {

@@ -1,4 +1,4 @@
-/** The completion scripts in the real shells. */
+/** Tests the completion scripts in real shells. */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -22,7 +22,7 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(directory, { recursive: true }));
 
-/** What is typed, and the word that Tab makes of its end. */
+/** Each case is a typed line and the expected completion of its last word. */
 const cases = [
   ['sca', 'scale'],
   ['--dir backup certs authority re', 'replace'],

@@ -1,4 +1,7 @@
-/** Stock etcdctl against etcd and against Trimast: same output, same exit codes. Needs etcd's binaries; without them it says so. */
+/**
+ * Runs stock etcdctl against etcd and Trimast, and expects the same output and exit codes. Skipped without etcd's
+ * binaries.
+ */
 import { afterAll, expect, test } from 'vitest';
 import { Cluster } from '../support/cluster.ts';
 import { accessOf, compare, findEtcdctl } from './etcd/compare.ts';

@@ -1,4 +1,4 @@
-/** h2spec, the HTTP/2 conformance suite, in strict mode against the server of `src/lib/lean-grpc`. */
+/** Runs h2spec, the HTTP/2 conformance suite, in strict mode against the server of `src/lib/lean-grpc`. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -12,7 +12,7 @@ const go = findGo();
 const run = promisify(execFile);
 let scratch: string;
 
-/** h2spec expects a body, after the whole request was read. */
+/** h2spec expects a response body after the whole request has been read. */
 const hello: HttpHandler = (exchange) =>
   void exchange.body().then(
     () => respond(exchange, 200, 'text/plain', 'hello, h2spec'),
@@ -41,7 +41,7 @@ describe.skipIf('missing' in go)('h2spec', () => {
   }, 900_000);
   afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
-  // A server with an HTTP handler answers a wrong preface as HTTP/1.1, so section 3 runs without one.
+  // A server with an HTTP handler treats an invalid preface as HTTP/1.1, so section 3 runs without a handler.
   test('the connection preface', async () => {
     expect(await h2spec(undefined, ['http2/3'])).toMatch(/^2 tests, 2 passed/m);
   });

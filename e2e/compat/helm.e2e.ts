@@ -1,6 +1,6 @@
 /**
- * Helm 3 with a chart of ours that has hooks, a CRD and a test: everything that Helm does in the life of a release.
- * The hooks are Jobs; a full run adds a release whose hooks are pods.
+ * Runs Helm 3 through the lifecycle of a release, with a test chart that has hooks, a CRD and a test. The hooks are
+ * Jobs. A full run adds a release whose hooks are pods.
  */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
@@ -54,14 +54,14 @@ describe(`Helm ${'missing' in helm ? `(skipped: ${helm.missing})` : ''}`, () => 
       [3, 'deployed'],
     ]);
 
-    // What a release may not become leaves it as it is.
+    // An invalid upgrade leaves the release unchanged.
     await expect(run('upgrade', 'shop', chart, '--set', 'replicas=-1', ...values)).rejects.toThrow('spec.replicas');
     expect(await greeting()).toBe('hello');
 
     await run('uninstall', 'shop', '--wait', waitSeconds);
     const left = await cluster.kubectl('-n shop get deployments,services,signs -o name');
     expect(left).toBe('');
-    // As Helm does it everywhere: definitions stay.
+    // Helm never removes CRDs on uninstall.
     await cluster.kubectl('get crd signs.shop.example.com');
   });
 });

@@ -1,6 +1,6 @@
 /**
- * More than five hundred kubectl commands, compared with the answers of a real kube-apiserver: the one that
- * TRIMAST_REFERENCE_KUBECONFIG names, or a recording (see kubectl-session/client-differences.ts).
+ * Compares the output of more than 500 kubectl commands with that from a real kube-apiserver: either the one in
+ * TRIMAST_REFERENCE_KUBECONFIG, or a recording (see kubectl-session/client-differences.ts).
  */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,7 @@
-/** Stock kubectl through the most common commands: the newest version, and with --full all that are installed. */
+/**
+ * Runs the most common commands of stock kubectl: the newest version by default, and all installed versions with
+ * --full.
+ */
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -49,7 +52,7 @@ spec:
 describe.each([...kubectls])('kubectl 1.%s', (minor, binary) => {
   const namespace = `kubectl-${minor}`;
   const kubectl = (args: string, input?: string) => cluster.kubectl(`-n ${namespace} ${args}`, input);
-  /** The pods of `web` once those of earlier rollouts are gone: `rollout status` does not wait for these. */
+  /** Returns the pods of `web` once the pods of earlier rollouts are gone. `rollout status` does not wait for that. */
   const settledPods = () =>
     waitFor('as many pods as replicas', async () => {
       const pods = (await kubectl('get pods -l app=web -o name')).trim().split('\n');
@@ -227,7 +230,7 @@ describe.each([...kubectls])('kubectl 1.%s', (minor, binary) => {
 
 const [newest] = [...kubectls].sort(([a], [b]) => Number(b) - Number(a));
 
-/** What is asked less often, in one session with the newest kubectl; each test stands on the ones before it. */
+/** Less common commands, in one session with the newest kubectl. Each test depends on the previous ones. */
 describe.skipIf(!newest)(`kubectl 1.${newest?.[0]}, a longer session`, () => {
   const namespace = 'session';
   const folder = mkdtempSync(join(tmpdir(), 'trimast-kubectl-'));
@@ -241,7 +244,7 @@ describe.skipIf(!newest)(`kubectl 1.${newest?.[0]}, a longer session`, () => {
     if (output.code !== 0) throw new Error(`kubectl ${args.join(' ')} ended with ${output.code}: ${output.stderr}`);
     return output.stdout;
   };
-  /** What it says when it fails. */
+  /** Runs a command that must fail, and returns its error message. */
   const refusal = async (...args: string[]) => {
     const { code, stderr } = await attempt(args);
     expect(code).toBe(1);
@@ -297,9 +300,9 @@ spec:
     const whole = file('whole.yaml', deployment);
     const less = file('less.yaml', deployment.replace(', drop: "1"', '').replace(', { name: B, value: "2" }', ''));
     await kubectl('apply', '-f', whole);
-    // A diff whose object changes under it takes kubectl five seconds of retries.
+    // If the object changes during a diff, kubectl retries for five seconds.
     await kubectl('rollout', 'status', 'deployment/app', '--timeout=60s');
-    // Empty means absent, as in Kubernetes.
+    // As in Kubernetes, a zero value is omitted.
     expect(await jsonPath('deployment/app', '.spec.template.spec.hostNetwork')).toBe('');
     expect(await kubectl('diff', '-f', whole)).toBe('');
     const difference = await attempt(['diff', '-f', less]);
@@ -398,7 +401,7 @@ spec:
     });
     expect(crashing).toMatch(/Last State: +Terminated\n +Reason: +Error\n +Exit Code: +3\n/);
     expect(await kubectl('logs', 'crashing', '--previous')).toBe('started\n');
-    // Each new try shows its error for a moment, and then the back-off again.
+    // Each new pull attempt briefly shows its own error before the back-off message returns.
     const noLog = await waitFor('the refusal during the back-off', async () => {
       const text = await refusal('logs', 'unpullable');
       return !text.endsWith("image can't be pulled") && text;

@@ -48,7 +48,7 @@ afterAll(async () => {
   await cluster.destroy();
 });
 
-/** Without what differs between any two namespaces, or is written by controllers in their own time. */
+/** Returns the namespace's objects without fields that always differ or that controllers write asynchronously. */
 async function objectsIn(namespace: string): Promise<unknown> {
   const lists = await Promise.all(compared.map((resource) => client.list(resource, { namespace })));
   const incidental = /^(uid|resourceVersion|generation|creationTimestamp|managedFields|status|clusterIPs?)$|revision$/;
@@ -209,7 +209,7 @@ describe('delete', () => {
         spec,
       });
       await run('delete pod bound --grace-period=0 --wait=false', namespace);
-      // The agent shortens the period when it is done, so the first change is the one that counts.
+      // The agent shortens the grace period when it is done, so only the first change is checked.
       const since = {
         namespace,
         fieldSelector: 'metadata.name=bound',

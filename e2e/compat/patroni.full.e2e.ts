@@ -1,8 +1,9 @@
 /**
- * PostgreSQL with Patroni, and Trimast as its etcd: while masters and databases are killed there is never more than one primary, and soon one again.
+ * Runs PostgreSQL under Patroni with Trimast as its etcd. While masters and databases are killed, there must never be
+ * more than one primary, and a primary must return soon.
  *
- *   TRIMAST_PATRONI_KILLS=20            how many, about 20 s each (default 4)
- *   TRIMAST_PATRONI_ETCD=/usr/bin/etcd  the same with three members of that etcd instead, to compare with
+ *   TRIMAST_PATRONI_KILLS=20            the number of kills, about 20 s each (default 4)
+ *   TRIMAST_PATRONI_ETCD=/usr/bin/etcd  uses three members of that etcd instead, for comparison
  */
 import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -33,7 +34,7 @@ test.skipIf(isMissing)(
       const result = await killInTurn(tools, folder, store, kills, (kill) => console.log(JSON.stringify(kill)));
       console.log(JSON.stringify({ store: etcdBinary ?? 'trimast', ...summary(result), ...result, kills: undefined }));
       expect(result.conflicts).toEqual([]);
-      // Killed members of the store are none of the databases' business.
+      // Killing a member of the store must not cause a database failover.
       const needless = result.kills.filter(({ turn, promotions }) => promotions > (turn === 'primary' ? 1 : 0));
       expect(needless).toEqual([]);
       expect(result.rows).toBe(result.written);
@@ -45,7 +46,7 @@ test.skipIf(isMissing)(
   120_000 + kills * 120_000,
 );
 
-/** Smallest, median and largest time for each kind of kill, seconds. */
+/** Returns the minimum, median and maximum recovery time for each kind of kill, in seconds. */
 function summary({ kills }: KillsResult): Record<string, string> {
   const times = Map.groupBy(kills, ({ turn }) => turn);
   return Object.fromEntries(

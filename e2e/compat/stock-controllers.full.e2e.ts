@@ -1,4 +1,7 @@
-/** Stock kube-controller-manager and kube-scheduler run unchanged against our API server. Needs their binaries; without them it says so. */
+/**
+ * Runs stock kube-controller-manager and kube-scheduler unmodified against Trimast's API server. Skipped without their
+ * binaries.
+ */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Cluster, waitFor } from '../support/cluster.ts';
 import { findStockComponents, type StockComponents, startStockComponents } from '../support/stock-components.ts';
@@ -74,6 +77,6 @@ test.skipIf(!folder)(`a namespace goes with everything in it${why}`, async () =>
 
 test.skipIf(!folder)(`neither of them had anything to complain of${why}`, () => {
   expect(stock.running()).toBe(true);
-  // Upstream's own start meets conflicts; what is not there or not allowed would be ours.
+  // Conflicts are normal during upstream's startup. Missing resources or permissions would be Trimast's fault.
   expect(stock.errors().filter((line) => /panic|forbidden|not found|could not find|unknown/i.test(line))).toEqual([]);
 });

@@ -1,13 +1,15 @@
 /**
- * Kubernetes' mock CSI driver, once with the stock sidecars and once without any: claims, pods, growth, copies and snapshots, and each call to the driver once
- * and in the order of the CSI specification.
+ * Runs Kubernetes' mock CSI driver with and without the stock sidecars, through claims, pods, expansion, clones and
+ * snapshots. Each driver call must occur once, in the order of the CSI specification.
  *
- *   TRIMAST_SIDECARS=FOLDER   without it nothing runs
+ * The tests run only if TRIMAST_SIDECARS names a directory with:
  *
- * The folder holds static programs: `csi-provisioner`, `csi-attacher`, `csi-resizer`, `csi-snapshotter` and `csi-node-driver-registrar` of the Kubernetes
- * project, and `mock-driver`, a `main` around the package `test/e2e/storage/drivers/csi-test/mock/service` of the Go module k8s.io/kubernetes. That takes
- * `--drivername` and `--endpoint`, and prints each call as a line of JSON: `method`, `request`, `answer`, `error`. Beside them lies `rbac/`, with the YAML
- * files that come with the sidecars.
+ * - Static builds of `csi-provisioner`, `csi-attacher`, `csi-resizer`, `csi-snapshotter` and
+ *   `csi-node-driver-registrar` from the Kubernetes project.
+ * - `mock-driver`, a static `main` around the package `test/e2e/storage/drivers/csi-test/mock/service` of the Go module
+ *   k8s.io/kubernetes. It takes `--drivername` and `--endpoint`, and prints each call as a JSON line with `method`,
+ *   `request`, `answer` and `error`.
+ * - `rbac/`, with the YAML files that ship with the sidecars.
  */
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,7 +25,7 @@ const kubectl = (args: string, input?: string) => cluster.kubectl(args, input);
 const apply = (...items: object[]) => kubectl('apply -f -', JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
 const imageOf = (program: string) => `sidecars.example.com/${program}:1`;
 
-/** The account that the sidecar's own YAML makes, and its arguments. */
+/** For each sidecar, the service account that its YAML creates, and its arguments. */
 const sidecars = [
   { program: 'csi-provisioner', account: 'csi-provisioner', args: ['--extra-create-metadata'] },
   { program: 'csi-attacher', account: 'csi-attacher', args: [] },
@@ -48,7 +50,7 @@ function deployment(name: string, spec: object): object {
   };
 }
 
-/** The driver with its registrar, as its nodes have it. */
+/** Returns a Deployment of the driver and its node registrar. */
 function driverOf(driver: string): object {
   const plugin = `/var/lib/kubelet/plugins/${driver}`;
   const inPods = ['/var/lib/kubelet/pods', '/var/lib/kubelet/plugins/kubernetes.io/csi'];
@@ -132,7 +134,7 @@ interface Call {
   readonly answer?: { volume?: { volume_id: string }; snapshot?: { snapshot_id: string } };
 }
 
-/** Questions, which change nothing. */
+/** Matches read-only calls. */
 const isQuestion = /^(Get|Probe|List|Validate|NodeGet|ControllerGet)/;
 
 async function callsOf(driver: string): Promise<Call[]> {
@@ -148,7 +150,7 @@ async function callsAbout(driver: string, volume: string): Promise<string[]> {
   return calls.filter(isMeant).map(({ method, error }) => (error === '' ? method : `${method}: ${error}`));
 }
 
-/** Resolves with the driver's name for it. */
+/** Resolves to the driver's ID for the snapshot. */
 async function takeSnapshot(driver: string, name: string): Promise<string> {
   const apiVersion = 'snapshot.storage.k8s.io/v1';
   await apply(

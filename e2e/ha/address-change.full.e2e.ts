@@ -42,7 +42,7 @@ async function reboot(name: string, index: number, prepare = ':'): Promise<void>
   await machine.daemon('trimast', ...trimastCommand, 'run');
 }
 
-/** Logs need the node's certificate to fit its address; the request needs routes between the nodes. */
+/** Reading logs checks that the node's certificate matches its address. The request checks the routes between nodes. */
 async function expectPodReachable(node: string, from: string): Promise<void> {
   await until(() => trimast('m1', 'logs', `web-${node}`), /serving/);
   const { podIP } = JSON.parse(await get('pod', `web-${node}`)).status;

@@ -1,4 +1,7 @@
-/** Backups of a running cluster, by command and on a schedule, to a folder and to S3; restored elsewhere and in place. */
+/**
+ * Tests manual and scheduled backups of a running cluster, to a directory and to S3, and restores into a new cluster
+ * and in place.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -19,7 +22,7 @@ async function create(...args: string[]): Promise<string> {
   return /^Backup (\S+)$/m.exec(output)![1]!;
 }
 
-/** Of a list, as its clients see it. */
+/** Returns the revision of a list response. */
 async function revisionOf(of: Cluster): Promise<number> {
   const list = JSON.parse(await of.kubectl('get --raw /api/v1/namespaces/default/configmaps'));
   return Number(list.metadata.resourceVersion);
@@ -50,9 +53,9 @@ test('a backup has every acknowledged write; one flipped bit is found and named'
     await restored.must('backup', 'restore', file, '--workers', '0', '--masters', '3');
     await restored.up();
     expect(await names(restored)).toEqual(['configmap/kept-1', 'configmap/kept-2']);
-    // The new cluster has keys of its own; that of the old one was found on this machine.
+    // The new cluster has its own keys. The restore found the old cluster's key on this machine.
     expect(await restored.kubectl('get secret kept -o jsonpath={.data.a}')).toBe('aHVzaA==');
-    // Revisions go on far behind what any client of the first cluster may have seen, and the new cluster works.
+    // Revisions continue far beyond any that a client of the old cluster has seen, and the new cluster accepts writes.
     const before = await revisionOf(cluster);
     const after = await revisionOf(restored);
     expect(after).toBeGreaterThan(before + 1e8);
@@ -107,7 +110,7 @@ test('the leader makes them on its own, keeps as many as it is told, also after 
     },
     120_000,
   );
-  // Nobody removes one while it is read.
+  // Stops the masters, so that no backup is pruned while it is read.
   await cluster.must('stop', 'all-masters');
   const left = await scheduled();
   expect(left.length).toBeGreaterThan(1);

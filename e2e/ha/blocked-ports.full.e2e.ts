@@ -32,7 +32,7 @@ function nft(cluster: Cluster, master: Member, script: string): void {
   execFileSync('ip', ['netns', 'exec', namespace, 'nft', '-f', '-'], { input: script });
 }
 
-/** The lifeline's port is chosen at random here, so it is matched as "any other port that is listened on". */
+/** The lifeline's port is random here, so the rule matches every port except the known ones. */
 function rules({ ports }: Member, port: string, direction: string): string {
   const { api, grpc, raft } = ports;
   const match =
@@ -68,7 +68,7 @@ describe.each(['raft', 'grpc', 'api', 'etcd and lifeline'])(
         const prefix = port.replaceAll(' ', '-');
         const writer = new SteadyWriter(cluster.kubeconfig, 'default', prefix, 1);
         for (const master of blocked) {
-          // The first falls behind before the second takes the quorum away.
+          // Lets the first master fall behind before blocking the second breaks the quorum.
           await sleep(7_000);
           nft(cluster, master, rules(master, port, direction));
         }

@@ -1,6 +1,7 @@
 /**
- * Certificates that live for two minutes, under load, while the authority is replaced: no write fails, every process gets new ones, and connections that exist go
- * on. `TRIMAST_CERTIFICATE_MINUTES=10` goes on for so long, with one new authority after the other.
+ * Replaces the CA under load, with certificates that are valid for two minutes. No write may fail, every process must
+ * get new certificates, and existing connections must stay open. `TRIMAST_CERTIFICATE_MINUTES=10` repeats the CA
+ * replacement for ten minutes.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,7 +15,7 @@ import { connect } from '../support/writer.ts';
 const minutes = Number(process.env.TRIMAST_CERTIFICATE_MINUTES ?? 0);
 const lifeMinutes = 2;
 const writesPerSecond = 20;
-/** A client that reads its kubeconfig as kubectl does, only not for every call. */
+/** How often the client rereads its kubeconfig. kubectl would do so for every call. */
 const rereadMs = 2_000;
 
 const cluster = new Cluster();
@@ -59,7 +60,7 @@ function startWriting() {
   };
 }
 
-/** Who signed what is shown at a port, seen by a client that trusts `ca`. */
+/** Returns the issuer of the certificate at a port, as seen by a client that trusts `ca`. */
 function issuerAt(host: string, port: number, ca: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = connectTls({ host, port, ca, checkServerIdentity: () => undefined }, () => {
@@ -74,7 +75,7 @@ test('the authority is replaced under load, and everybody follows', {
   timeout: 600_000 + minutes * 60_000,
 }, async () => {
   const firstAuthority = readFileSync(join(cluster.dir, 'pki', 'ca.crt'), 'utf8');
-  // By itself a watch ends after 30 to 60 minutes, as in Kubernetes.
+  // Sets a timeout, because by default a watch ends after 30 to 60 minutes, as in Kubernetes.
   const path = `/api/v1/namespaces/default/configmaps?watch=true&timeoutSeconds=${(minutes + 60) * 60}`;
   const watch = cluster.spawnKubectl(['get', '--raw', path]);
   let seen = '';
@@ -103,12 +104,12 @@ test('the authority is replaced under load, and everybody follows', {
       for (const port of [ports.api, ports.grpc, ports.raft, ports.etcd])
         expect(await issuerAt(address, port!, current), `${name} ${port}`).toBe(authority);
     if (kind === 'agent') expect(await issuerAt(address, ports.https!, current), name).toBe(authority);
-    // A pod that read its files before still trusts the masters: the old authority vouches for the new one.
+    // A pod that loaded the old CA still trusts the masters, because the old CA cross-signs the new one.
     if (kind === 'master' && rounds === 1) await issuerAt(address, ports.api!, firstAuthority);
   }
   const { written, failures } = await writer.stop();
   expect(failures).toEqual([]);
-  // The connection of the watch is as old as the test, and its certificate long gone.
+  // The watch has been open since the start of the test, and its connection's certificate has long expired.
   await waitFor('the last write on the old watch', async () => seen.includes(`"name":"write-${written - 1}"`));
   expect(watch.exitCode).toBeNull();
   watch.kill();

@@ -1,4 +1,7 @@
-/** Masters on machines of their own: dead ones are replaced, from a workstation and from another master, and all take host names while the cluster serves. */
+/**
+ * Runs masters on separate machines. Dead masters are replaced from a workstation and from another master, and all
+ * masters switch to host names while the cluster serves.
+ */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,12 +16,12 @@ const kubeconfig = join(work, 'kubeconfig');
 let machines: MachineSet;
 
 const trimast = (machine: string, ...args: string[]) => machines.get(machine).must(launcher, ...args);
-/** From a machine that is no part of the cluster and has only a kubeconfig. */
+/** Runs a command on a machine outside the cluster that has only a kubeconfig. */
 const workstation = async (...args: string[]) => {
   const command = [launcher, ...args, '--kubeconfig', kubeconfig];
   return succeeded(command, await machines.client(...command));
 };
-/** Whichever of these masters answers takes the object, as behind a load balancer. */
+/** Creates the object through the first of these masters that responds, as a load balancer would. */
 const write = async (name: string, masters: readonly string[]) => {
   const file = join(work, 'object.json');
   writeFileSync(file, JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name } }));
@@ -78,7 +81,7 @@ test('all masters go by host names, one after the other, and the cluster serves 
   })();
   for (const name of names) {
     const machine = machines.get(name);
-    // The workstation does not know the names.
+    // The workstation cannot resolve the host names.
     const elsewhere: Run = (...args) => trimast(names.find((one) => one !== name)!, ...args);
     const config = JSON.parse(await machine.readFile('/etc/trimast/master.json'));
     const text = JSON.stringify(config.members).replaceAll(`"${machine.address}:`, `"${name}:`);

@@ -1,4 +1,4 @@
-/** What an operator sees while disks are slow or a link loses large packets. */
+/** Tests what an operator sees while disks are slow or a link drops large packets. */
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ClusterTarget } from '../../src/cli/chaos/cluster-target.ts';

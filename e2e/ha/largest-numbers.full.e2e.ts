@@ -14,7 +14,7 @@ import { integerFields, maxInt32, withField, workload, workloadKinds } from '../
 const namespace = 'default';
 const timeout = 600_000;
 const maxInt64 = (JSON as unknown as { rawJSON(text: string): unknown }).rawJSON('9223372036854775807');
-/** The limits of the types, then those of validation. The first that is accepted stays. */
+/** Candidate values in descending order: type limits, then validation limits. The first accepted value is used. */
 const maxima = [
   maxInt64,
   Number.MAX_SAFE_INTEGER,
@@ -126,7 +126,7 @@ test('each field by itself', { timeout }, async () => {
       isSize: /spec\.(replicas|parallelism|minReplicas)$/.test(path.join('.')),
     })),
   );
-  // Sizes go last, so that the other cases' pods find room on the nodes.
+  // Size fields are tested last, so that the other cases' pods find capacity on the nodes.
   const queue = cases.toSorted((a, b) => Number(a.isSize) - Number(b.isSize)).values();
   const refusals: string[] = [];
   const work = async () => {

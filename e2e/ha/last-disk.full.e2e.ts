@@ -1,4 +1,7 @@
-/** Two of three masters come back with blank disks, and somebody has allowed the third one to go on alone: everything is back without a hand. */
+/**
+ * Two of three masters restart with blank disks, and the third is permitted to continue alone. The cluster must recover
+ * without operator action.
+ */
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -24,7 +27,7 @@ spec:
       containers: [{ name: main, image: trimast.local/busybox, command: [sleep, infinity] }]
 `;
 
-/** Of the pods, with how often each was started. */
+/** Returns the IDs and restart counts of the pods' containers. */
 async function containers(): Promise<string[]> {
   const { items } = await cluster.json<PodList>('get pods');
   return items
@@ -33,7 +36,7 @@ async function containers(): Promise<string[]> {
     .sort();
 }
 
-/** Everything that clients see, but for its revisions. */
+/** Returns the names of the objects that clients see. */
 async function names(): Promise<string> {
   const kinds = 'configmaps,secrets,deployments,replicasets,pods,services,nodes,serviceaccounts,clusterroles';
   return cluster.kubectl(`get ${kinds} --all-namespaces -o name`);

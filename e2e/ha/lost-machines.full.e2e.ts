@@ -1,4 +1,7 @@
-/** Masters on machines of their own burn: a recovery from the last disk, a backup on empty machines, and a workstation that only has a kubeconfig. */
+/**
+ * Destroys the machines of masters. Tests recovery from the last disk, a restore on empty machines, and a workstation
+ * that has only a kubeconfig.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -67,14 +70,14 @@ test('all burn: a backup with its keys is the same cluster again, also for the k
     await machines.get(machine).writeFile(`${files[index]}.64`, contents[index]!);
     await machines.get(machine).must('sh', '-c', 'base64 -d "$1.64" >"$1"', 'sh', files[index]!);
   };
-  // Without the keys its Secrets cannot be read, which is told before anything is made.
+  // Without the keys, the Secrets cannot be read. init reports this before it creates anything.
   await put('m3', 0);
   const refused = await machines.get('m3').run(launcher, 'init', '--from-backup', files[0]!);
   expect(refused.stderr).toContain('--key FILE');
   expect((await machines.get('m3').run('test', '-e', '/etc/trimast')).code).toBe(1);
   for (const index of files.keys()) await put('m1', index);
   await trimast('m1', 'init', '--from-backup', files[0]!);
-  // No master, no worker: a workstation.
+  // m2 is now neither master nor worker, so it acts as a workstation.
   await machines.get('m2').writeFile('/root/kubeconfig', kubeconfig);
   const here = ['--kubeconfig', '/root/kubeconfig'];
   expect(await trimast('m2', 'get', 'configmaps', ...here)).toContain('kept');

@@ -1,4 +1,4 @@
-/** Masters with little memory and less heap, and more small objects than their caches could hold. */
+/** Runs masters with little memory and a small heap, and creates more small objects than their caches can hold. */
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { Lease } from '../../src/api/generated/types/coordination-v1.ts';
 import type { Pod } from '../../src/api/generated/types/core-v1.ts';

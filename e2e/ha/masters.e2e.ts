@@ -1,4 +1,7 @@
-/** Masters die, one or all, lose their disks, or come twice: no acknowledged write is lost and pods do not notice. */
+/**
+ * Kills one or all masters, erases their disks and clones them. No acknowledged write may be lost, and pods must be
+ * unaffected.
+ */
 import { cpSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { finished } from 'node:stream/promises';
@@ -178,7 +181,7 @@ test('a master that missed 10,000 writes catches up to byte-identical state', as
   await replicasAreIdentical();
 });
 
-/** As the README's example has it: neither `join` nor `found`. */
+/** The configuration of the README's example, which sets neither `join` nor `found`. */
 const asWritten = { join: undefined, found: undefined };
 
 async function written(): Promise<WrittenMaster[]> {

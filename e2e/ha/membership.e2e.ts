@@ -1,4 +1,4 @@
-/** Masters come, go and are replaced while the cluster works. */
+/** Adds, removes and replaces masters while the cluster serves. */
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -24,7 +24,7 @@ const endpoints = async () => {
   return slice.endpoints.flatMap(({ addresses }) => addresses).length;
 };
 
-/** What masters told the load balancer. */
+/** Returns the list of masters that the load balancer has stored. */
 const known = () => (readKept(join(cluster.dir, 'config/lb.masters.json')) ?? []) as object[];
 
 beforeAll(async () => {

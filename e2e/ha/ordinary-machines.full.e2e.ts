@@ -1,6 +1,7 @@
 /**
- * Three small rented machines, installed from the Debian package: each is master and worker with 2 GiB, 40 ms from the
- * others, with 20 ms fsyncs and a FORWARD policy of DROP. Each in turn loses power without a packet that tells of it.
+ * Simulates three small cloud machines installed from the Debian package. Each is a master and worker with 2 GiB, a 40
+ * ms round trip to the others, 20 ms fsyncs and a FORWARD policy of DROP. Each in turn loses power without closing its
+ * connections.
  */
 import { mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -19,7 +20,7 @@ import { clientResults, waitUntilServed, webWorkload } from '../support/machines
 
 const names = ['m1', 'm2', 'm3'];
 const [memoryBytes, roundTripMs, syncMs] = [2 * 2 ** 30, 40, 20];
-/** Per client and power failure. A request that the machine was serving, or was about to get, is lost with it. */
+/** The limit per client and power failure. Requests in flight to the machine are lost with it. */
 const maxFailedRequests = 2;
 const slowly = { interval: 2_000, timeout: 180_000 };
 const work = mkdtempSync(join(tmpdir(), 'trimast-ordinary-'));
@@ -27,7 +28,7 @@ const shared = join(work, 'shared');
 const delays = new Map<Machine, LinkDelay>();
 let machines: MachineSet;
 
-/** What does not outlast a power failure. */
+/** Applies the constraints, which do not survive a power failure. */
 async function constrain(machine: Machine): Promise<void> {
   machine.limitMemory(memoryBytes);
   await machine.must('iptables', '-P', 'FORWARD', 'DROP');
@@ -99,7 +100,7 @@ test.for(names)('the Service keeps serving and scales while %s has no power', { 
   const survivor = others[0]!;
   const before = await Promise.all(others.map(clientResults));
   const startedMs = performance.now();
-  // The cable goes first: the kernel would otherwise close the killed processes' connections.
+  // Unplugs the network first. Otherwise the kernel would close the killed processes' connections.
   await lost.unplug();
   await lost.powerOff();
   await delays.get(lost)!.remove();

@@ -1,6 +1,6 @@
 /**
- * Overload is stable: many nodes and pods are created at once, and then all masters are killed and restarted at once.
- * `TRIMAST_OVERLOAD_NODES` and `TRIMAST_OVERLOAD_PODS` set the size.
+ * Tests stability under overload: many nodes and pods are created at once, and then all masters are killed and
+ * restarted at once. `TRIMAST_OVERLOAD_NODES` and `TRIMAST_OVERLOAD_PODS` set the size.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -20,7 +20,7 @@ const nodes = size('TRIMAST_OVERLOAD_NODES', 1_000);
 const pods = size('TRIMAST_OVERLOAD_PODS', 30_000);
 const podsPerDeployment = 500;
 const timeout = 1_800_000;
-/** Lists of this size are not for polling ten times a second. */
+/** Polls slowly, because the lists are large. */
 const pollMs = 2_000;
 const namespace = 'default';
 const masters = ['master-1', 'master-2', 'master-3'];
@@ -80,7 +80,7 @@ beforeAll(async () => {
 }, timeout);
 
 afterEach(async () => {
-  // A watch could miss a short verdict while it reconnects. The logs miss none.
+  // Reads the logs, because a reconnecting watch could miss a brief NotReady status.
   const verdicts = masters.flatMap(
     (name) =>
       readFileSync(join(cluster.dir, 'logs', `${name}.log`), 'utf8').match(

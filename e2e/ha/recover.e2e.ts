@@ -1,4 +1,4 @@
-/** Two of three masters and their disks are gone for good. */
+/** Tests recovery after two of three masters and their disks are permanently lost. */
 
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ const cluster = new Cluster();
 const data = (master: string) => join(cluster.dir, 'data', master);
 const saved = join(cluster.dir, 'old-disk');
 
-/** Of a list, as its clients see it. */
+/** Returns the revision of a list response. */
 async function revisionOf(of: Cluster): Promise<number> {
   const list = JSON.parse(await of.kubectl('get --raw /api/v1/namespaces/default/configmaps'));
   return Number(list.metadata.resourceVersion);
@@ -66,7 +66,7 @@ test('the disk of an old master that turns up again is refused with what to do',
   const refused = await cluster.trimast('start', 'master-2');
   expect(refused.code).toBe(1);
   expect(refused.stderr).toContain('is of epoch 1, but the cluster was recovered or restored since and is in epoch 2');
-  // What it says to do: move the folder away. The master is rebuilt from the others.
+  // Follows the error's advice and removes the directory. The master is then rebuilt from its peers.
   rmSync(data('master-2'), { recursive: true });
   await cluster.up();
   expect(await cluster.kubectl('get configmap after -o name')).toBe('configmap/after\n');
@@ -77,7 +77,7 @@ test('a snapshot of a newer format is refused and left in place', async () => {
   const file = join(data('master-1'), readdirSync(data('master-1')).find((name) => /^snapshot-\d+-\d+$/.test(name))!);
   const original = readFileSync(file);
   const newer = Buffer.from(original);
-  // The first chunk follows the file's header and its own, and is one block of the store.
+  // The first chunk follows the file header and its own header, and holds one block of the store.
   const block = newer.subarray(32, 32 + newer.readUInt32LE(24));
   block[15] = 99;
   block.writeUInt32BE(crc32(block.subarray(8)), 4);

@@ -1,4 +1,7 @@
-/** One bit flips in one replica's data: it is found, named, isolated and rebuilt, and nobody ever reads a wrong byte. */
+/**
+ * Flips a bit in one replica's data. The corruption must be detected and reported, the replica isolated and rebuilt,
+ * and no client may read corrupt data.
+ */
 import { closeSync, openSync, readdirSync, readFileSync, readlinkSync, readSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -20,7 +23,7 @@ async function masters(): Promise<Problem[]> {
   return (await cluster.status()).members.filter((member) => member.kind === 'master') as Problem[];
 }
 
-/** Until all vote, serve and hold the same state. */
+/** Waits until all masters vote, serve and have the same state. */
 async function whole(): Promise<void> {
   await waitFor(
     'three equal replicas',
@@ -41,7 +44,7 @@ async function follower(): Promise<string> {
 
 const logOf = (master: string) => readFileSync(join(cluster.dir, 'logs', `${master}.log`), 'utf8');
 
-/** What the master has said since `mark` tells the reason, and that it serves again. */
+/** Waits until the master's log after `mark` shows the reason and that the master serves again. */
 async function rebuilt(master: string, mark: number, reason: RegExp): Promise<void> {
   await waitFor(
     'the log to name it',
@@ -54,13 +57,13 @@ async function rebuilt(master: string, mark: number, reason: RegExp): Promise<vo
   await whole();
 }
 
-/** In every such file: what is in one of them alone may have been written over since, and would rightly be missed by nobody. */
+/** Flips a bit in every matching file, because a single file may hold only obsolete data. */
 function damage(master: string, pattern: RegExp, at?: number): void {
   const directory = join(data(master), pattern.test('JOURNAL') ? 'log' : 'log/db');
   for (const file of matchingFiles(directory, pattern)) flipBit(file, at);
 }
 
-/** A bit in every slab of the file without a name. */
+/** Flips a bit in every slab of the unlinked values file. */
 function damageValues(pid: number): void {
   const descriptors = `/proc/${pid}/fd`;
   const found = readdirSync(descriptors).find((fd) =>
@@ -75,7 +78,7 @@ function damageValues(pid: number): void {
   closeSync(file);
 }
 
-/** What the write-ahead log has goes into tables at an opening. */
+/** Restarts the master, because opening the database flushes the write-ahead log into tables. */
 async function restart(master: string): Promise<void> {
   await cluster.must('stop', master);
   await cluster.must('start', master);
@@ -103,7 +106,7 @@ test('a lost disk: the master comes back as a learner and votes again', async ()
 
 for (const [what, pattern, at] of [
   ['the write-ahead log', /\.log$/],
-  // In its first record; most of it is zeros.
+  // Targets the first record, because most of the journal is zeros.
   ['the journal', /^JOURNAL$/, 40],
   ['a table', /\.(sst|blob)$/],
 ] as const) {
@@ -138,7 +141,7 @@ test('a bit in a table of a master that runs', async () => {
   const mark = logOf(master).length;
   damage(master, /\.(sst|blob)$/);
   await rebuilt(master, mark, /this master stops serving and is rebuilt/);
-  // Nobody started it again: the same process went on.
+  // The master was rebuilt without a process restart.
   expect((await masters()).find(({ name }) => name === master)!.pid).toBe(before.pid);
 });
 

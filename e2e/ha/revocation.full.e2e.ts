@@ -1,4 +1,4 @@
-/** Users, nodes and masters are taken out of a cluster of three masters, with audit on. */
+/** Revokes users, nodes and masters in a cluster of three masters, with auditing enabled. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -25,7 +25,10 @@ let masters: readonly Member[];
 let worker: Member;
 /** Requests of revoked identities, each with its port and path. */
 const revoked: { member: Member; port: string; path: string; as: Credential }[] = [];
-/** Was issued with the revoked ones and stays valid, so a refusal has no other reason. */
+/**
+ * Issued together with the revoked credentials but not revoked, to show that revocation is the only reason for a
+ * rejection.
+ */
 let bystander: Credential;
 
 beforeAll(async () => {
@@ -49,7 +52,7 @@ async function findMembers(): Promise<void> {
 async function issueAdministrator(name: string): Promise<Credential> {
   await new PkiDirectory(join(cluster.dir, 'pki')).ensure(name, userCertificate(name, ['system:masters']));
   const credential = ports.identity(name);
-  // Else the cluster's own renewal would treat it as one of its files.
+  // Otherwise the cluster's certificate renewal would manage these files.
   for (const suffix of ['crt', 'key']) rmSync(join(cluster.dir, 'pki', `${name}.${suffix}`));
   return credential;
 }
@@ -66,7 +69,7 @@ async function allAnswer(code: number, path: string, as: Credential): Promise<vo
   await Promise.all(masters.map((master) => answers(code, master, 'api', path, as)));
 }
 
-/** Without waiting for a refusal: there must be no moment in which a revoked identity is served. */
+/** Does not retry, because a revoked identity must never be served, even briefly. */
 async function expectStillRevoked(): Promise<void> {
   await allAnswer(200, pods, bystander);
   await answers(200, worker, 'https', '/healthz', bystander);
@@ -105,7 +108,7 @@ async function revoke(name: string, streams: readonly { ended: Promise<unknown> 
   revoked.push(...requests);
 }
 
-/** Says Hello with this certificate as a new member that knows a newer configuration. */
+/** Sends a Raft Hello with this certificate, as a new member that claims a newer configuration. */
 async function callRaft(master: Member, as: Credential): Promise<string> {
   const { clusterId, memberId } = JSON.parse(readFileSync(join(cluster.dir, 'config', `${master.name}.json`), 'utf8'));
   const speaker = { from: 99n, name: 'guest', address: `${master.address}:1`, configurationIndex: 1_000_000_000n };

@@ -1,4 +1,7 @@
-/** A provider in Python (examples/cloud), asked over gRPC: nodes, routes and load balancers of a cloud that is a folder. */
+/**
+ * Tests nodes, routes and load balancers with the Python gRPC provider in examples/cloud, which simulates a cloud in a
+ * directory.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,4 @@
-/** `trimast doctor` on two machines, each master and worker, whose network is broken in one way after another. */
+/** Runs `trimast doctor` on two machines, each a master and worker, with a series of network faults. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';

@@ -63,10 +63,10 @@ const onEach = (names: readonly string[], action: (name: string) => Promise<unkn
 const trimast = (name: string, ...args: string[]) => machines.get(name).must('trimast', ...args);
 const get = async (...args: string[]) => JSON.parse(await trimast('m1', 'get', ...args, '-o', 'json'));
 
-/** As root in /root. It stops at the first command that fails. */
+/** Runs a script as root in /root. It stops at the first failing command. */
 const shell = (name: string, script: string) => machines.get(name).must('sh', '-ec', `cd /root\n${script}`);
 
-/** For commands that ask a question. */
+/** Runs a script on a terminal, for commands that prompt for confirmation. */
 async function atTerminal(name: string, script: string, answer: string) {
   await machines.get(name).writeFile('/root/typed', `cd /root\n${script}`);
   return machines.get(name).runWith(`${answer}\n`, 'script', '-qec', 'sh -e /root/typed', '/dev/null');
@@ -117,7 +117,7 @@ async function expectHealthy(): Promise<void> {
   await expect.poll(members, slowly).toEqual(all);
 }
 
-/** The database's process outlives the procedure. */
+/** Runs a procedure and checks that the database was not restarted. */
 async function withoutRestart(action: () => Promise<void>): Promise<void> {
   const started = await expectNoRowLost();
   await action();
@@ -128,7 +128,7 @@ async function withoutRestart(action: () => Promise<void>): Promise<void> {
 beforeAll(async () => {
   const root = join(work, 'root');
   await Promise.all([makeWorkerRoot(root, ['apt', 'systemd', 'systemd-sysv', 'dbus', 'restic']), copyPackages(shared)]);
-  // Debian's installer makes these; no package has them.
+  // Debian's installer creates these directories. No package contains them.
   for (const directory of ['opt', 'usr/local/bin']) mkdirSync(join(root, directory), { recursive: true });
   const postgres = postgresFolder();
   if (!postgres) throw new Error('this test needs the Debian package postgresql');
@@ -338,7 +338,7 @@ describe('the guides', { timeout: 900_000 }, () => {
 
   test('every command of the pages was run, or has a reason', () => {
     const all = Object.values(guides);
-    /** Those that the prose mentions, and that the steps above spell out. */
+    /** Commands that the guides mention only in prose, and that the steps above run explicitly. */
     const runBySteps = [
       'systemctl restart trimast-master',
       'trimast volume list -A',

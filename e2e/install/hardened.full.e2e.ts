@@ -1,4 +1,7 @@
-/** `init --hardened`, a master and a worker that join: the controls of docs/security/cis.md, by their numbers. */
+/**
+ * Checks the controls of docs/security/cis.md, by number, after `init --hardened` and the join of a master and a
+ * worker.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -28,7 +31,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** The test asks the master that joined, so each check also shows that the setting was inherited. */
+/** Uses the master that joined, so that each check also shows that the setting was inherited. */
 async function apply(object: object): Promise<string> {
   await second.writeFile('/root/object.json', JSON.stringify(object));
   const { stdout, stderr } = await second.run('trimast', 'apply', '-f', '/root/object.json');
@@ -40,7 +43,7 @@ const v1 = (kind: string, name: string, more: object, namespace = 'default') => 
   ...more,
 });
 
-/** Runs a script of Node.js on the second master, as a client of the cluster. */
+/** Runs a Node.js script on the second master, as a client of the cluster. */
 const script = (code: string, ...args: string[]) => second.must('/opt/trimast/node/bin/node', '-e', code, ...args);
 
 async function statusOf(url: string): Promise<number> {

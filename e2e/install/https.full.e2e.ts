@@ -26,7 +26,7 @@ const rootFile = join(work, 'root.crt');
 const names = ['m1', 'm2', 'm3'];
 const site = { address: '192.168.50.100', host: 'www.example.test' };
 const page = 'Hello over HTTPS.\n';
-/** cert-manager renews after two thirds of it. */
+/** cert-manager renews a certificate after two thirds of this time. */
 const validitySeconds = 150;
 const patienceMs = 300_000;
 const slow = { timeout: 900_000 };
@@ -74,7 +74,7 @@ async function visit(host = site.host, address = site.address): Promise<X509Cert
   return new X509Certificate(output.slice(output.indexOf('-----BEGIN')));
 }
 
-/** Asks once a second, because each attempt starts a program. */
+/** Polls once a second, because each attempt starts a process. */
 function eventually<T>(what: string, probe: () => Promise<T | false>): Promise<T> {
   return waitFor(what, () => delay(1_000).then(probe), patienceMs);
 }

@@ -168,7 +168,7 @@ test.each(['another machine', 'the holder of the virtual address'])(
     const lost = which === 'another machine' ? machines.machines.findLast((one) => one !== holding)! : holding;
     let [offMs, noticedMs] = [0, 0];
     const { requests, failures, slowestMs } = await underLoad(async () => {
-      // The cable goes first: the kernel would otherwise close the killed processes' connections.
+      // Unplugs the network first. Otherwise the kernel would close the killed processes' connections.
       offMs = Date.now();
       await lost.unplug();
       await lost.powerOff();

@@ -1,4 +1,7 @@
-/** Five machines, five commands: three masters and two workers that were empty before, and pods that use the cluster from within. */
+/**
+ * Installs three masters and two workers on five empty machines with one command each, and runs pods that use the
+ * cluster.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -30,7 +33,7 @@ const run = (machine: string, ...args: string[]) => machines.get(machine).must(.
 const refusal = async (machine: string, ...args: string[]) =>
   (await machines.get(machine).run(...trimastCommand, ...args)).stderr;
 
-/** The line that `init` printed for that role, as somebody pastes it. */
+/** Returns the arguments of the join command that `init` printed for the role. */
 function pasted(output: string, role: string): string[] {
   const [, line] = new RegExp(`trimast (join \\S+ --token ${role}\\.\\S+)`).exec(output) ?? [];
   return line!.split(' ');
@@ -41,7 +44,10 @@ const nodes = async (machine: string) =>
     ({ metadata }: { metadata: { name: string } }) => metadata.name,
   );
 
-/** `web` answers on one worker. `client`, on the other, asks it by name, and then the API, whose certificate it checks. */
+/**
+ * `web` serves on one worker. `client` runs on the other, requests `web` by name, and then calls the API with
+ * certificate verification.
+ */
 function manifest(): string {
   const container = { name: 'main', image: 'trimast.local/busybox:latest', imagePullPolicy: 'IfNotPresent' };
   const ask = `
@@ -82,7 +88,7 @@ function manifest(): string {
 test('init, two masters and two workers join, and pods find names, the API and each other', async () => {
   const output = await run('m1', 'init');
   const [asMaster, asWorker] = [pasted(output, 'master'), pasted(output, 'worker')];
-  // At the same time, as machines that a tool has started.
+  // Joins concurrently, as machines started by a provisioning tool would.
   await Promise.all([
     ...['m2', 'm3'].map((name) => run(name, ...asMaster)),
     ...['w1', 'w2'].map((name) => run(name, ...asWorker)),
@@ -99,9 +105,10 @@ test('init, two masters and two workers join, and pods find names, the API and e
     },
     60_000,
   );
-  // Before that, perhaps, that the Service is not there yet. A pod without rights is known by its token, and refused.
+  // Earlier lines may report that the Service did not exist yet. The 403 shows that the pod's token authenticates but
+  // has no permissions.
   expect(log.trim().split('\n').slice(-2)).toEqual(['hello', 'API: 403']);
-  // A worker can only leave when its pods have ended or somebody makes them again.
+  // A worker can leave only if its pods have ended or a controller will recreate them.
   await waitFor('the client to have ended', async () => {
     const { status } = JSON.parse(await run('m1', 'get', 'pod', 'client', '-o', 'json'));
     return status.phase === 'Succeeded';

@@ -1,4 +1,7 @@
-/** A master that ran as root moves to its own user beside a worker, and everything that root does to its files still works. */
+/**
+ * Moves a master on a worker machine from root to its own user, and checks that root's commands on its files still
+ * work.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -32,7 +35,7 @@ const hasData = () =>
     120_000,
   );
 
-/** As an editor that writes a new file does: it is root's alone afterwards. */
+/** Replaces the file as an editor would, so that only root can read it afterwards. */
 async function editConfig(change: object): Promise<void> {
   await machine.writeFile('/root/next.json', JSON.stringify({ ...JSON.parse(await sh(`cat ${config}`)), ...change }));
   await sh(`chmod 600 /root/next.json; mv /root/next.json ${config}`);

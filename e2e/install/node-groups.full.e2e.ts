@@ -1,6 +1,6 @@
 /**
- * Pods wait for room, and a cloud gives the cluster machines: all at once, and it gets them back when pods end. TRIMAST_NODE_GROUP_PODS says how many pods
- * (default 8, on 2 machines; 200 take 5 machines, and the time of each step is printed).
+ * A cloud adds machines for pending pods in one step, and removes them when the pods end. TRIMAST_NODE_GROUP_PODS sets
+ * the number of pods. The default of 8 needs 2 machines, and 200 need 5. The time of each step is printed.
  */
 import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -34,12 +34,12 @@ async function kubectl(...args: string[]): Promise<string> {
 }
 const list = async <T>(...args: string[]) =>
   (JSON.parse(await kubectl('get', ...args, '-o', 'json')) as { items: T[] }).items;
-/** Whoever asks all the time has the processors that the pods need to start. */
+/** Sleeps first, because constant polling would take the CPU that the pods need to start. */
 async function running(): Promise<Pod[]> {
   await setTimeout(500);
   return (await list<Pod>('pods')).filter(({ status }) => status?.phase === 'Running');
 }
-/** With a budget that lets so many of its pods be missing. */
+/** Returns a Deployment and a disruption budget with the given `maxUnavailable`. */
 const deployment = (name: string, replicas: number, maxUnavailable: number | string) => {
   const labels = { app: name };
   const container = {
@@ -54,7 +54,7 @@ const deployment = (name: string, replicas: number, maxUnavailable: number | str
   ];
 };
 
-/** Every state of the budget, as stock kubectl sees it: healthy pods, and how many there must be. */
+/** Records every state of the budget through stock kubectl, as the current and desired numbers of healthy pods. */
 function watchBudget(name: string): { readonly seen: [healthy: number, needed: number][]; end(): void } {
   const seen: [number, number][] = [];
   const output = '-o=jsonpath={.status.currentHealthy} {.status.desiredHealthy}{"\\n"}';
@@ -69,7 +69,7 @@ function watchBudget(name: string): { readonly seen: [healthy: number, needed: n
   return { seen, end: () => void child.kill() };
 }
 
-/** What machines of the group have left on this host. */
+/** Lists the resources that the group's machines have left on this host. */
 async function leftovers(): Promise<string[]> {
   const isOurs = (text: string) => text.includes(`${machines.id}-${cloud.group}-`);
   const processes = readdirSync('/proc').filter((pid) => {
@@ -121,7 +121,7 @@ test(
     ]);
     const staying = (await list<Pod>('pods', '-l', 'app=stays')).map(({ metadata }) => metadata!.uid);
 
-    // Some stay on each machine, and would fit on fewer.
+    // Keeps some pods on each machine, although they would fit on fewer machines.
     const some = Math.ceil(podCount * 0.35);
     const byNode = Map.groupBy(await list<Pod>('pods', '-l', 'app=web'), ({ spec }) => spec!.nodeName!);
     const kept = [...byNode.values()].flatMap((pods) => pods.slice(0, Math.floor(some / machineCount)));

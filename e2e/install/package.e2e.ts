@@ -12,7 +12,7 @@ const out = join(work, 'out');
 let machines: MachineSet;
 const file = (pattern: RegExp) => join(out, readdirSync(out).find((name) => pattern.test(name))!);
 
-/** A master reads such requests by a part of the program that it has not needed before. */
+/** A master loads the code for such requests only on first use. */
 const signingRequest = `
 apiVersion: certificates.k8s.io/v1
 kind: CertificateSigningRequest
@@ -26,7 +26,7 @@ spec:
 beforeAll(async () => {
   const root = join(work, 'debian');
   mkdirSync(root);
-  // What the package depends on, and what a Debian machine has anyway.
+  // The package's dependencies, and the packages that any Debian machine has.
   await makeHostRoot(root, [
     'libatomic1',
     'libstdc++6',
@@ -68,7 +68,7 @@ test('the Debian package brings a master and is upgraded below it; removal keeps
   expect(running).toContain('ActiveState=active');
   expect(await apt('install', join(out, 'next.deb'))).toContain('running components were not restarted');
   expect(await machine.must('trimast', 'version')).toContain('trimast 1.1');
-  // Whatever an upgrade leaves of the version before: the master needs nothing of it.
+  // A running master must not need its installed files, which an upgrade may replace.
   await machine.must('mv', '/usr/lib/trimast', '/root/trimast');
   await machine.writeFile('/root/request.yaml', signingRequest);
   expect(await machine.must('/root/trimast/trimast', 'apply', '-f', '/root/request.yaml')).toContain('late created');

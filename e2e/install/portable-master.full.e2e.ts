@@ -32,7 +32,7 @@ let namespace: string;
 let emulated: ChildProcess | undefined;
 
 beforeAll(async () => {
-  // Unpacked, not installed: the machine stays as it is.
+  // Unpacks the packages instead of installing them, to leave this machine unchanged.
   const unpack = 'cd "$0"; apt-get -q download "$@"; for deb in *.deb; do dpkg-deb -x "$deb" .; done';
   await Promise.all([must('sh', ['-ec', unpack, work, ...debianPackages]), cluster.up('--workers', '0')]);
   guest = (await cluster.status()).members.find(({ name }) => name === 'master-3')!;

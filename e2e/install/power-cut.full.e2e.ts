@@ -123,7 +123,7 @@ test('pods start and end after a cut right after a pod start, and after the sand
   await runPod('third', m1);
 }, 600_000);
 
-/** The points between which a command's state on disk differs. Each run is cut at the next one. */
+/** Conditions that mark the distinct on-disk states of a command. Each run is cut at the next condition. */
 const masterSteps = [
   '[ -e /etc/trimast/pki/ca.key ]',
   '[ -e /etc/trimast/master.json ]',

@@ -65,7 +65,10 @@ spec:
   volumes: [{ name: host, hostPath: { path: /root/web, type: DirectoryOrCreate } }]
 `;
 
-/** Stands for the service that logs out of iSCSI targets, and records which of the pods' volumes are mounted then. */
+/**
+ * Stands in for the service that logs out of iSCSI targets. It records which pod volumes are still mounted at that
+ * point.
+ */
 const iscsiUnit = `
 [Service]
 Type=oneshot
@@ -87,7 +90,7 @@ test('pods leave the endpoints and get their grace period when the machine shuts
   await waitFor('the store to start', async () => (await log()) === 'started\n', 120_000);
   await waitFor('the job to start', async () => (await statusOf('job'))?.phase === 'Running');
   await machine.writeFile('/etc/systemd/system/open-iscsi.service', iscsiUnit);
-  // As an earlier version wrote the unit.
+  // Reverts the unit to the form that an earlier version wrote.
   await machine.must('sed', '-i', '/^After=remote-fs/d', '/etc/systemd/system/trimast-agent.service');
   await machine.must('systemctl', 'daemon-reload');
   await machine.must('systemctl', 'start', 'open-iscsi');

@@ -1,4 +1,4 @@
-/** Two clusters on one machine, one of them with hollow nodes: neither knows of the other. */
+/** Runs two clusters on one machine, one with hollow nodes, and checks that they are isolated. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Node, Pod } from '../../src/api/generated/types/core-v1.ts';
 import { Cluster, waitFor } from '../support/cluster.ts';

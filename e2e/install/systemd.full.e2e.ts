@@ -1,4 +1,7 @@
-/** A machine that systemd runs: what `init` sets up comes back with it, and keeps what its administrator has added to the units. */
+/**
+ * On a machine with systemd, the services that `init` sets up must return after a reboot and keep the administrator's
+ * drop-ins.
+ */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,7 +20,7 @@ let machines: MachineSet;
 let machine: Machine;
 
 beforeAll(async () => {
-  // In the machine the repository is read-only: what members run from is made before.
+  // The repository is read-only inside the machine, so the members' program is built beforehand.
   const program = join(repository, 'src/cli/host/member-program.ts');
   const build = `import(${JSON.stringify(program)}).then((it) => it.memberProgram())`;
   await promisify(execFile)(process.execPath, ['-e', build]);

@@ -1,4 +1,4 @@
-/** The README's tour, as a user walks it: up, apply, kill the leader, scale, down; and that nothing is left behind. */
+/** Follows the README's tour: up, apply, kill the leader, scale and down. Nothing may be left behind. */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { realpathSync } from 'node:fs';
@@ -148,7 +148,7 @@ function kill(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL');
   } catch (error) {
-    // It ended with the one before.
+    // The process exited together with an earlier one.
     if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
   }
 }

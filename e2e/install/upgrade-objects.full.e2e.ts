@@ -160,7 +160,7 @@ describe.skipIf(!hasRelease(released))(`an upgrade from ${released}`, () => {
     await touchWorkloads(7);
     const after = await everything(masters[0]!);
     const byUid = new Map(after.map((object) => [object.metadata?.uid, object]));
-    // Objects of these kinds expire, and the APIService of the version that was switched off goes with it.
+    // Objects of these kinds expire, and the APIService of the disabled version is removed.
     const lasting = before
       .filter(({ kind }) => !['Job', 'Lease', 'CertificateSigningRequest'].includes(kind!))
       .filter(({ metadata }) => metadata?.name !== 'v1beta1.admissionregistration.k8s.io');
@@ -183,7 +183,7 @@ function nameOf({ kind, metadata }: KubernetesObject): string {
   return `${kind}/${metadata?.namespace ?? ''}/${metadata?.name}`;
 }
 
-/** What its author wrote, without the field that the test changes. */
+/** Returns the user-written content, without the field that the test changes. */
 function contentOf({ status: _, metadata, spec, ...rest }: KubernetesObject): object {
   const { revisionHistoryLimit: __, ...kept } = (spec ?? {}) as Record<string, unknown>;
   return { ...rest, ...(spec ? { spec: kept } : {}), metadata: metadata?.labels ? { labels: metadata.labels } : {} };

@@ -1,6 +1,6 @@
 /**
- * A cluster that a released version made, with pods and under load, becomes one of this version with one command. That version's
- * sources come from the repository's history; in a clone without it there is nothing to upgrade from.
+ * Upgrades a cluster of a released version with one command, with pods and under load. The release's sources come from
+ * the Git history, so a clone without history cannot run this test.
  */
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -52,7 +52,7 @@ test.skipIf(!hasReleased).each(releases)(
       const { acknowledged, acknowledgedAtMs } = writer.history;
       await waitFor('the first writes', async () => acknowledged.length > settleWrites);
       const follower = (await cluster.status()).members.find(({ kind, leader }) => kind === 'master' && !leader)!;
-      // One master of this version among two released ones, and back.
+      // Upgrades one of the three masters, and then rolls it back.
       await cluster.must('restart', follower.name);
       const mixed = acknowledged.length;
       await waitFor('writes with two versions', async () => acknowledged.length > mixed + settleWrites);
@@ -75,7 +75,7 @@ test.skipIf(!hasReleased).each(releases)(
       console.log(`upgrade: ${acknowledged.length} writes, ${history.retries} retries, longest gap ${gapMs} ms`);
       tellGaps(history, join(cluster.dir, 'logs'));
       expect(history.failures).toEqual([]);
-      // Whoever led had a successor before it ended.
+      // Every leader handed over leadership before it exited.
       for (const { name } of (await cluster.status()).members.filter(({ kind }) => kind === 'master'))
         expect(logOf(name)).not.toContain('was not taken over');
       const { items } = await client.list<ConfigMap>(resources.configMaps, { namespace: 'default' });

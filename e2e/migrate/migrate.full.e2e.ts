@@ -86,7 +86,7 @@ async function stopSource(): Promise<void> {
   await waitFor('the writers to end', async () => (await items(source, 'pods -l app')).length === 0, 120_000);
 }
 
-/** Everything but the status, which the source's own controllers write. */
+/** Returns the source's objects without their status, which the source's own controllers write. */
 async function readSource(): Promise<unknown> {
   const kinds = 'all,pvc,pv,sc,crd,secrets,configmaps,sa,widgets,gadgets,controllerrevisions';
   return (await items(source, kinds)).map(({ status, metadata, ...rest }) => ({
@@ -308,7 +308,10 @@ test(
   stepMs,
 );
 
-/** A claim of the source in a namespace of its own, on a directory with one file. @returns the directory */
+/**
+ * Creates a source claim in its own namespace, backed by a directory with one file.
+ * @returns the directory
+ */
 async function addClaim(namespace: string, storageClassName: string): Promise<string> {
   const path = join(folder, namespace);
   mkdirSync(path);

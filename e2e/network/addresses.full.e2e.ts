@@ -1,7 +1,9 @@
 /**
- * The address of a load balancer has one node that answers for it, whatever the holder is cut off from. Needs root: nodes are network namespaces.
+ * Exactly one node must answer for a load balancer address, however its holder is partitioned. Needs root, because
+ * nodes are network namespaces.
  *
- * TRIMAST_ADDRESS_FAULTS=200 makes so many faults, one after the other, and holds them to the bar: two answers for 1 s at most, another answer within 2 s.
+ * TRIMAST_ADDRESS_FAULTS=200 injects that many faults in sequence and enforces the limits: two nodes answer for at most
+ * 1 s, and another node answers within 2 s.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,19 +16,19 @@ import { cutFrom, cutLink, join as joinAgain, macOf, type Place } from '../suppo
 
 const longRun = Number(process.env.TRIMAST_ADDRESS_FAULTS ?? 0);
 const bar = { bothMs: 1_000, noneMs: 2_000 };
-/** Nobody else has answered for so long: it is over. */
+/** The handover is complete once no other node has answered for this long. */
 const quietMs = 1_500;
 
 const cluster = new Cluster();
 let workers: Place[] = [];
 let masters: Place[] = [];
 let addresses: string[] = [];
-/** By worker: process of its agent, and hardware address. */
+/** The agent's PID and the MAC address of each worker. */
 const agents = new Map<string, number>();
 const macs = new Map<string, string>();
 let watch: LinkWatch | undefined;
 
-/** By what a node is cut off from. */
+/** The faults, keyed by what the holder is cut off from. */
 const faults = {
   masters: (holder: Place) => cutFrom(holder, masters),
   peers: (holder: Place) => cutFrom(holder, others(holder)),
@@ -74,7 +76,7 @@ function others(holder: Place): Place[] {
   return workers.filter((worker) => worker !== holder);
 }
 
-/** The one node that answers for all addresses; undefined while there are several, or none. */
+/** Returns the node that answers for all addresses, or undefined if several nodes or none do. */
 function holderNow(withinMs = 500): Place | undefined {
   const answering = addresses.map((address) => watch!.answering(address, withinMs));
   const [mac] = answering[0]!;
@@ -83,7 +85,7 @@ function holderNow(withinMs = 500): Place | undefined {
     : undefined;
 }
 
-/** Returns the longest times with two answers and without any. */
+/** Injects the fault, and returns the longest periods in which two nodes answered and in which none did. */
 async function suffer(fault: Fault, cutMs: number) {
   const holder = await waitFor('one holder', async () => holderNow(quietMs), 60_000);
   const startedMs = Date.now();
@@ -99,7 +101,7 @@ async function suffer(fault: Fault, cutMs: number) {
     );
     await sleep(cutMs);
   } finally {
-    // In the moment in which the link is there again, or a little before.
+    // Resumes the agent just before the link returns.
     process.kill(agents.get(holder.name)!, 'SIGCONT');
     joinAgain(holder);
   }
@@ -130,7 +132,7 @@ test.runIf(longRun > 0)(
     const beyond: string[] = [];
     for (let i = 0; i < longRun; i++) {
       const fault = kinds[i % kinds.length]!;
-      // Some last so long that nodes forget each other's hardware addresses.
+      // Some faults last long enough for the nodes' neighbor caches to expire.
       const isLong = i % 40 === 3 || i % 40 === 14;
       const found = await suffer(fault, ((i * 379) % 1_000) + (isLong ? 15_000 : 0));
       const soFar = worst.get(fault)!;

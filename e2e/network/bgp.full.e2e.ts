@@ -1,4 +1,7 @@
-/** Addresses of load balancers that no link has: nodes announce them to a router (BIRD), which spreads connections over them. Needs root and `bird`. */
+/**
+ * Nodes announce off-link load balancer addresses to a BIRD router, which spreads connections over them. Needs root and
+ * `bird`.
+ */
 import { execFileSync, spawn } from 'node:child_process';
 import { accessSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,11 +22,11 @@ const isThere = (() => {
 
 const cluster = new Cluster();
 let router = '';
-/** Addresses of the router. */
+/** The router's addresses. */
 const own = { ipv4: '', ipv6: '' };
 let daemon: ReturnType<typeof spawn> | undefined;
 
-/** As docs/use/services.md has it. */
+/** The configuration from docs/use/services.md. */
 const birdConfig = (address: string, nodes: string) => `
 router id ${address};
 protocol device {}
@@ -72,7 +75,10 @@ const inRouter = (...command: string[]) => execFileSync('ip', ['netns', 'exec', 
 
 let sourcePort = 20_000;
 
-/** From a fixed address and port: without them the kernel chooses one way for the first packets, and may choose another for a retransmission. */
+/**
+ * Uses a fixed source address and port. Otherwise the kernel may route a retransmission differently from the first
+ * packets.
+ */
 function get(host: string): string {
   const localAddress = host.includes(':') ? own.ipv6 : own.ipv4;
   const options = JSON.stringify({ host, localAddress, localPort: sourcePort++ });
@@ -80,7 +86,7 @@ function get(host: string): string {
   return inRouter(process.execPath, '-e', script, options);
 }
 
-/** The nodes to which the router sends packets for an address. */
+/** Returns the router's next hops for an address. */
 function waysTo(address: string): string[] {
   const family = address.includes(':') ? '-6' : '-4';
   const text = inRouter('ip', family, 'route', 'show', address);
@@ -130,7 +136,7 @@ beforeAll(async () => {
 afterAll(async () => {
   if (!isThere) return;
   daemon?.kill();
-  // The cluster is taken down also when its start has failed.
+  // The router may not exist if the setup failed. The cluster is destroyed in any case.
   if (router) execFileSync('ip', ['netns', 'delete', router]);
   await cluster.destroy();
 });

@@ -1,4 +1,7 @@
-/** flannel as the pod network of a local cluster, and the switches for our Service proxy and policies. Needs root and Go. */
+/**
+ * Tests flannel as the pod network of a local cluster, and the switches for Trimast's Service proxy and policies. Needs
+ * root and Go.
+ */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';

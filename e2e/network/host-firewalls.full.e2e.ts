@@ -1,4 +1,7 @@
-/** Nodes behind Debian's ufw, firewalld and Docker's FORWARD policy, and what `trimast doctor` says about them. */
+/**
+ * Tests nodes behind ufw, firewalld and Docker's FORWARD policy on Debian, and the reports of `trimast doctor` about
+ * them.
+ */
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';

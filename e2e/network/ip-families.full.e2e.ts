@@ -1,4 +1,6 @@
-/** Clusters of IPv6 alone, and of both families through tunnels: the tour of each. Needs root: nodes are network namespaces. */
+/**
+ * Tests an IPv6-only cluster and a dual-stack cluster with tunnels. Needs root, because nodes are network namespaces.
+ */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
@@ -40,7 +42,7 @@ metadata: { name: web }
 spec: { type: LoadBalancer, ipFamilyPolicy: PreferDualStack, selector: { app: web }, ports: [{ port: 80, targetPort: 8080 }] }
 `;
 
-/** The health service of gRPC in a few lines: the first byte of a message says whether it is compressed, then its length, then `status: SERVING`. */
+/** A minimal gRPC health service. Its message consists of the compression flag, the length and `status: SERVING`. */
 const health = `
 require('http2').createServer().on('stream', (stream) => {
   stream.respond({ ':status': 200, 'content-type': 'application/grpc' }, { waitForTrailers: true });

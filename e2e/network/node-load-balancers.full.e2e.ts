@@ -32,7 +32,7 @@ function service(name: string, port: number, more: object = {}): object {
   return { apiVersion: 'v1', kind: 'Service', metadata: { name }, spec };
 }
 
-/** Answers with its node's name and the client's address. */
+/** Returns a pod that responds with its node's name and the client's address. */
 function pod(nodeName: Name, hostPort?: number): object {
   const script = `mkdir -p /w/cgi-bin && printf '#!/bin/sh\\necho; echo pod@${nodeName} $REMOTE_ADDR' >/w/cgi-bin/who`;
   const container = {
@@ -45,7 +45,7 @@ function pod(nodeName: Name, hostPort?: number): object {
   return { apiVersion: 'v1', kind: 'Pod', metadata, spec: { nodeName, containers: [container] } };
 }
 
-/** From outside the cluster. Empty without an answer. */
+/** Sends a request from outside the cluster. Returns an empty string if there is no response. */
 async function ask(address: string, port: number, path = '/cgi-bin/who'): Promise<string> {
   const url = `http://${address}:${port}${path}`;
   return (await machines.client('curl', '-sf', '--noproxy', '*', '-m', '1', url)).stdout.trim();
@@ -70,7 +70,7 @@ beforeAll(async () => {
   await buildProgram();
   const root = join(folder, 'root');
   await makeWorkerRoot(root, ['iptables']);
-  // Debian makes this link when it configures the package. Host ports need it.
+  // Debian creates this link when it configures the package. Host ports need it.
   symlinkSync('xtables-nft-multi', join(root, 'usr/sbin/iptables'));
   const hostFolders = [resolve(import.meta.dirname, '../..')];
   machines = await MachineSet.create(join(folder, 'set'), { names, root, hostFolders });

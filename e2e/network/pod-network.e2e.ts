@@ -1,4 +1,7 @@
-/** Pods' names and packets, for real: DNS, NetworkPolicies cell by cell, and what happens when somebody takes the network apart. */
+/**
+ * Tests the real pod network: DNS, the full connectivity matrix of NetworkPolicies, and repair after routes and rules
+ * are deleted.
+ */
 import { execFile } from 'node:child_process';
 import { resolve } from 'node:path';
 import { promisify } from 'node:util';
@@ -9,7 +12,7 @@ import { Cluster, waitFor } from '../support/cluster.ts';
 const run = promisify(execFile);
 const cluster = new Cluster();
 
-/** Who there is; every pod serves on two ports, of which one has a name that stands for another number in each pod. */
+/** The test pods. Each serves on two ports, and one port is a named port whose number differs between pods. */
 const people = [
   { namespace: 'red', name: 'web', node: 'worker-1', http: 8080, role: 'web' },
   { namespace: 'red', name: 'client', node: 'worker-2', http: 8081, role: 'client' },
@@ -18,9 +21,9 @@ const people = [
 ] as const;
 type Person = (typeof people)[number];
 const ports = [8080, 8081, 9090, 9091] as const;
-/** For all allowed cells to be answered once. */
+/** The time within which every allowed connection must succeed once. */
 const answersMs = 60_000;
-/** UDP and SCTP, answered by a program of the host's. */
+/** The UDP and SCTP ports, which a program from the host serves. */
 const datagramPorts = [8080, 8081] as const;
 type Protocol = 'tcp' | 'udp' | 'sctp';
 
@@ -106,7 +109,7 @@ spec:
     ports: [{ port: 53, protocol: UDP }]
 `;
 
-/** What the policies above mean, said another way. */
+/** An independent statement of what the policies above allow. */
 function isAllowed(from: Person, to: Person, port: number, protocol: Protocol): boolean {
   if (from === to) return true;
   const isClientOfBlue = from.namespace === 'blue' && from.role === 'client';
@@ -124,7 +127,7 @@ const nameOf = ({ namespace, name }: Person) => `${namespace}/${name}`;
 const inPod = ({ namespace, name }: Person, script: string) =>
   cluster.tryKubectl(['exec', '-n', namespace, name, '--', 'sh', '-c', script]);
 
-/** Fails where no answer comes. */
+/** Returns a shell command that fails if no response arrives. */
 const request = (address: string, port: number) =>
   `printf 'GET /name HTTP/1.0\\r\\n\\r\\n' | nc -w 2 ${address} ${port} 2>/dev/null | grep -q 200`;
 
@@ -138,7 +141,7 @@ type Cell = (typeof cells)[number];
 const cellText = ({ from, to, port, protocol }: Cell, answers: boolean) =>
   `${nameOf(from)} > ${nameOf(to)} ${protocol} ${port} ${answers ? 'yes' : 'no'}`;
 
-/** Every pod tries every port of every pod; one line per cell. */
+/** Probes every port of every pod from every pod. Returns one line per cell of the matrix. */
 async function probeAll(): Promise<string[]> {
   const lines = await Promise.all(
     people.map(async (from) => {
@@ -159,7 +162,10 @@ async function probeAll(): Promise<string[]> {
 const table = (allowed: typeof isAllowed) =>
   cells.map((cell) => cellText(cell, allowed(cell.from, cell.to, cell.port, cell.protocol))).sort();
 
-/** Whoever may not is never answered; whoever may is, soon: on a busy machine one or another runs out of time, each time another one. */
+/**
+ * A denied connection must never succeed. An allowed one must succeed in some round, because single probes time out on
+ * a busy machine.
+ */
 async function expectCells(expected: readonly string[]): Promise<void> {
   const missing = new Set(expected.filter((line) => line.endsWith('yes')));
   const isDone = async () => {

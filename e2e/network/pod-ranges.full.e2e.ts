@@ -1,4 +1,4 @@
-/** A running cluster whose pod range is used up gets another. Needs root. */
+/** Adds a pod range to a running cluster whose range is exhausted. Needs root. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Node, Pod } from '../../src/api/generated/types/core-v1.ts';
 import { Cluster, waitFor } from '../support/cluster.ts';
@@ -9,7 +9,7 @@ const key = 'network.additionalPodCidrs';
 const create = (items: object[]) =>
   cluster.kubectl('create -f -', JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
 
-/** It responds with the client's address. */
+/** Returns a pod that responds with the client's address. */
 const server = (name: string, nodeName: string) => {
   const cgi = `printf '#!/bin/sh\\necho; echo $REMOTE_ADDR' > /w/cgi-bin/me; chmod +x /w/cgi-bin/me`;
   const command = ['sh', '-c', `mkdir -p /w/cgi-bin; ${cgi}; exec httpd -f -p 0.0.0.0:80 -h /w`];

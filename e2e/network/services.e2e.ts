@@ -1,4 +1,7 @@
-/** Services across two nodes: every way to reach one, under changes, with agents and nodes that fail. Needs root: nodes are network namespaces. */
+/**
+ * Tests every way to reach a Service across two nodes, during changes and during agent and node failures. Needs root,
+ * because nodes are network namespaces.
+ */
 import { execFile } from 'node:child_process';
 import { copyFileSync, mkdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -63,11 +66,11 @@ kind: Service
 metadata: { name: echo }
 spec: { type: NodePort, selector: { app: echo }, ports: [{ port: 9000 }] }
 `;
-/** Opened first, looked at last. */
+/** Long-lived connections that are opened first and checked near the end. */
 let connections: readonly NodeProgram<ConnectionReport>[] = [];
 
 beforeAll(async () => {
-  // A node that is not ready has no endpoints; here that never comes in time.
+  // A NotReady node loses its endpoints. The long grace period keeps that from happening in these tests.
   await cluster.up('--masters', '1', '--workers', '2', '--node-grace-seconds', '300');
   await cluster.kubectl('apply -f -', deployment('one'));
   const services = [
@@ -120,7 +123,7 @@ async function onNode(worker: string, ...command: string[]): Promise<string> {
   return stdout;
 }
 
-/** Load from within a node, where ClusterIPs lead somewhere. */
+/** Starts load inside a node, where ClusterIPs are routable. */
 const loadFromNode = (worker: string, url: string) =>
   startNodeProgram<LoadReport>(namespaceOf(worker), 'http-load.ts', url, String(perSecond));
 
@@ -132,7 +135,7 @@ async function podsOn(worker?: string): Promise<string[]> {
     .sort();
 }
 
-/** Who answers, of many requests. */
+/** Returns the names of the pods that respond to a series of requests. */
 async function answering(url: string, times = 40): Promise<string[]> {
   const seen = new Set<string>();
   for (let i = 0; i < times; i++) seen.add((await ask(url)).split(' ')[1]!);
@@ -239,7 +242,7 @@ test('nobody notices a rolling update', async () => {
   await cluster.kubectl('apply -f -', deployment('two'));
   await cluster.kubectl('rollout status deployment/web --timeout=120s');
   await waitFor('the old pods to go', async () => (await podsOn()).length === 4);
-  // Their last seconds count too: they end only after their hook.
+  // Also covers the old pods' last seconds, because they exit only after their hook.
   await sleep(5_000);
   const reports = await Promise.all(loads.map((load) => load.stop()));
   const [requests, failed] = [reports.map((one) => one.requests), reports.map((one) => one.failures.length)].map(sum);
@@ -295,7 +298,7 @@ test('a worker that dies takes with it no new connections but the first, and no 
   await waitFor('an answer', async () => (await ask(`http://${address}/`)) !== '');
   const holder = (await get('balanced')).metadata!.annotations!['trimast.io/announced-by']!;
   const survivor = workers.find((worker) => worker !== holder)!;
-  // Few ports for clients, so that those of connections that failed are soon used again.
+  // Narrows the client port range, so that the ports of failed connections are soon reused.
   await onNode(survivor, 'sysctl', '-qw', 'net.ipv4.ip_local_port_range=40000 40999');
   const loads = [
     await loadFromNode(survivor, await clusterUrl('web')),

@@ -1,4 +1,4 @@
-/** Encrypted pod traffic, judged by packet captures on the nodes' links. Needs root, wireguard-tools and tcpdump. */
+/** Checks pod traffic encryption with packet captures on the nodes' links. Needs root, wireguard-tools and tcpdump. */
 import { execFile, spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
@@ -15,7 +15,7 @@ const run = promisify(execFile);
 const cluster = new Cluster();
 const keyAnnotation = 'network.trimast.io/wireguard-public-key';
 const bigBytes = 2_000_000;
-/** Tells the client pod's process from those of other clusters on this machine. */
+/** Distinguishes the client pod's process from those of other clusters on this machine. */
 const clientSeconds = String(randomInt(1e8, 1e9));
 const serve = (port: number) =>
   `mkdir /w; echo planted-reply > /w/index.html; head -c ${bigBytes} /dev/zero > /w/big; exec httpd -f -p ${port} -h /w`;
@@ -79,7 +79,7 @@ function processWith(commandLine: string): string | undefined {
     try {
       return readFileSync(`/proc/${pid}/cmdline`, 'utf8').replaceAll('\0', ' ').trim().endsWith(commandLine);
     } catch {
-      // Not a process, or one that has ended.
+      // The entry is not a process, or the process has exited.
       return false;
     }
   });

@@ -1,6 +1,7 @@
 /**
- * The agent and its runtime are killed at random moments while pods start, are probed and stop: what runs goes on, nothing runs twice, and nothing is
- * left over. TRIMAST_AGENT_KILLS and TRIMAST_RUNTIME_KILLS say how often; TRIMAST_SEED repeats a run's moments.
+ * Kills the agent and its runtime at random moments while pods start, are probed and stop. Running containers must
+ * continue, none may run twice, and nothing may leak. TRIMAST_AGENT_KILLS and TRIMAST_RUNTIME_KILLS set the number of
+ * kills, and TRIMAST_SEED replays a run's timing.
  */
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -16,7 +17,7 @@ const agentKills = Number(process.env.TRIMAST_AGENT_KILLS ?? 5);
 const runtimeKills = Number(process.env.TRIMAST_RUNTIME_KILLS ?? 2);
 const seed = Number(process.env.TRIMAST_SEED ?? 1);
 const maxPauseMs = 1_500;
-/** For so many kills; what is left of a test is its settling. */
+/** The test timeout: a time per kill, plus a fixed time for settling. */
 const limitMs = (kills: number) => 240_000 + kills * 20_000;
 
 const cluster = new Cluster();
@@ -80,7 +81,7 @@ const runs = (items: readonly Pod[]) =>
 const member = async (name: string) => (await cluster.status()).members.find((one) => one.name === name)!;
 const lines = (command: string, args: string[]) => execFileSync(command, args, { encoding: 'utf8' }).split('\n');
 
-/** What the node holds for pods. */
+/** Counts the resources that the node holds for pods. */
 function held() {
   const own = `${cluster.dir}/`;
   const cgroups = pathsBelow(join('/sys/fs/cgroup/cpu', cgroupName));
@@ -98,10 +99,10 @@ function held() {
 
 let cgroupName = '';
 let made = 0;
-/** Pods by name → the container that was first seen of it. */
+/** Maps each pod's name to the first container seen for it. */
 const seen = new Map<string, string>();
 
-/** Makes and removes pods until it is told to stop. */
+/** Creates and deletes pods until the signal is aborted. */
 async function churn(signal: AbortSignal): Promise<void> {
   while (!signal.aborted) {
     const name = `churn-${made++}`;
@@ -127,7 +128,7 @@ async function underChurn(work: () => Promise<void>): Promise<void> {
     await Promise.race([worked, churned]);
   } finally {
     stop.abort();
-    // Nobody starts what the end of the test has stopped.
+    // Waits for both loops, so that neither restarts a process after the test has stopped it.
     await Promise.allSettled([worked, churned]);
   }
   await churned;
@@ -190,7 +191,7 @@ test(
   limitMs(runtimeKills),
 );
 
-/** Its container `once` ends the first time, and stays when it is started again. */
+/** A pod whose container `once` exits on its first run and keeps running on the second. */
 const endsOnce = `
 apiVersion: v1
 kind: Pod

@@ -1,4 +1,7 @@
-/** What a node does for its pods beyond running them: other resources in place, debug containers, evictions, usage. One cluster, stock kubectl. */
+/**
+ * Tests node features with stock kubectl on one cluster: in-place resize, debug containers, evictions and usage
+ * metrics.
+ */
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -109,7 +112,7 @@ test('a Secret that a pod uses stands in no file of masters and workers, and nob
   await ready('reader');
   expect(await cluster.kubectl('exec reader -- cat /s/password /password')).toBe(text + text);
 
-  // On disks: what is in memory is shown below the same folder, single files of it at places of their own.
+  // Searches only disks. The same directory also contains tmpfs mounts and single files mounted from them.
   const onDisk = ['-xdev', '-type', 'f', '!', '-fstype', 'tmpfs'];
   const found = (pattern: string) =>
     spawnSync('find', [cluster.dir, ...onDisk, '-exec', 'grep', '-laF', pattern, '{}', '+'], { encoding: 'utf8' })
@@ -198,7 +201,7 @@ test('a pod has users of its own where the runtime can give them, and is told wh
     firstIds.add(outside!);
     const { uid } = (await get(name)).metadata!;
     const written = statSync(join(cluster.dir, 'data/worker-1/pods', uid!, 'volumes/v/x'));
-    // On disk files are the pod's root's, whichever ids it has: another sandbox of the pod finds them so too.
+    // Files of the pod's root user are stored as UID 0 whatever the ID mapping, so a later sandbox sees the same owner.
     expect(written.uid).toBe(0);
   }
   expect(firstIds.size).toBe(2);

@@ -1,4 +1,4 @@
-/** The cluster's own image registry, with the clients that people have: skopeo, Docker, and containerd for a pod. */
+/** Tests the built-in image registry with common clients: skopeo, Docker, and containerd for pods. */
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -14,7 +14,7 @@ import { makeArchive } from '../support/program-image.ts';
 const run = promisify(execFile);
 const cluster = new Cluster();
 const folder = mkdtempSync(join(tmpdir(), 'trimast-own-registry-'));
-/** By registry, as Docker has it. */
+/** Docker keeps one subdirectory per registry here. */
 const dockerCertificates = '/etc/docker/certs.d';
 
 let registry: { url: string; caFile: string; username: string; password: string };
@@ -47,7 +47,7 @@ async function hasEnded(name: string): Promise<void> {
 
 const registryOf = (worker: string, part: string) => join(cluster.dir, 'data', worker, 'registry', part);
 
-/** Of all blobs on the disks of this node. */
+/** Lists all blobs on this node's disks. */
 function blobsOf(worker: string): string[] {
   return pathsBelow(registryOf(worker, 'blobs')).filter((name) => /[0-9a-f]{64}$/.test(name));
 }
@@ -114,7 +114,7 @@ test('a push goes on when the leading master is killed in the middle', async () 
   writeFileSync(data, randomBytes(100_000_000));
   const image = `${host}/team/large:1`;
   const pushing = cluster.trimast('image', 'push', makeArchive(folder, data, 'example.test/large:1'), 'team/large:1');
-  // Its upload has begun on one of the nodes.
+  // Waits until the upload has started on one of the nodes.
   const uploads = () => ['worker-1', 'worker-2'].flatMap((name) => readdirSync(registryOf(name, 'uploads')));
   await waitFor('the upload', async () => uploads().length > 0);
   await cluster.must('kill', 'leader');

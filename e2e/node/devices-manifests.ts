@@ -46,7 +46,7 @@ function daemonSet(name: string, container: object, mounts: Record<string, strin
 const kubeletPaths = (...names: string[]) =>
   Object.fromEntries(names.map((name) => [`/var/lib/kubelet/${name}`, `/var/lib/kubelet/${name}`]));
 
-/** Its devices are the files /tmp/Dev-1 and /tmp/Dev-2 of the host. */
+/** The plugin's devices are the host files /tmp/Dev-1 and /tmp/Dev-2. */
 export function samplePlugin(): object {
   const env = [
     { name: 'PLUGIN_SOCK_DIR', value: '/var/lib/kubelet/device-plugins' },

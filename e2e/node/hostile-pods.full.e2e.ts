@@ -1,4 +1,4 @@
-/** Pods that mean harm, or behave as if: the node goes on unharmed, and each pod says what is wrong. All at once on one worker. */
+/** Runs abusive pods together on one worker. The node must stay healthy, and each pod must report its problem. */
 
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -14,7 +14,7 @@ const folder = mkdtempSync(join(tmpdir(), 'trimast-hostile-'));
 const variables = 10_000;
 const limitMs = 120_000;
 
-/** A shell script in a pod of its own. */
+/** Returns a pod that runs a shell script. */
 const pod = (name: string, script: string, container: object = {}, spec: object = {}) => ({
   apiVersion: 'v1',
   kind: 'Pod',
@@ -37,7 +37,7 @@ const hostile = [
   }),
   pod('flood', `exec yes ${'x'.repeat(1000)}`, little),
   pod('bomb', '(while true; do sleep infinity & done) 2>/dev/null; exec sleep infinity', little),
-  // (Without a byte on the disk, which others need.)
+  // A sparse file uses no disk space, which other pods need.
   pod('verbose', `truncate -s ${2 ** 30} /dev/termination-log`),
   pod('crowded', 'env | grep -c ^MANY_', {
     env: Array.from({ length: variables }, (_, i) => ({ name: `MANY_${i}`, value: `value ${i}` })),
@@ -87,7 +87,7 @@ beforeAll(async () => {
   await cluster.up('--masters', '1', '--workers', '1', '--agent-config', join(folder, 'agent.json'));
   await loadImage('unknown', 'stranger');
   await loadImage('number', '12345');
-  // (`apply` would write all of it into an annotation once more, which is too long for one.)
+  // Uses `create`, because the pods are too large for the annotation that `apply` would add.
   await cluster.kubectl('create -f -', JSON.stringify({ apiVersion: 'v1', kind: 'List', items: hostile }));
 });
 

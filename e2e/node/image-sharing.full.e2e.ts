@@ -1,4 +1,4 @@
-/** What one node has of an image, the others get from it: with a registry that counts what it is asked for, then without any. */
+/** Nodes fetch images from each other. Tested with a registry that logs its requests, and then without a registry. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -21,7 +21,7 @@ import { makeArchive } from '../support/program-image.ts';
 const cluster = new Cluster();
 const folder = mkdtempSync(join(tmpdir(), 'trimast-images-'));
 let registry: ChildProcess | undefined;
-/** What the registry was asked for, a line each. */
+/** The registry's request log, one line per request. */
 let log = '';
 let repository: string;
 
@@ -46,7 +46,7 @@ beforeAll(async () => {
   for (const tag of ['1', '2', '3', 'large']) {
     const own = join(folder, tag);
     mkdirSync(own);
-    // Images that have no layer in common.
+    // The random bytes ensure that the images share no layer.
     writeFileSync(
       join(own, 'busybox'),
       Buffer.concat([readFileSync('/bin/busybox'), randomBytes(tag === 'large' ? 20_000_000 : 1_000_000)]),
@@ -131,7 +131,7 @@ test('the node that gives an image is killed in the middle: the others get the r
   const { members } = JSON.parse(readFileSync(join(cluster.dir, 'cluster.json'), 'utf8')) as {
     members: { name: string; namespace: string }[];
   };
-  // So slow that it cannot be over before.
+  // Throttles the link, so that the transfer cannot finish before the kill.
   const slow = 'tc qdisc add dev eth0 root tbf rate 20mbit burst 100kb latency 50ms'.split(' ');
   const { namespace } = members.find(({ name }) => name === 'worker-1')!;
   execFileSync('ip', ['netns', 'exec', namespace, ...slow]);

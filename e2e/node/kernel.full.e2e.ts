@@ -1,4 +1,7 @@
-/** NFS, iSCSI and cgroup v2 with a kernel that has them. It is emulated, and takes too long for every run: TRIMAST_KERNEL_TESTS=1 asks for it. */
+/**
+ * Tests NFS, iSCSI and cgroup v2 on an emulated kernel that supports them. It is slow, so it runs only with
+ * TRIMAST_KERNEL_TESTS=1.
+ */
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { runInGuest } from './kernel/guest.ts';

@@ -1,11 +1,16 @@
 /**
- * Containers write numbered lines while their logs are rotated all the time, and agent, containerd and receiver are killed: every number arrives. The pods are
- * deleted as soon as they have written the last one.
+ * Containers write numbered lines while their logs are rotated constantly and the agent, containerd and the receiver
+ * are killed. Every line must arrive. The pods are deleted as soon as they have written their last line.
  *
- * A longer run, of 10 pods with 100,000 lines a second in all, and 20 kills of each:
- *   TRIMAST_LOG_PODS=10 TRIMAST_LOG_RATE=100000 TRIMAST_LOG_SECONDS=600 TRIMAST_LOG_KILLS=20 ./trimast test --e2e log-agent
- * Two losses are containerd's own, and no log on disk ever has those lines. Killed while it copies, it loses up to 4 KiB that it has read: pods rest for
- * that moment. And containerd 1.6 loses what a container has written that ends while it is dead: pods write their last line when all kills are over.
+ * For a longer run with 10 pods, 100,000 lines per second in total, and 20 kills of each component:
+ *
+ *   TRIMAST_LOG_PODS=10 TRIMAST_LOG_RATE=100000 TRIMAST_LOG_SECONDS=600 TRIMAST_LOG_KILLS=20 \
+ *     ./trimast test --e2e log-agent
+ *
+ * The test avoids two losses inside containerd, where the lines never reach a log file:
+ * - When killed while copying, containerd loses up to 4 KiB that it has read. The pods therefore pause for that kill.
+ * - containerd 1.6 loses the output of a container that exits while containerd is down. The pods therefore write their
+ *   last line after all kills.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { networkInterfaces, tmpdir } from 'node:os';
@@ -30,13 +35,16 @@ const limitMs = 180_000 + seconds * 2_000;
 
 const cluster = new Cluster();
 const logger = { info() {}, warn() {}, error() {}, debug() {} } as never;
-/** By pod: how often each number has come. */
+/** For each pod, how often each line number has arrived. */
 const counts = new Map(podNames.map((name) => [name, new Uint16Array(linesPerPod)]));
-/** Of different lines: to count them anew whenever somebody asks would keep the receiver from its work. */
+/** The number of distinct lines received. Recounting on every poll would slow the receiver. */
 let arrived = 0;
 let receiver: ForwardReceiver;
 let port = 0;
-/** Pods see it, too. While it has a file `rest` they write nothing, and say in one of their name how many rounds are over. */
+/**
+ * A directory shared with the pods. While the file `rest` exists, each pod pauses and writes its number of completed
+ * rounds to a file with its name.
+ */
 const signs = mkdtempSync(join(tmpdir(), 'trimast-signs-'));
 
 const rest = (name: string) => `while [ -e /signs/rest ]; do echo $r >/signs/${name}; sleep 0.1; done`;
@@ -99,7 +107,7 @@ async function listen(): Promise<void> {
   port = await receiver.listen();
 }
 
-/** This machine, as workers see it. */
+/** Returns the address at which workers reach this machine. */
 async function ownAddress(): Promise<string> {
   const network = (address: string) => address.slice(0, address.lastIndexOf('.'));
   const { address: worker } = await member('worker-1');
@@ -111,13 +119,13 @@ async function kill(name: string): Promise<void> {
   process.kill((await member(name)).pid!, 'SIGKILL');
 }
 
-/** Resolves when containerd has nothing in its hands: all that was written has come. */
+/** Pauses the pods, and resolves when all their lines have arrived, so that containerd has nothing buffered. */
 async function restPods(): Promise<void> {
   writeFileSync(join(signs, 'rest'), '');
   for (const name of podNames) {
     const sign = join(signs, name);
     rmSync(sign, { force: true });
-    // It may be empty for a moment.
+    // The file may be empty for a moment.
     const over = await waitFor(`${name} to rest`, async () => Number(readFileSync(sign, 'utf8')) || undefined, limitMs);
     await waitFor(`the lines of ${name}`, async () => counts.get(name)![over * linesPerRound - 1]! > 0, limitMs);
   }
@@ -170,7 +178,7 @@ test(
     );
     await cluster.kubectl('delete pods --all --wait=false');
     await waitFor('all lines', async () => arrived === podNames.length * linesPerPod, limitMs).catch(() => undefined);
-    // By pod: the first one.
+    // The first missing line of each pod, or -1.
     const missing = [...counts].map(([name, of]) => [name, of.indexOf(0)]);
     expect(missing).toEqual(podNames.map((name) => [name, -1]));
     await waitFor('the pipeline to say that it delivers', async () => {

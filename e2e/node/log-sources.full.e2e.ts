@@ -1,6 +1,6 @@
 /**
- * What pipelines send beside the logs of pods: Events, the audit log, files of the nodes, and what others' agents send to a node. Wrong pipelines are refused.
- * Logs of pods that are gone can be read.
+ * Tests the pipeline sources other than pod logs: Events, the audit log, node files, and records that other agents send
+ * to a node. Also tests the rejection of invalid pipelines, and reading the logs of deleted pods.
  */
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
@@ -79,7 +79,7 @@ test('Events, audit log, files of nodes and what others send arrive', async () =
   const sources = ['node', 'audit', 'events', 'received'];
   const output = { type: 'forward', servers: [server] };
   await cluster.kubectl('apply -f -', pipeline({ sources, nodeFiles: [nodeFile], output }));
-  // Each part begins when it hears of the pipeline.
+  // Each source starts only when its component learns of the pipeline.
   await came('an audit event', ({ source }) => source.kind === 'audit');
   await waitFor(
     'a line of the file',

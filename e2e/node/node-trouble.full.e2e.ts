@@ -1,6 +1,6 @@
 /**
- * What befalls a node, and what it makes of it: memory, processes or disk that run out, folders that somebody removes, a containerd that hangs. The worker's
- * data lie on a small file system of their own; of memory and processes the node is told to keep most.
+ * Tests how a node handles exhausted memory, PIDs or disk space, deleted directories, and a hung containerd. The
+ * worker's data is on its own small file system, and the node is configured to keep most memory and PIDs free.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,7 +13,7 @@ const cluster = new Cluster();
 const data = join(cluster.dir, 'data/worker-1');
 const limitMs = 120_000;
 const gibibyte = 2 ** 30;
-/** So much more may be used until the node finds itself short. */
+/** The additional usage at which the node comes under pressure. */
 const spare = { memoryBytes: 3 * gibibyte, processes: 2_500 };
 const proc = (name: string) => readFileSync(join('/proc', name), 'utf8');
 const availableMemoryBytes = () => Number(/^MemAvailable:\s+(\d+)/m.exec(proc('meminfo'))![1]) * 1024;
@@ -22,7 +22,7 @@ const availableProcesses = () =>
   Number(proc('loadavg').split('/')[1]!.split(' ')[0]);
 const untilEnd = 'until [ -e /tmp/end ]; do sleep 0.5; done';
 
-/** Writes so many MiB into a volume and runs on, until somebody makes /tmp/end. */
+/** Returns a pod that writes `mib` MiB to a volume and runs until /tmp/end exists. */
 const pod = (name: string, mib: number, requestMib: number, priorityClassName?: string) => ({
   apiVersion: 'v1',
   kind: 'Pod',
@@ -63,7 +63,10 @@ const condition = (of: Node, name: string) => of.status!.conditions!.find(({ typ
 const isTainted = (of: Node, key = 'disk-pressure') =>
   of.spec?.taints?.some((taint) => taint.key === `node.kubernetes.io/${key}`) === true;
 
-/** A pod that takes more than the node can spare: the node says so, keeps others away, ends this pod and no other, and is well again. */
+/**
+ * Starts a pod that uses more than the node can spare. Expects the node to report the pressure, taint itself, evict
+ * only this pod, and recover.
+ */
 async function expectEviction(greedy: object, name: string, short: { type: string; taint: string; resource: string }) {
   await apply(greedy);
   await waitFor(
@@ -162,7 +165,7 @@ describe('a node in trouble', () => {
 
   test('folders that somebody removes: what runs runs on, what starts finds volumes and an address as they should be', async () => {
     const before = await get('within');
-    // It fails on mount points, and removes all the rest.
+    // rm fails on mount points and removes everything else.
     spawnSync('rm', ['-rf', ...readdirSync(data).map((name) => join(data, name))]);
     await apply(pod('next', 1, 1));
     await ready('next');
@@ -179,7 +182,7 @@ describe('a node in trouble', () => {
   });
 
   test('a disk that takes nothing: what runs runs on, what starts waits and says why', async () => {
-    // A second mount on top: the first one has logs open.
+    // Uses a second mount on top, because the first one has open log files and cannot become read-only.
     execFileSync('mount', ['--bind', data, data]);
     try {
       execFileSync('mount', ['-o', 'remount,bind,ro', data]);

@@ -1,4 +1,7 @@
-/** Pods on another containerd than the system's: `TRIMAST_CONTAINERD=FOLDER`, with `containerd` and `containerd-shim-runc-v2` in it. */
+/**
+ * Runs pods on a containerd other than the system's. `TRIMAST_CONTAINERD` names a directory with `containerd` and
+ * `containerd-shim-runc-v2`.
+ */
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,7 +10,7 @@ import type { Node, Pod } from '../../src/api/generated/types/core-v1.ts';
 import { Cluster } from '../support/cluster.ts';
 
 const folder = process.env.TRIMAST_CONTAINERD;
-/** Of the machine's own containerd, if it has one. */
+/** The NRI socket of the machine's own containerd, if it has one. */
 const nriSocket = '/run/nri/nri.sock';
 const hadNriSocket = existsSync(nriSocket);
 const cluster = new Cluster();

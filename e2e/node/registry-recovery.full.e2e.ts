@@ -163,7 +163,7 @@ test('containerd pulls through the cache from a registry with tokens, no scope a
   });
   const { address } = (await cluster.members()).find(({ kind }) => kind === 'lb')!;
   await once(upstream.listen(0, address), 'listening');
-  // Nodes would speak TLS to this name, so only the cache can give them the image.
+  // Nodes would use TLS for this registry, so only the cache can supply the image.
   const registry = `${address}:${(upstream.address() as AddressInfo).port}`;
   const spec = { caches: [{ registry, server: `http://${registry}` }] };
   await cluster.kubectl(`patch imageregistry cluster --type merge -p ${JSON.stringify({ spec })}`);

@@ -11,7 +11,7 @@ const folder = mkdtempSync(join(tmpdir(), 'trimast-registry-'));
 const registries: ChildProcess[] = [];
 let address: string;
 let privateAddress: string;
-/** Of robot:sesame, as the registry wants it. */
+/** The htpasswd entry for robot:sesame. */
 const passwords = 'robot:$2b$04$QeWFgqf5x.XRHDaiO1Byz.F2pU2csCvopYSqowuF0Pp4gBWInbl.6';
 
 const pod = (name: string, image: string, more: object = {}) =>
@@ -41,7 +41,7 @@ const isRefused = (name: string) =>
     ),
   );
 
-/** Plain http is refused unless the operator says so, in containerd's own form. */
+/** containerd refuses plain HTTP unless its host configuration allows it. */
 async function startRegistry(at: string, more = ''): Promise<void> {
   const file = join(folder, `${at}.yml`);
   const storage = `storage: { filesystem: { rootdirectory: '${join(folder, at)}' } }`;
@@ -58,7 +58,7 @@ function copyBusybox(to: string, ...more: string[]): void {
   execFileSync('skopeo', ['copy', ...options, `oci-archive:${cluster.busyboxArchive}`, `docker://${to}`]);
 }
 
-/** The node's own login, for what lies below `node/`. */
+/** Configures the node's own credentials for the repositories under `node/`. */
 function credentialProvider(): string {
   const api = 'kubelet.k8s.io/v1';
   const provider = {

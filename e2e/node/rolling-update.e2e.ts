@@ -1,4 +1,7 @@
-/** A rolling update with `maxUnavailable: 0` never has fewer ready pods than asked, and answers all the time; undo returns. */
+/**
+ * A rolling update with `maxUnavailable: 0` must keep the desired number of pods ready and serving. Undo restores the
+ * previous template.
+ */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ReplicaSet } from '../../src/api/generated/types/apps-v1.ts';
 import type { Pod } from '../../src/api/generated/types/core-v1.ts';
@@ -55,7 +58,7 @@ const isReady = (pod: Pod) =>
   !pod.metadata?.deletionTimestamp &&
   pod.status?.conditions?.some((item) => item.type === 'Ready' && item.status === 'True');
 
-/** Follows the pods by watch and keeps the lowest number of ready ones ever seen. */
+/** Watches the pods during `change`, and records the lowest number of ready pods. */
 async function lowestReadyDuring(change: () => Promise<void>): Promise<{ lowest: number; answers: string[] }> {
   const api = connect(cluster.kubeconfig);
   const controller = new AbortController();

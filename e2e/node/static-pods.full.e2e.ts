@@ -1,4 +1,7 @@
-/** Pods that a worker runs by itself, from files: with real containers, without masters, and as the API shows them. */
+/**
+ * Tests static pods with real containers: running from files, running without masters, and their mirror pods in the
+ * API.
+ */
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -25,7 +28,7 @@ spec:
     command: [sh, -c, "echo ${says}; exec sleep infinity"]
 ${more}`,
   );
-/** What containers of static pods have written, as it lies on the node. */
+/** Returns the container logs from the node's disk. */
 const logs = () => {
   const root = join(cluster.dir, 'data/worker-1/pod-logs');
   const files = pathsBelow(root).filter((file) => file.endsWith('.log'));
@@ -101,7 +104,7 @@ test('an agent with an open exec ends at once, and so does the command', async (
   const command = cluster.spawnKubectl(['exec', '-i', name, '--', 'sleep', '1234']);
   await waitFor('the command runs', async () => (await cluster.kubectl(`exec ${name} -- ps`)).includes('sleep 1234'));
   await cluster.must('stop', 'worker-1');
-  // (It would fail after 30 s.)
+  // The stop above would fail after 30 s if the exec held up the agent.
   command.kill();
   await cluster.must('start', 'worker-1');
   await until('the pod is there', () => true);

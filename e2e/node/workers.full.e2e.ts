@@ -1,4 +1,6 @@
-/** Agents die and workers are cut off: pods are adopted, replaced elsewhere, and the surplus is stopped. */
+/**
+ * Kills agents and partitions workers. Pods must be adopted or replaced elsewhere, and surplus pods must be stopped.
+ */
 import { execFileSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -24,7 +26,7 @@ spec:
       containers: [{ name: main, image: trimast.local/busybox, command: [sleep, infinity] }]
 `;
 
-/** Tolerates a lost node as long as Kubernetes lets pods do by default: 300 s. */
+/** A Deployment with Kubernetes' default toleration of 300 s for a lost node. */
 const patient = `
 apiVersion: apps/v1
 kind: Deployment
@@ -119,7 +121,7 @@ test('an agent paused longer than the grace period, then resumed: its node is re
   const pausedMs = performance.now();
   await nodeReady('worker-1', 'Unknown');
   await waitFor('its pods not ready', async () => on('worker-1', await pods('patient')).every((pod) => !isReady(pod)));
-  // By then the keepalives of its connections have run out, too.
+  // Pauses long enough for the keepalives of the agent's connections to expire too.
   await sleep(Math.max(0, pausedMs + 15_000 - performance.now()));
   await cluster.must('resume', 'worker-1');
   await nodeReady('worker-1', 'True', 15_000);

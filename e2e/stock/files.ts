@@ -1,7 +1,7 @@
-/** Configuration of the stock programs of one node, as text. */
+/** Generates the configuration files for one node's stock components. */
 
 export interface NodePaths {
-  /** Of everything that the node keeps. */
+  /** The directory for all of the node's state. */
   readonly dir: string;
   readonly socket: string;
   readonly cgroup: string;
@@ -37,7 +37,7 @@ runtime_type = "io.containerd.runc.v2"
 `;
 }
 
-/** `range`: what kube-controller-manager has given the node. */
+/** `range` is the pod CIDR that kube-controller-manager assigned to the node. */
 export function cniConfig(range: string, dir: string): string {
   const ipam = {
     type: 'host-local',
@@ -97,7 +97,7 @@ export function proxyConfig(kubeconfig: string, podCidr: string): string {
   });
 }
 
-/** With this a kubelet asks for its first certificate. */
+/** Returns the kubeconfig with which a kubelet requests its first certificate. */
 export function bootstrapKubeconfig(server: string, caFile: string, token: string): string {
   return json({
     apiVersion: 'v1',

@@ -87,7 +87,7 @@ test('the team cannot change a revision, and the release upgrades and uninstalls
   await expect(helm('--kube-as-user', 'team', 'rollback', 'shop', '1')).rejects.toThrow(refusal);
   expect(await helm('--kube-as-user', 'team', 'history', 'shop')).toMatch(/deployed/);
 
-  // Without its policy the chart is as an older version leaves it.
+  // Deletes the chart's admission policy, to simulate a chart that an older version installed.
   const policies = (await cluster.kubectl('get validatingadmissionpolicies -o name')).match(/.*helm-release.*/g)!;
   await cluster.kubectl(`delete ${policies.join(' ')} --wait=false`);
   await applyChart('shop', 'big');

@@ -1,4 +1,7 @@
-/** A node of its own on this machine: network namespace on the cluster's bridge, control groups, and their removal with all that pods left. */
+/**
+ * Creates a node on this machine, with a network namespace on the cluster's bridge and its own cgroups. Removes it
+ * together with anything that its pods left behind.
+ */
 import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +14,7 @@ const namespaceDir = '/run/netns';
 
 export interface Host {
   readonly namespace: string;
-  /** On the machine's side, at most 15 characters. */
+  /** The name of the veth link on the machine's side, at most 15 characters. */
   readonly link: string;
   readonly address: string;
   readonly cgroup: string;
@@ -38,7 +41,10 @@ export async function makeHost(host: Host, bridge: string, gateway: string): Pro
   await run('nsenter', [`--net=${namespacePath(namespace)}`, 'sysctl', '-qw', ...settings]);
 }
 
-/** Ends what runs in the host's pods and below `dir`, then removes the host. Its containerd must have been stopped. */
+/**
+ * Kills the processes of the host's pods and runtime, unmounts everything under `dir`, and removes the host. Its
+ * containerd must already be stopped.
+ */
 export async function removeHost(host: Host, dir: string, socket: string): Promise<void> {
   const cgroups = hierarchies().map((hierarchy) => join(hierarchy, host.cgroup));
   const podNamespaces = namespacesOf(cgroups.flatMap(processesIn));
@@ -50,7 +56,7 @@ export async function removeHost(host: Host, dir: string, socket: string): Promi
   }
   await unmountBelow(dir);
   for (const cgroup of cgroups) removeTree(cgroup);
-  // First: with its namespace it goes too, but some time later.
+  // Deletes the link explicitly, because deleting its namespace removes it only after a delay.
   if (existsSync(`/sys/class/net/${host.link}`)) await ip('link', 'delete', host.link);
   for (const name of [...podNamespaces, host.namespace]) {
     if (existsSync(namespacePath(name))) await ip('netns', 'delete', name);
@@ -65,7 +71,7 @@ function hierarchies(): string[] {
 function makeCgroup(hierarchy: string, name: string): void {
   const folder = join(hierarchy, name);
   mkdirSync(folder, { recursive: true });
-  // A new group of version 1 has no processors, and so no process can enter it.
+  // A new cgroup v1 cpuset has no CPUs, so no process could join it.
   for (const file of ['cpuset.cpus', 'cpuset.mems']) {
     if (existsSync(join(hierarchy, file)) && existsSync(join(hierarchy, 'tasks')))
       writeFileSync(join(folder, file), readFileSync(join(hierarchy, file)));
@@ -78,7 +84,7 @@ function processesIn(cgroup: string): number[] {
   return [...here, ...subfolders(cgroup).flatMap(processesIn)];
 }
 
-/** Names of the network namespaces that CNI has made for these processes. */
+/** Returns the names of the network namespaces that CNI created for these processes. */
 function namespacesOf(pids: readonly number[]): string[] {
   const inodes = new Set(pids.map((pid) => inodeOf(`/proc/${pid}/ns/net`)));
   inodes.delete(undefined);

@@ -1,4 +1,4 @@
-/** Image archives into a node's containerd, with its own client program. */
+/** Imports image archives into a node's containerd with `ctr`. */
 import { execFile } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 
 const run = promisify(execFile);
 
-/** Nothing happens when there are as many images as archives. */
+/** Does nothing if containerd already has at least as many images as there are archives. */
 export async function importImages(socket: string, folder: string): Promise<void> {
   const ctr = (...args: string[]) => run('ctr', ['--address', socket, '--namespace', 'k8s.io', ...args]);
   const files = readdirSync(folder).filter((file) => file.endsWith('.tar'));

@@ -1,6 +1,8 @@
 /**
- * node e2e/stock/main.ts up DIR --bin FOLDER [--images FOLDER] [--nodes 2] [--masters 1]
- * node e2e/stock/main.ts down DIR
+ * Usage:
+ *
+ *   node e2e/stock/main.ts up DIR --bin FOLDER [--images FOLDER] [--nodes 2] [--masters 1]
+ *   node e2e/stock/main.ts down DIR
  */
 import { parseArgs } from 'node:util';
 import { StockCluster } from './stock-cluster.ts';

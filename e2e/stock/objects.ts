@@ -1,4 +1,4 @@
-/** What a cluster of stock components needs in the API: who may join, and the cluster's DNS. */
+/** The API objects that a cluster of stock components needs: bootstrap permissions and cluster DNS. */
 
 export const coreDnsImage = 'registry.k8s.io/coredns/coredns:v1.12.4';
 
@@ -15,7 +15,10 @@ function binding(name: string, role: string, group: string) {
   };
 }
 
-/** A token that lets nodes ask for certificates, and leave for kube-controller-manager to approve them. */
+/**
+ * Returns a bootstrap token with which nodes request certificates, and the bindings that let kube-controller-manager
+ * approve them.
+ */
 export function joinObjects(id: string, secret: string): object[] {
   const requests = 'system:certificates.k8s.io:certificatesigningrequests';
   return [

@@ -1,4 +1,4 @@
-/** Programs that go on when whoever started them has ended. Each is known by a file with its process id. */
+/** Runs detached programs that outlive their parent. Each is tracked by a PID file. */
 import { spawn } from 'node:child_process';
 import { closeSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -16,7 +16,7 @@ export class Programs {
     mkdirSync(this.#logDir, { recursive: true });
   }
 
-  /** Nothing happens when it runs. */
+  /** Does nothing if the program is already running. */
   start(name: string, command: string, args: readonly string[]): void {
     if (this.pidOf(name) !== undefined) return;
     const log = openSync(this.logOf(name), 'a');
@@ -24,7 +24,7 @@ export class Programs {
     closeSync(log);
     child.unref();
     if (child.pid === undefined) throw new Error(`cannot start ${command}: is it there?`);
-    // A number alone may be another's one day: the command tells them apart.
+    // PIDs can be reused, so the file also records the last argument to identify the process.
     writeFileSync(join(this.#runDir, `${name}.pid`), `${child.pid}\n${[command, ...args].at(-1)}\n`);
   }
 
@@ -57,7 +57,7 @@ export class Programs {
   }
 }
 
-/** Undefined when there is no such process, or only its corpse. */
+/** Returns undefined if the process does not exist or is a zombie. */
 function commandLine(pid: number): string[] | undefined {
   try {
     const text = readFileSync(`/proc/${pid}/cmdline`, 'utf8');
@@ -67,7 +67,7 @@ function commandLine(pid: number): string[] | undefined {
   }
 }
 
-/** Processes that have this among their arguments. */
+/** Returns the PIDs of the processes that have this argument. */
 export function processesWith(argument: string): number[] {
   return readdirSync('/proc')
     .filter((entry) => /^\d+$/.test(entry) && commandLine(Number(entry))?.includes(argument))

@@ -1,6 +1,7 @@
 /**
- * A cluster in which everything but the API server and its store is Kubernetes' own: kube-controller-manager, kube-scheduler, nodes with kubelet
- * and kube-proxy, CoreDNS. Nodes join as they do anywhere: with a token, for which they get certificates. `up` again repairs what is not running.
+ * A cluster in which everything except the API server and its store is stock Kubernetes: kube-controller-manager,
+ * kube-scheduler, kubelet, kube-proxy and CoreDNS. Nodes join through standard TLS bootstrapping. Running `up` again
+ * restarts any component that is down.
  */
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -22,16 +23,16 @@ import { dnsObjects, joinObjects } from './objects.ts';
 import { Programs } from './programs.ts';
 
 const startMs = 180_000;
-/** Below what Trimast gives to Services, above its own hosts. */
+/** Node addresses lie above Trimast's own hosts and below the addresses that it assigns to Services. */
 const firstAddress = 150;
 
 export interface StockOptions {
-  /** Folder of kubelet, kube-proxy, kube-controller-manager and kube-scheduler. */
+  /** The directory with kubelet, kube-proxy, kube-controller-manager and kube-scheduler. */
   readonly bin: string;
-  /** Folder of image archives; absent: what is missing is pulled. */
+  /** A directory of image archives. If absent, missing images are pulled. */
   readonly images?: string | undefined;
   readonly nodes: number;
-  /** Of `trimast up`, when there is no cluster yet. */
+  /** The number of masters for `trimast up`, if the cluster does not exist yet. */
   readonly masters: number;
 }
 
@@ -71,7 +72,7 @@ export class StockCluster {
     await cluster.kubectl('-n kube-system rollout status deployment/coredns --timeout=180s');
   }
 
-  /** Of what was started here; the masters are ended by `trimast down`. */
+  /** Stops the stock components. `trimast down` stops the masters. */
   async down(): Promise<void> {
     const names = this.#programs.names();
     const stop = (prefix: string) =>
@@ -86,7 +87,7 @@ export class StockCluster {
     rmSync(this.#dir, { recursive: true, force: true });
   }
 
-  /** Lines by which a program has complained since it was started. */
+  /** Returns the lines of all programs' logs that match the pattern. */
   complaints(pattern: RegExp): string[] {
     return this.#programs.names().flatMap((name) =>
       readFileSync(this.#programs.logOf(name), 'utf8')
@@ -105,7 +106,7 @@ export class StockCluster {
     return { name: `stock-${index}`, dir, socket: join(dir, 'containerd.sock'), cgroup, host };
   }
 
-  /** The secret half stays out of what is printed. */
+  /** Returns the bootstrap token. It is kept in a file, so that its secret is never printed. */
   async #token(): Promise<string> {
     const file = join(this.#dir, 'token');
     if (!existsSync(file)) {
@@ -126,7 +127,7 @@ export class StockCluster {
     const within = (program: string) => [`--net=${namespacePath(host.namespace)}`, program];
     const write = (file: string, text: string) => {
       const path = join(dir, file);
-      // kube-proxy ends when its file is written, whatever is in it.
+      // kube-proxy exits whenever its configuration file is written, even with the same content.
       if (!existsSync(path) || readFileSync(path, 'utf8') !== text) writeFileSync(path, text, { mode: 0o600 });
       return path;
     };
@@ -157,7 +158,10 @@ export class StockCluster {
     ]);
   }
 
-  /** Gives its pods the range that the node was given. A certificate to serve with is nothing that kube-controller-manager approves. */
+  /**
+   * Configures CNI with the node's pod CIDR and approves its serving certificate, which kube-controller-manager does
+   * not do.
+   */
   async #joined({ name, dir }: StockNode): Promise<string> {
     const range = await waitFor(
       `the range of ${name}`,
@@ -179,7 +183,7 @@ export class StockCluster {
     return own.some(({ status }) => status?.certificate !== undefined);
   }
 
-  /** Pods are routed: every node, this machine and the masters know which node has which range. */
+  /** Adds a route for each node's pod CIDR on the other nodes, the masters and this machine. */
   async #connect(nodes: readonly StockNode[], ranges: readonly string[]): Promise<void> {
     const members = (await this.cluster.status()).members.filter(({ kind }) => kind === 'master');
     const { bridge } = networkOf(this.cluster);

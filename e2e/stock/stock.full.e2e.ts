@@ -1,6 +1,6 @@
 /**
- * Stock kubelet, kube-proxy, CoreDNS, kube-controller-manager and kube-scheduler against our API server: nodes join with a token, and what a user
- * does with a cluster works. Needs their binaries (README.md here); without them it says so.
+ * Runs stock kubelet, kube-proxy, CoreDNS, kube-controller-manager and kube-scheduler against Trimast's API server.
+ * Nodes join with a token and run ordinary workloads. Skipped without the binaries (see README.md here).
  */
 import { existsSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -12,7 +12,7 @@ import { StockCluster } from './stock-cluster.ts';
 
 const bin = process.env.TRIMAST_STOCK_BIN ?? '';
 const images = process.env.TRIMAST_STOCK_IMAGES;
-/** Of the conformance suite. */
+/** An image of the conformance suite. */
 const image = 'registry.k8s.io/e2e-test-images/agnhost:2.59';
 const found = existsSync(join(bin, 'kubelet'));
 const why = found ? '' : ' (skipped: no kubelet in TRIMAST_STOCK_BIN)';
@@ -57,6 +57,6 @@ test.skipIf(!found)(`a Service is reached by its name, and its pods say so in th
 
 test.skipIf(!found)(`none of them was refused anything${why}`, () => {
   const refused = stock.complaints(/forbidden|could not find the requested resource|no kind .* is registered|panic/i);
-  // Before it has its first certificate a kubelet is nobody.
+  // A kubelet is anonymous until it has its first certificate.
   expect(refused.filter((line) => !line.includes('system:anonymous'))).toEqual([]);
 });

@@ -1,4 +1,7 @@
-/** Volumes of a CSI driver: made for a claim, mounted in pods, deleted with the claim. The driver is a fake that keeps real folders. */
+/**
+ * Tests CSI volumes: provisioned for a claim, mounted in pods, and deleted with the claim. The driver is a fake backed
+ * by real directories.
+ */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -31,7 +34,8 @@ const pod = (podName: string, claimName: string) => ({
   kind: 'Pod',
   metadata: { name: podName },
   spec: {
-    // With 0 the API forgets the pod before its node has let go of the volume. One that needs no attaching can then be on two nodes for a moment.
+    // With 0, the API deletes the pod before its node has released the volume. A volume that needs no attachment could
+    // then briefly be on two nodes.
     terminationGracePeriodSeconds: 1,
     containers: [
       {

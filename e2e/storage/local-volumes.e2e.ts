@@ -1,4 +1,4 @@
-/** The class that every new cluster has: a claim without any words about storage gets a volume on the disk of its pod's node. */
+/** Tests the default StorageClass: a claim without a class gets a volume on the disk of its pod's node. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -25,7 +25,7 @@ const pod = (name: string, claimName: string) => ({
   kind: 'Pod',
   metadata: { name },
   spec: {
-    // With 0 the API forgets a pod before its node has let go of the volume.
+    // With 0, the API deletes a pod before its node has released the volume.
     terminationGracePeriodSeconds: 1,
     containers: [
       {
@@ -39,7 +39,7 @@ const pod = (name: string, claimName: string) => ({
   },
 });
 
-/** Of volumes and snapshots, half done ones too. */
+/** Lists the directories of volumes and snapshots, including unfinished ones. */
 const folders = () =>
   workers.flatMap((worker) =>
     ['volumes', 'snapshots', 'unfinished'].flatMap((kind) => {
@@ -75,7 +75,7 @@ test('a full volume is full for its own pod only, keeps its data, and leaves not
   await write('neighbour', 20);
 
   await kubectl(`patch pvc small -p {"spec":{"resources":{"requests":{"storage":"160Mi"}}}}`);
-  // Where Linux does not let a mounted file system grow, it does for the next pod.
+  // If Linux cannot grow the mounted file system, it grows when the next pod mounts it.
   const size = () => kubectl('get pv -o jsonpath={.items[*].spec.capacity.storage}');
   await waitFor('the volume has grown', async () => (await size()).includes('160Mi'), 120_000);
   await kubectl('delete pod writer');

@@ -1,6 +1,7 @@
 /**
- * A node with a database is lost, in one way after the other: the database runs elsewhere without a hand, with all that it had committed, and its volume is
- * never in two places. It prints how long each move took, until rows are committed again. TRIMAST_MOVES says how often (default 3); about a minute and a half each.
+ * A database's node fails in several ways. The database must restart elsewhere without operator action and with all
+ * committed rows, and its volume must never be on two nodes. The test prints the time until commits resume.
+ * TRIMAST_MOVES sets the number of moves (default 3), each about 90 s.
  */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -21,7 +22,7 @@ const workers = ['worker-1', 'worker-2'];
 const driverName = 'disks.example.com';
 const root = join(cluster.dir, 'storage');
 const drivers: FakeDriver[] = [];
-/** What must never be: a node gets the volume while another one still has it. */
+/** Records violations: a node got the volume while another node still had it. */
 const conflicts: string[] = [];
 
 const data = '/data/db';
@@ -65,7 +66,7 @@ const database = [
             runAsUser: postgresUser,
             runAsGroup: postgresUser,
             fsGroup: postgresUser,
-            // PostgreSQL refuses data that its group may write.
+            // PostgreSQL refuses a group-writable data directory.
             fsGroupChangePolicy: 'OnRootMismatch',
           },
           containers: [
@@ -108,12 +109,12 @@ const nft = (pid: number, rules: string) =>
   execFileSync('nsenter', [`--net=/proc/${pid}/ns/net`, 'nft', '-f', '-'], { input: rules });
 
 interface Loss {
-  /** When it began. */
+  /** The time at which the failure started. */
   readonly atMs: number;
   mend(): Promise<void>;
 }
 
-/** Each breaks a worker. Its processes are looked for before. */
+/** The ways to break a worker. Each looks up the worker's processes before the failure starts. */
 const losses: Record<string, (worker: string) => Promise<Loss>> = {
   async 'cut off'(worker) {
     const pid = await pidOf(worker);
@@ -125,7 +126,7 @@ const losses: Record<string, (worker: string) => Promise<Loss>> = {
     const pids = processesOf(worker, [await pidOf(worker), await pidOf(`${worker}-containerd`)]);
     const atMs = performance.now();
     for (const pid of pids) kill(pid, 'SIGKILL');
-    // What was mounted was so in its memory.
+    // A real machine's mounts would be lost with it, so they are unmounted too.
     await waitFor('the processes to end', async () => pids.every((pid) => !isRunning(pid)));
     for (const target of mountsOf(worker)) execFileSync('umount', [target]);
     return { atMs, mend: () => cluster.up() };
@@ -174,7 +175,7 @@ function isRunning(pid: number): boolean {
   }
 }
 
-/** Those of a worker's machine: what it began itself, the watchdog, shims and all pods. */
+/** Returns the processes of a worker's machine: its own children, the watchdog, the shims and all pods. */
 function processesOf(worker: string, first: readonly number[]): number[] {
   const found = execFileSync('ps', ['-eo', 'pid=,args='], { encoding: 'utf8' }).split('\n');
   const own = found.filter((line) => line.includes(cluster.dir) && new RegExp(`\\b${worker}\\b`).test(line));
@@ -242,7 +243,7 @@ test.skipIf(!postgres)(
       const client = { folder: postgres!, host, pid: await pidOf(other) };
       const writer = new SteadyWriter(client, move * 1_000_000 + 1);
       await waitFor('rows', async () => writer.acknowledged.length > 5, 60_000);
-      // Else the check for conflicts would see nothing.
+      // Confirms that the holder is detected, because the conflict check would otherwise pass trivially.
       expect([...holdersOf(drivers[0]!.folderOf(volume))]).toEqual([lost]);
       const { atMs, mend } = await lose(lost);
       const before = writer.acknowledged.length;
@@ -274,7 +275,7 @@ async function isOpen(node: string): Promise<boolean> {
   return JSON.parse(metadata!.annotations!['trimast.io/volume-lease']!).state === 'open';
 }
 
-/** Pod, node and volume say what is waited for, and until when. */
+/** Checks that the pod, node and volume all explain what the failover is waiting for, and until when. */
 async function expectExplanation(lost: string, volume: string): Promise<void> {
   const sentence = new RegExp(
     `Node ${lost} does not answer: its pods with volume ${volume} are replaced at \\d\\d:\\d\\d:\\d\\d UTC`,
@@ -283,7 +284,7 @@ async function expectExplanation(lost: string, volume: string): Promise<void> {
     await waitFor(`describe ${about}`, async () => sentence.test(await cluster.kubectl(`describe ${about}`)), 60_000);
 }
 
-/** By what the driver was asked: each attachment begins after the last one has ended. */
+/** Finds overlapping attachments in the driver's call log. */
 function attachedTwice(): string[] {
   const faults: string[] = [];
   let holder: string | undefined;

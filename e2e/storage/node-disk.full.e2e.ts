@@ -35,7 +35,7 @@ const pod = (name: string, source: object, image = 'trimast.local/busybox') => (
   metadata: { name },
   spec: {
     terminationGracePeriodSeconds: 1,
-    // Not evicted, so that the disk stays full and the writer writes meanwhile.
+    // Prevents eviction, so that the disk stays full while the writer writes.
     priorityClassName: 'system-node-critical',
     nodeName: 'worker-1',
     containers: [
@@ -163,7 +163,7 @@ test('a claim takes all its writes while an emptyDir, the host and image pulls f
   let output = '';
   for (const stream of [writer.stdout, writer.stderr]) stream.on('data', (data) => (output += data));
   const freeBytes = () => statfsSync(disk).bavail * statfsSync(disk).bsize;
-  /** 15 MiB with fsync and 15 MiB without, of a different pattern for each file. */
+  /** Writes 15 MiB with fsync and 15 MiB without, with a different pattern for each file. */
   const write = async (round: string) => {
     expect(freeBytes()).toBeLessThan(4 * mib);
     const file = (name: string, flag: string) =>

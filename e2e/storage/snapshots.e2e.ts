@@ -58,7 +58,7 @@ test('what was written before a snapshot is read from a volume that is made of i
   await isReady('monday');
   expect(await kubectl('get vs monday')).toMatch(/READYTOUSE\s+SOURCEPVC[\s\S]*monday\s+true\s+first\s+64Mi\s+local/);
   await write('first', 'new');
-  // Whatever node the scheduler would like better: the data lies on one.
+  // Both pods must be scheduled to the node that has the data, whichever node the scheduler would prefer.
   await apply(claim('restored', ofSnapshot('monday')), pod('restored'));
   await apply(claim('copy', { kind: 'PersistentVolumeClaim', name: 'first' }), pod('copy'));
   await Promise.all([isRunning('restored'), isRunning('copy')]);

@@ -11,7 +11,7 @@ import { VolumeApp } from '../support/volume-app.ts';
 
 const cluster = new Cluster();
 const place = join(cluster.dir, 'place');
-/** Each hook stays in its step while the test holds it there. */
+/** Each hook blocks for as long as the test keeps its hold file. */
 const hook = (step: string, work: string) =>
   `touch /tmp/in-${step}; while [ -e /tmp/hold-${step} ]; do sleep 0.2; done; ${work}`;
 const env = {
@@ -23,7 +23,7 @@ const checksum = (of: VolumeApp) => of.sh('sha256sum </data/file');
 let original: string;
 let client: HttpClient;
 
-/** The agents find this `fsfreeze` first. It holds a snapshot while the volume is frozen. */
+/** This directory comes first in the agents' PATH. Its `fsfreeze` blocks a snapshot while the volume is frozen. */
 const shims = join(cluster.dir, 'shims');
 const holdingFreeze = `#!/bin/sh
 /sbin/fsfreeze "$@" || exit
@@ -129,7 +129,7 @@ describe.each(['leader', 'agents'] as const)('%s killed', (victims) => {
         await killWhen(victims, () => inPhase(phase, start));
         const { code, stdout, stderr } = await command!;
         if (code === 0 || victims === 'leader') return expect(stdout + stderr).toContain('Succeeded');
-        // Agents that stay away for too long have the transfer undone.
+        // If the agents are down for too long, the transfer is rolled back.
         expect(stdout + stderr).toContain('The claim is unchanged');
         await app.running();
         expect(await checksum(app)).toBe(original);

@@ -18,7 +18,10 @@ const app = new VolumeApp(cluster, 'app', {
   },
 });
 
-/** The agent finds this `fsfreeze` first. It stops the process named in `hold` as soon as the volume is frozen. */
+/**
+ * This directory comes first in the agent's PATH. Its `fsfreeze` stops the process named in `hold` as soon as the
+ * volume is frozen.
+ */
 const shims = join(cluster.dir, 'shims');
 const hold = join(shims, 'hold');
 const stoppingFreeze = `#!/bin/sh
@@ -37,7 +40,7 @@ beforeAll(async () => {
   mkdirSync(place);
   await app.apply();
   await app.running();
-  // The limit must not be what thaws the volume.
+  // Raises the pause limit, so that it cannot be the cause of the thaw.
   await cluster.kubectl(`annotate pvc ${app.claim} backup.trimast.io/max-pause=1h`);
   await app.sh(`(${counting}) >/dev/null 2>&1 &`);
   await cluster.must('volume', 'backup', 'enable', '--to', place);

@@ -18,7 +18,7 @@ import { makePostgresImage, postgresFolder, postgresImage, postgresUser } from '
 
 const volumeMib = Number(process.env.TRIMAST_VOLUME_MIB ?? 1024);
 const diskMib = Math.round(volumeMib * 1.1) + 64;
-/** Of 1 KiB each. With their log, they take a tenth of the volume, which is more than the disk has left. */
+/** Each row is 1 KiB. With their WAL, the rows take a tenth of the volume, which is more than the disk's free space. */
 const rows = volumeMib * 50;
 const postgres = postgresFolder();
 
@@ -37,7 +37,7 @@ const start = `if [ ! -d "$PGDATA" ]; then
   echo 'create database shop' | postgres --single postgres || exit 1
 fi
 exec postgres -c unix_socket_directories=/tmp`;
-/** Moves money between two accounts and counts that, so a consistent database has a sum of 0. */
+/** Moves money between two accounts and logs the transfer. The balances of a consistent database sum to 0. */
 const transfer = (n: number) =>
   `begin; update accounts set balance = balance + 7 where id = ${(n * 7919) % rows};
    update accounts set balance = balance - 7 where id = ${(n * 104_729) % rows};
@@ -59,7 +59,7 @@ describe.skipIf(!postgres)(`PostgreSQL on ${volumeMib} MiB of a disk of ${diskMi
   }
   const sql = (pod: string, text: string) => inPod(pod, 'psql', '-XqtA', '-U', 'postgres', '-d', 'shop', '-c', text);
 
-  /** The pod uses the claim of its name. */
+  /** Starts a database pod that uses the claim of the same name. */
   async function startDatabase(name: string): Promise<void> {
     const container = {
       ...{ name: 'postgres', image: postgresImage, imagePullPolicy: 'Never', command: ['sh', '-c', start] },

@@ -20,7 +20,7 @@ const notes = '/run/notes';
 let machines: MachineSet;
 let machine: Machine;
 
-/** The agent finds these first. Each does its work and then hangs, if the test has asked for that. */
+/** These shims come first in the agent's PATH. Each runs the real tool and then hangs, if the test has requested it. */
 const hang = (step: string) => `if rm ${notes}/hold-${step} 2>/dev/null; then touch ${notes}/held; exec sleep 3600; fi`;
 const shims = {
   fsfreeze: `/usr/sbin/fsfreeze "$@" || exit\n${hang('freeze')}`,
@@ -31,8 +31,8 @@ const shims = {
 const note = (name: string, command: string) => `${command} >/host/${name}.new; mv /host/${name}.new /host/${name}`;
 const describeData = `{ sha256sum </data/file; tr -d '\\0' </data/counters; }`;
 /**
- * Notes what it finds, and then writes a counter at eight places in turn, each with fsync. In a consistent copy they
- * differ by at most 1.
+ * Records the existing data, and then writes a counter at eight offsets in turn, each with fsync. In a consistent copy,
+ * the counters differ by at most 1.
  */
 const counting = `if [ -e /data/counters ]; then ${note('found', describeData)}; i=$(tail -n 1 /host/found)
 else dd if=/dev/urandom of=/data/file bs=1M count=16 conv=fsync; ${note('checksum', 'sha256sum </data/file')}; i=0; fi
@@ -69,7 +69,7 @@ async function apply(kind: string, name: string, spec: object, annotations = {})
   await trimast('apply', '-f', '/root/object.json');
 }
 
-/** The pod uses the claim of its name. */
+/** Runs a pod that uses the claim of the same name. */
 function runPod(name: string, script: string): Promise<void> {
   const volumeMounts = ['data', 'host'].map((volume) => ({ name: volume, mountPath: `/${volume}` }));
   return apply('Pod', name, {
@@ -111,7 +111,7 @@ beforeAll(async () => {
   await machine.must('sh', '-ec', `chmod +x /usr/local/sbin/*; mkdir ${place}; sync --file-system ${place}`);
   await trimast('init', '--worker');
   const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '128Mi' } } };
-  // The limit must not be what ends the freeze.
+  // Raises the pause limit, so that it cannot end the freeze.
   await apply('PersistentVolumeClaim', 'data', claim, { 'backup.trimast.io/max-pause': '1h' });
   await runPod('data', counting);
   checksum = await readNote('checksum');

@@ -1,6 +1,7 @@
 /**
- * Claims come and go, some with a pod, while the leader and agents are killed: at the end nothing of them is left anywhere. TRIMAST_CLAIMS says how many
- * (default 60), TRIMAST_MASTERS how many masters there are (default 3), TRIMAST_SEED repeats a run's moments.
+ * Creates and deletes claims, some with a pod, while the leader and agents are killed. Nothing may be left over at the
+ * end. TRIMAST_CLAIMS sets the number of claims (default 60), TRIMAST_MASTERS the number of masters (default 3), and
+ * TRIMAST_SEED replays a run's timing.
  */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
@@ -16,11 +17,11 @@ const count = Number(process.env.TRIMAST_CLAIMS ?? 60);
 const masters = process.env.TRIMAST_MASTERS ?? '3';
 const seed = Number(process.env.TRIMAST_SEED ?? 1);
 const batch = 20;
-/** So many batches are there at a time. */
+/** The number of batches that exist at a time. */
 const alive = 3;
 const limitMs = 900_000 + count * 6_000;
 const maxPauseMs = 4_000;
-/** Between two kills, at least: what was killed begins to work again. */
+/** The minimum time between two kills, so that the restarted process resumes its work. */
 const restMs = 4_000;
 const settledWithinMs = 600_000;
 
@@ -43,7 +44,10 @@ const classes = [
   { metadata: { name: 'attached' }, provisioner: attached, volumeBindingMode: 'Immediate' },
 ].map((one) => ({ apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass', ...one }));
 
-/** Of ten claims two get a volume on their pod's node, one an attached one, four a volume without a pod, and three nothing. */
+/**
+ * Of every ten claims, two get a volume on their pod's node, one an attached volume, four a volume without a pod, and
+ * three no volume.
+ */
 const classOf = ['local', 'local', 'attached', 'at-once', 'at-once', 'at-once', 'attached', 'local', 'local', 'local'];
 const withPods = 3;
 
@@ -79,7 +83,7 @@ function claimWithUser(index: number): object[] {
 const entriesOf = (folder: string) => (existsSync(folder) ? readdirSync(folder) : []);
 const linesWith = (text: string, part: string) => text.split('\n').filter((line) => line.includes(part));
 
-/** What there is of volumes, of the cluster and of this machine. */
+/** Lists all traces of volumes, in the cluster and on this machine. */
 async function left() {
   const names = async (kind: string) => (await cluster.kubectl(`get ${kind} -o name`)).split('\n').filter(Boolean);
   const ofWorkers = (...path: string[]) =>
@@ -101,11 +105,11 @@ async function left() {
   };
 }
 
-/** Kubectl meets masters that have just been killed. */
+/** Retries kubectl, because it may reach a master that has just been killed. */
 const persistent = (args: string, input?: string) =>
   waitFor(`kubectl ${args}`, async () => (await cluster.tryKubectl(args.split(' '), input)).code === 0, 120_000);
 
-/** A busy machine may take longer for a start than `start` waits. */
+/** Retries, because a start on a busy machine may take longer than `start` waits. */
 async function restart(name: string): Promise<void> {
   await cluster.must('kill', name);
   await sleep(prng.float() * 1_000);
@@ -141,7 +145,7 @@ test(
     const before = await left();
     const stop = new AbortController();
     const killed = killing(stop.signal);
-    // It is looked at when all is done.
+    // Avoids an unhandled rejection. The promise is awaited at the end.
     killed.catch(() => undefined);
     try {
       for (let first = 0; first < count + alive * batch; first += batch) {

@@ -1,4 +1,4 @@
-/** `trimast volume ...` as the owner of a volume uses it, up to the loss of a node. */
+/** Tests the `trimast volume` commands as a volume's owner uses them, including after the loss of a node. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Node, Pod } from '../../src/api/generated/types/core-v1.ts';
 import { Cluster, waitFor } from '../support/cluster.ts';
@@ -106,7 +106,7 @@ test('the volumes of a lost node are given up, and a StatefulSet goes on elsewhe
   };
   await waitFor('the node is missed', isSilent, 120_000);
   expect(await volume('explain data-db-0')).toContain(`"trimast volume give-up ${lost}"`);
-  // Nobody can answer here, so nothing is lost.
+  // There is no terminal to confirm on, so nothing is deleted.
   const asked = await cluster.trimast('volume', 'give-up', lost);
   expect(asked.stdout).toMatch(
     new RegExp(`On the disks of node "${lost}" lie:[\\s\\S]*data-db-0[\\s\\S]*snapshot default/monday`),

@@ -20,7 +20,7 @@ let stopSeaweed: (() => Promise<void>) | undefined;
 let writer: SteadyWriter | undefined;
 let keysFile: string;
 let resticEnv: string;
-/** Committed before the backup began. */
+/** The rows that were committed before the backup began. */
 let rows: number[];
 
 const start = `if [ ! -s /data/db/begun ]; then
@@ -63,7 +63,7 @@ function reachDatabase(master: string): Promise<SteadyWriterOptions> {
   return waitFor('PostgreSQL', probe, 240_000);
 }
 
-/** The commands of the manual. */
+/** Destroys all machines and recovers with the commands from the manual. */
 async function recover(first: string, ...workers: string[]): Promise<void> {
   await Promise.all(machines.machines.map((machine) => machine.burn()));
   for (const name of [first, ...workers]) await machines.get(name).powerOn();
@@ -136,7 +136,7 @@ test('stock restic alone checks the bucket and restores the files', async () => 
   await Promise.all(machines.machines.map((machine) => machine.burn()));
   for (const [index, restic] of ['restic', process.env.TRIMAST_NEW_RESTIC].filter(Boolean).entries()) {
     const target = join(folder, `files-${index}`);
-    // The machines may have died with a lock.
+    // The destroyed machines may have left a repository lock.
     const script = `${resticEnv}\n$1 unlock --remove-all; $1 check --read-data
       $1 restore latest --host default/data-db-0 --target "$2"`;
     const command = `${restic} --no-cache --cacert ${folder}/s3/ca.crt`;

@@ -1,4 +1,4 @@
-/** Data that outlives its pod: claims of a StatefulSet on folders of the nodes, over deleted pods and a stopped cluster. */
+/** Tests that a StatefulSet's data in node directories survives deleted pods and a stopped cluster. */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -91,7 +91,7 @@ const apply = (...objects: object[]) =>
 const logOf = (name: string) => kubectl(`exec ${name} -- cat /data/log`);
 const ready = () => kubectl('rollout status sts/db --timeout=180s');
 
-/** Resolves when an event about the object says that. */
+/** Resolves when an event for the object contains the message. */
 const told = (name: string, message: string) =>
   waitFor(
     `an event of ${name}: ${message}`,
@@ -105,7 +105,7 @@ const told = (name: string, message: string) =>
 beforeAll(async () => {
   for (const worker of workers) mkdirSync(disk(worker), { recursive: true });
   await cluster.up('--masters', '1', '--workers', '2');
-  // The default one. Here claims are to find volumes that were made by hand.
+  // Deletes the default class, because these claims must bind to manually created volumes.
   await kubectl('delete storageclass local');
   await apply(storageClass, ...workers.map((worker) => volume(worker)));
 });

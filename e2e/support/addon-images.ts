@@ -1,6 +1,6 @@
 /**
- * The add-ons' images for tests, which reach no registry. Each function takes the maker's image name, puts a build of
- * the program under that name, and returns the path of a cached archive for `trimast image load`.
+ * Builds the add-ons' images for tests, which reach no registry. Each function packages a build of the program under
+ * the upstream image name, and returns the path of a cached archive for `trimast image load`.
  */
 import { join, resolve } from 'node:path';
 import { buildCertManager, cached, certManagerSourceHash, gatewayApiProgram, installConda } from './addon-programs.ts';
@@ -14,7 +14,7 @@ const loader = process.arch === 'arm64' ? '/lib/ld-linux-aarch64.so.1' : '/lib64
 /** The name in the manifests of the conformance suite. */
 const echoBasic = 'gcr.io/k8s-staging-gateway-api/echo-basic:v20260204-monthly-2026.01-60-g28382302';
 
-/** Without a name, it gets the one that the add-on pins. */
+/** Without `reference`, the image gets the name that the add-on pins. */
 export async function traefikImage(reference?: string): Promise<string> {
   const name = reference ?? (await must(launcher, ['addon', 'images', 'ingress'])).trim();
   return condaImage(name, 'traefik', '/usr/local/bin/traefik');
@@ -50,8 +50,8 @@ export function echoBasicImage(): Promise<string> {
 }
 
 /**
- * The program is conda-forge's newest build of the tag's minor version, so that a pin need not wait for conda-forge.
- * The makers' images are based on Alpine, so these have BusyBox too.
+ * Uses conda-forge's newest build of the tag's minor version, so that updating a pin need not wait for conda-forge. The
+ * upstream images are based on Alpine, so these images include BusyBox too.
  */
 function condaImage(reference: string, condaPackage: string, entrypoint: string): Promise<string> {
   return cached(archiveName(reference), async (archive, scratch) => {

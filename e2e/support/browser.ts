@@ -1,4 +1,4 @@
-/** Debian's Chromium, driven as a user would. With TRIMAST_SCREENSHOTS=FOLDER pages are kept as pictures. */
+/** Drives Debian's Chromium as a user would. With TRIMAST_SCREENSHOTS=DIRECTORY, screenshots are saved there. */
 import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
@@ -12,7 +12,7 @@ export const sizes = { wide: { width: 1360, height: 860 }, small: { width: 390, 
 
 const program = '/usr/bin/chromium';
 
-/** The cluster's authority is not one that the browser knows. */
+/** Ignores HTTPS errors, because the browser does not know the cluster's CA. */
 export async function openBrowser() {
   if (!existsSync(program)) throw new Error(`the dashboard's test needs ${program}: apt-get install chromium`);
   const browser = await chromium.launch({ executablePath: program, args: ['--no-sandbox'] });
@@ -26,7 +26,10 @@ export async function keepPicture(page: Page, name: string): Promise<void> {
   if (folder) await page.screenshot({ path: join(folder, `${name}.png`) });
 }
 
-/** Of the page as it is, in light and dark, wide and small; a line for each barrier with where it is. Keeps a picture of each. */
+/**
+ * Checks the page's accessibility in light and dark mode, at both sizes, and takes a screenshot of each. Returns one
+ * line per violation.
+ */
 export async function barriersEverywhere(page: Page, name: string): Promise<string[]> {
   const found: string[] = [];
   for (const colorScheme of ['light', 'dark'] as const) {
@@ -42,7 +45,7 @@ export async function barriersEverywhere(page: Page, name: string): Promise<stri
   return found;
 }
 
-/** The dashboard, as the cluster's administrator. */
+/** Opens the dashboard as the cluster's administrator. */
 export async function signIn(browser: { newContext(): Promise<BrowserContext> }, cluster: Cluster): Promise<Page> {
   const page = await (await browser.newContext()).newPage();
   await page.goto((await cluster.must('ui', '--no-open')).trim());
@@ -50,13 +53,13 @@ export async function signIn(browser: { newContext(): Promise<BrowserContext> },
   return page;
 }
 
-/** What stands in the way of some people, as axe finds it: one line for each rule, with the first place. */
+/** Returns the accessibility violations that axe finds: one line per rule, with the first offending element. */
 export async function barriers(page: Page): Promise<string[]> {
-  // Not as an element of the page: its own rules let nothing in.
+  // Evaluates axe directly, because the page's Content Security Policy blocks injected script elements.
   await page.evaluate(readFileSync(axe, 'utf8'));
   return page.evaluate(async (values) => {
     const { axe, document } = globalThis as unknown as TestedPage;
-    // Colours that are still changing are nobody's.
+    // Waits for animations to finish, because colors in transition would give false contrast violations.
     const passing = document
       .getAnimations()
       .filter(({ effect }) => Number.isFinite(effect.getComputedTiming().endTime));

@@ -1,4 +1,4 @@
-/** A cluster as a user has one: everything goes through `./trimast` and stock kubectl. */
+/** A test cluster that is operated as a user would: through `./trimast` and stock kubectl. */
 import { execFile, spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,7 +8,7 @@ import { hasFailed, noteFailure } from './failures.ts';
 
 const run = promisify(execFile);
 const launcher = resolve(import.meta.dirname, '../../trimast');
-/** Old, middle and new, as far as a machine has them. */
+/** The kubectl minor versions to compare, where the machine has them. */
 const comparedMinors = [27, 30, 33, 35];
 const maxOutputBytes = 64 * 1024 * 1024;
 
@@ -38,7 +38,7 @@ export interface Output {
 
 export class Cluster {
   readonly dir: string;
-  /** Wall time of the last `up`. */
+  /** The duration of the last `up`. */
   upMs = 0;
   upOutput = '';
   #kubectlBinary = 'kubectl';
@@ -52,7 +52,7 @@ export class Cluster {
     return execute(launcher, ['--dir', this.dir, ...args]);
   }
 
-  /** The same, but a failure is the test's failure, with all that was printed. */
+  /** Like `trimast`, but throws with the command's output if it fails. */
   async must(...args: string[]): Promise<string> {
     const output = await this.trimast(...args);
     if (output.code !== 0) {
@@ -68,7 +68,7 @@ export class Cluster {
     this.upMs = performance.now() - startedMs;
   }
 
-  /** Stops everything and removes the folder; after a failure it stays, with the logs of all members. */
+  /** Stops the cluster and removes its directory. After a test failure, the directory is kept for its logs. */
   async destroy(): Promise<void> {
     if (hasFailed()) {
       console.error(`the cluster of the failed test is kept: logs are in ${join(this.dir, 'logs')}`);
@@ -83,7 +83,7 @@ export class Cluster {
     return JSON.parse(await this.must('status', '-o', 'json'));
   }
 
-  /** The members as `status` reports them, but asked from this process: use it for polling. */
+  /** Returns the members as `status` reports them, but without starting a process. Use it for polling. */
   async members(): Promise<readonly Member[]> {
     const { openCluster } = await import('../../src/cli/local-cluster/open-cluster.ts');
     const { clusterStatus } = await import('../../src/cli/commands/status.ts');
@@ -124,7 +124,7 @@ export class Cluster {
     return JSON.parse(await this.kubectl(`${args} -o json`));
   }
 
-  /** A kubectl that goes on running; the caller ends it. */
+  /** Starts a long-running kubectl. The caller must stop it. */
   spawnKubectl(args: readonly string[]) {
     return spawn(this.#kubectlBinary, ['--kubeconfig', this.kubeconfig, ...args], { stdio: ['pipe', 'pipe', 'pipe'] });
   }
@@ -143,7 +143,10 @@ async function execute(file: string, args: readonly string[], input?: string): P
   }
 }
 
-/** Asks `probe` until it gives something, for at most `timeoutMs`; what it threw last is told when it never does. */
+/**
+ * Calls `probe` until it returns a value other than undefined or false. After `timeoutMs`, throws with the probe's last
+ * error as the cause.
+ */
 export async function waitFor<T>(
   what: string,
   probe: () => Promise<T | undefined | false>,
@@ -166,8 +169,8 @@ export async function waitFor<T>(
 }
 
 /**
- * Kubectl binaries on this machine, by minor version: the one on PATH, `kubectl.1.NN` beside the file that it really is (as some SDKs install
- * several), and those that `TRIMAST_KUBECTL` lists (paths with colons between).
+ * Finds the kubectl binaries on this machine, by minor version. Looks on PATH, for `kubectl.1.NN` next to the resolved
+ * binary (some SDKs install several), and in `TRIMAST_KUBECTL`, a colon-separated list of paths.
  */
 export async function findKubectls(): Promise<Map<string, string>> {
   const found = new Map<string, string>();

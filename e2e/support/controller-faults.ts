@@ -1,6 +1,7 @@
 /**
- * Preloaded into masters (`--import`) to plant bugs in the StatefulSet controller. Its plan looks up one annotation that
- * is usually absent; the lookup ends in this getter, which misbehaves as the annotation `example.com/fault` says.
+ * Preloaded into masters with `--import` to inject bugs into the StatefulSet controller. The controller's plan reads an
+ * annotation that is usually absent. That read reaches this getter, which runs the fault named in the annotation
+ * `example.com/fault`.
  */
 const faults: Record<string, () => void> = {
   block() {

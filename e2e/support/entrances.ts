@@ -1,4 +1,4 @@
-/** Single calls to the ports of a local cluster's members, with any credential, and the cluster's audit log. */
+/** Helpers for single calls to a local cluster's ports with any credential, and for enabling its audit log. */
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
@@ -20,7 +20,7 @@ export interface HttpCall extends Credential {
 }
 
 export interface GrpcResult {
-  /** Undefined: the server sent a message and the call goes on, or it closed the connection. */
+  /** Undefined if the server sent a message and the call is still open, or if it closed the connection. */
   readonly status: number | undefined;
   readonly message: string;
   readonly isClosed: boolean;
@@ -30,7 +30,7 @@ export interface GrpcResult {
 
 export const ownPage = { 'sec-fetch-site': 'same-origin', 'sec-fetch-dest': 'empty' };
 
-/** The flags for `up` that have all masters audit everything into `audit.log` of that folder. */
+/** Returns the flags for `up` that make all masters audit every request to `audit.log` in `folder`. */
 export function auditFlags(folder: string): string[] {
   const policy = 'apiVersion: audit.k8s.io/v1\nkind: Policy\nomitStages: [RequestReceived]\nrules: [{level: Metadata}]';
   writeFileSync(join(folder, 'policy.yaml'), policy);
@@ -60,7 +60,7 @@ export class Entrances {
     return { cert: this.pki(`${name}.crt`), key: this.pki(`${name}.key`) };
   }
 
-  /** Resolves at the head of the response. `port`: a name in the member's `ports`. */
+  /** Resolves when the response headers arrive. `port` is a key of the member's `ports`. */
   async open({ address, ports }: Member, port: string, path: string, call: HttpCall): Promise<IncomingMessage> {
     const { body, ...options } = call;
     const outgoing = request({

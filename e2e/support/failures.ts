@@ -1,4 +1,4 @@
-/** Whether anything in this test file has failed: then its clusters are of interest, and their folders stay. */
+/** Whether anything in this test file has failed. If so, the directories of its clusters are kept. */
 let failed = false;
 
 export function noteFailure(): void {

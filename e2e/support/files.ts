@@ -1,22 +1,25 @@
-/** Members' files: finding them, and damage as a disk does it. */
+/** Helpers that find members' files and simulate disk corruption. */
 import { globSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Flips one bit, by default in the first quarter of a file: where tables have their data. */
+/** Flips one bit. The default offset is a quarter into the file, where tables hold data. */
 export function flipBit(file: string, at = Math.floor(statSync(file).size / 4)): void {
   const bytes = readFileSync(file);
   bytes[at]! ^= 4;
   writeFileSync(file, bytes);
 }
 
-/** All paths below a folder that is in use. A recursive `readdir` fails when a part of it is removed meanwhile. */
+/**
+ * Lists all paths under a directory that is in use. A recursive `readdir` would fail if a subdirectory were removed
+ * meanwhile.
+ */
 export function pathsBelow(folder: string): string[] {
-  // A wrong folder must not look empty.
+  // Throws for a missing directory, which must not look empty.
   statSync(folder);
   return globSync('**/*', { cwd: folder });
 }
 
-/** The files of a folder whose names match; at least one. */
+/** Returns the files in a directory whose names match. Throws if there are none. */
 export function matchingFiles(folder: string, pattern: RegExp): string[] {
   const names = readdirSync(folder);
   const files = names.filter((name) => pattern.test(name)).map((name) => join(folder, name));

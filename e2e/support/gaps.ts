@@ -1,11 +1,11 @@
 /**
- * What happened while no write was acknowledged: the client's calls that were under way, and what members logged. With `TRIMAST_TELL_GAPS=N` whoever measures
- * such gaps tells the N longest.
+ * Explains gaps in which no write was acknowledged, using the client's pending calls and the members' logs. With
+ * `TRIMAST_TELL_GAPS=N`, tests that measure gaps print the N longest.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** One try of one call; times are those of `performance.now()`. */
+/** One attempt of a call. Times come from `performance.now()`. */
 export interface Call {
   readonly what: string;
   readonly beganMs: number;
@@ -18,11 +18,11 @@ export interface Gap {
   readonly toMs: number;
 }
 
-/** What led to a gap came shortly before it. */
+/** Log lines from this long before a gap are included, because they may show its cause. */
 const beforeMs = 200;
 const maxTextLength = 200;
 
-/** Longest first. */
+/** Returns the gaps between acknowledgments, longest first. */
 export function gapsOf(acknowledgedAtMs: readonly number[]): Gap[] {
   const sorted = acknowledgedAtMs.toSorted((a, b) => a - b);
   const gaps = sorted.slice(1).map((toMs, position) => ({ fromMs: sorted[position]!, toMs }));
@@ -34,7 +34,7 @@ export function longestGapMs(acknowledgedAtMs: readonly number[]): number {
   return longest ? longest.toMs - longest.fromMs : 0;
 }
 
-/** Notes when `call` begins and ends. */
+/** Runs `call` and records its start, end and failure. */
 export async function noted<T>(calls: Call[], what: string, call: () => Promise<T>): Promise<T> {
   const one: Call = { what, beganMs: performance.now(), endedMs: Number.POSITIVE_INFINITY };
   calls.push(one);
@@ -48,7 +48,7 @@ export async function noted<T>(calls: Call[], what: string, call: () => Promise<
   }
 }
 
-/** Prints as many as the environment asks for; `logsDir` is that of the cluster. */
+/** Prints as many gaps as TRIMAST_TELL_GAPS requests. `logsDir` is the cluster's log directory. */
 export function tellGaps(
   { acknowledgedAtMs, calls }: { readonly acknowledgedAtMs: readonly number[]; readonly calls: readonly Call[] },
   logsDir: string,
@@ -86,7 +86,7 @@ function logLinesIn({ fromMs, toMs }: Gap, logsDir: string): Line[] {
   const lines: Line[] = [];
   for (const file of readdirSync(logsDir)) {
     for (const line of readFileSync(join(logsDir, file), 'utf8').split('\n')) {
-      // containerd writes another form.
+      // containerd logs in another format.
       if (!line.startsWith('{"level":')) continue;
       const { level, time, component, msg, ...more } = JSON.parse(line) as Record<string, unknown>;
       const atMs = Number(time) - performance.timeOrigin;

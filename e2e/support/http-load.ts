@@ -1,20 +1,22 @@
 /**
- * A steady stream of requests, each over a connection of its own. As a program, in a node's network namespace: `node http-load.ts URL RATE` says
- * `begun` when it begins, and as JSON what it saw once its input ends; `node http-load.ts URL --count N` asks N times, one after the other.
+ * Generates steady HTTP load with a new connection for each request. It can also run as a program in a node's network
+ * namespace:
+ * - `node http-load.ts URL RATE` prints `begun`, and a JSON report when its input ends.
+ * - `node http-load.ts URL --count N` sends N requests in sequence.
  */
 import { connect } from 'node:net';
 
 export interface LoadReport {
   requests: number;
-  /** By answer. */
+  /** The number of responses for each body. */
   answers: Record<string, number>;
-  /** Of the load: when the request began, and what became of it. */
+  /** The error of each failed request. Under steady load, it is prefixed with the request's start time. */
   failures: string[];
 }
 
 const timeoutMs = 10_000;
 const tickMs = 5;
-/** What a busy machine missed is made up for; not what it missed longer ago than this. */
+/** Requests that a busy machine sent late are caught up, unless they are overdue by more than this. */
 const maxLagMs = 100;
 
 export function startLoad(url: string, perSecond: number): { stop(): Promise<LoadReport> } {
@@ -48,7 +50,10 @@ export function startLoad(url: string, perSecond: number): { stop(): Promise<Loa
   };
 }
 
-/** The body of one answer, trimmed; a status other than 200 is a failure. HTTP/1.0 by hand: `node:http` costs several times as much. */
+/**
+ * Returns the trimmed response body, and rejects for any status other than 200. Writes HTTP/1.0 by hand, because
+ * `node:http` costs several times as much.
+ */
 export function ask(url: string): Promise<string> {
   const { hostname, port, pathname } = new URL(url);
   return new Promise((resolve, reject) => {

@@ -7,9 +7,9 @@ import { must } from './machines/run.ts';
 
 /** One layer, shared by all images of the archive. */
 export interface Layer {
-  /** Path in the image to an executable file of this host. */
+  /** Maps paths in the image to executables on this host. */
   readonly programs: Readonly<Record<string, string>>;
-  /** Path in the image to the link's target. */
+  /** Maps symlink paths in the image to their targets. */
   readonly links?: Readonly<Record<string, string>>;
 }
 

@@ -22,7 +22,7 @@ export const workloadKinds: Readonly<Record<string, GroupVersionResource>> = {
 
 const schemaOf = (kind: string) => schemas.get(schemas.definitionOfKind(apiVersionOf(workloadKinds[kind]!), kind)!);
 
-/** Lists do not show in a path: it leads through their first item. */
+/** Returns the paths of a kind's integer fields. A path omits list indexes and refers to each list's first item. */
 export function integerFields(kind: string): string[][] {
   const walk = (schema: Schema, path: string[]): string[][] => {
     if (schema.type === 'integer' || schema.$ref === specialTypes.intOrString) return [path];
@@ -56,7 +56,7 @@ export function workload(kind: string, name: string, more: Tree = {}): Kubernete
 const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
 const indexed = { completionMode: 'Indexed', completions: maxInt32 };
 
-/** What validation wants beside a field, beyond what the schema requires. The patterns match the path up to it. */
+/** Sibling fields that validation requires beyond the schema. Each pattern matches the path up to the field. */
 const siblings: readonly [RegExp, Tree][] = [
   [/initContainers\.\w+$/, { image: 'busybox', restartPolicy: 'Always' }],
   [/Probe\.\w+(Seconds|Threshold)$/, { exec: { command: ['true'] } }],
@@ -86,7 +86,7 @@ const siblings: readonly [RegExp, Tree][] = [
   [/^status\.\w+Replicas$/, { replicas: maxInt32, readyReplicas: maxInt32 }],
 ];
 
-/** With the required fields only. */
+/** Returns a value with only the required fields. */
 function minimal(schema: Schema): unknown {
   if (schema.type === 'integer' || schema.$ref === specialTypes.intOrString) return 1;
   const { type, items, required = [], properties = {}, enum: values } = schemas.resolve(schema);

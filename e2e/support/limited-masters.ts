@@ -35,7 +35,7 @@ export class LimitedMasters {
     return this.processes.every(({ exitCode, signalCode }) => (exitCode ?? signalCode) === null);
   }
 
-  /** Kills that master, or all of them, and starts them under the limit. */
+  /** Kills the named master, or all masters, and restarts them under the limit. */
   async restart(only?: string): Promise<void> {
     const chosen = [...this.services.entries()].filter(([, { name }]) => name === (only ?? name));
     for (const [, { name }] of chosen) await this.#cluster.must('kill', name);

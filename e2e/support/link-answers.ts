@@ -1,4 +1,6 @@
-/** Who answers for addresses on a cluster's link, as a machine on that link sees it: every answer, with its time. */
+/**
+ * Records which machines answer for addresses on a cluster's link, and when, as seen by another machine on that link.
+ */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { resolve } from 'node:path';
 
@@ -8,7 +10,7 @@ export interface Answer {
   readonly mac: string;
 }
 
-/** Answers of one machine with less than this between them are one stretch. */
+/** Answers from one machine that are at most this far apart count as one continuous period. */
 const stretchMs = 1_000;
 
 interface Stretch {
@@ -39,13 +41,13 @@ export function longest(answers: readonly Answer[]): { bothMs: number; noneMs: n
   return { bothMs, noneMs };
 }
 
-/** A machine of its own on the link: a network namespace. */
+/** An observer on the link, in its own network namespace. */
 export class LinkWatch {
   readonly #namespace: string;
   readonly #child: ChildProcess;
   readonly #answers: Answer[] = [];
 
-  /** `ownAddress`: free on the link. */
+  /** `ownAddress` must be unused on the link. */
   constructor(bridge: string, ownAddress: string, addresses: readonly string[]) {
     this.#namespace = `${bridge}-watch`;
     const ip = (line: string) => execFileSync('ip', line.split(' '));

@@ -1,4 +1,4 @@
-/** Cuts a node off, within its own network namespace. */
+/** Partitions a node with firewall rules in its own network namespace. */
 import { execFileSync } from 'node:child_process';
 
 const table = 'netdev trimast-test-cut';
@@ -13,7 +13,7 @@ export function macOf({ namespace }: Place): string {
   return link.address;
 }
 
-/** Neither packets of theirs come in nor any go out to them. ARP and neighbour discovery still pass: it is one link, with a firewall that is wrong. */
+/** Drops IP traffic to and from `others`. ARP and neighbor discovery still pass, as with a misconfigured firewall. */
 export function cutFrom(place: Place, others: readonly Place[]): void {
   const macs = `{ ${others.map(macOf).join(', ')} }`;
   const rules = (side: string) => [
@@ -23,7 +23,7 @@ export function cutFrom(place: Place, others: readonly Place[]): void {
   setRules(place, rules('saddr'), rules('daddr'));
 }
 
-/** Nothing passes, and the link does not show it. */
+/** Drops all packets while the link stays up. */
 export function cutLink(place: Place): void {
   setRules(place, ['drop'], ['drop']);
 }

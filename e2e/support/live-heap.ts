@@ -1,4 +1,7 @@
-/** What a member's JavaScript heap holds without its garbage. Resident memory is too noisy to show the cost of an object. */
+/**
+ * Measures a member's live JavaScript heap, excluding garbage. Resident memory is too noisy to show the cost of an
+ * object.
+ */
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Cluster, waitFor } from './cluster.ts';

@@ -4,13 +4,13 @@ import { ClusterTarget } from '../../src/cli/chaos/cluster-target.ts';
 import { openCluster } from '../../src/cli/local-cluster/open-cluster.ts';
 import type { Cluster } from './cluster.ts';
 
-/** The caller closes it. */
+/** The caller must close the returned target. */
 export function chaosTarget({ dir }: Cluster): ClusterTarget {
   const { cluster, paths } = openCluster({ dir });
   return new ClusterTarget(cluster, paths);
 }
 
-/** Clients and nodes still reach the master. `target.block([])` heals it. */
+/** Partitions a master from its peers. Clients and nodes still reach it. `target.block([])` heals the partition. */
 export function cutOff(target: ClusterTarget, master: string): Promise<void> {
   const others = target.masters.filter((other) => other !== master);
   return target.block(

@@ -1,6 +1,7 @@
 /**
- * Series that the rules and dashboards of kube-prometheus read of masters and nodes, each with the labels by which they choose: `name label=value`; a value of `*` is
- * any but the empty one. Those that come with an event only (an eviction, a failed webhook, a refusal) are left out.
+ * The series that kube-prometheus' rules and dashboards read from masters and nodes, with the labels that they select
+ * on. The format is `name label=value`, where `*` matches any non-empty value. Series that appear only after an event
+ * (an eviction, a failed webhook, a rejection) are omitted.
  */
 export const seriesOfMasters = [
   'aggregator_unavailable_apiservice name=*',
@@ -74,7 +75,7 @@ export const seriesOfNodes = {
   '/metrics/slis': ['kubernetes_healthcheck name=* type=healthz'],
 };
 
-/** Those that a page in Prometheus' text form lacks. */
+/** Returns the wanted series that are missing from a page in the Prometheus text format. */
 export function missingSeries(page: string, wanted: readonly string[]): string[] {
   const lines = page.split('\n');
   return wanted.filter((series) => {

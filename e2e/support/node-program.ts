@@ -1,4 +1,7 @@
-/** Programs of this folder that run in a node's network namespace until they are told to stop: `begun` when they begin, a report as JSON when their input ends. */
+/**
+ * Runs a program from this directory in a node's network namespace until it is stopped. The program prints `begun` at
+ * its start, and a JSON report when its input ends.
+ */
 import { spawn } from 'node:child_process';
 import { resolve } from 'node:path';
 import { waitFor } from './cluster.ts';
@@ -7,7 +10,7 @@ export interface NodeProgram<Report> {
   stop(): Promise<Report>;
 }
 
-/** `namespace` undefined: where this process runs. */
+/** If `namespace` is undefined, the program runs in this process's namespace. */
 export async function startNodeProgram<Report>(
   namespace: string | undefined,
   file: string,

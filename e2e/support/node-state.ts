@@ -1,4 +1,4 @@
-/** What a node's kernel and CNI hold for pods and Services, as lines of text: what is there after them and was not before has been left behind. */
+/** Captures a node's kernel and CNI state for pods and Services as text lines. Comparing two captures reveals leaks. */
 import { execFile } from 'node:child_process';
 import { readdir } from 'node:fs/promises';
 import { promisify } from 'node:util';
@@ -8,7 +8,10 @@ const maxBuffer = 256 * 2 ** 20;
 
 export type NodeState = Readonly<Record<string, readonly string[]>>;
 
-/** `namespace`: the node's network namespace; `ipamDir`: where host-local keeps who has which address; `isPod`: whether an address is one of pods. */
+/**
+ * `namespace` is the node's network namespace. `ipamDir` holds host-local's address reservations. `isPod` returns
+ * whether an address is a pod address.
+ */
 export async function readNodeState(
   namespace: string,
   ipamDir: string,
@@ -38,7 +41,7 @@ export async function readNodeState(
     addresses,
     routes,
     neighbours: neighbours.map((line) => line.split(' ')[0]!).filter(isPod),
-    // Connections that ended are remembered for a while by TCP's own rules; what matters are those that would still lead somewhere.
+    // Ignores closed connections, which conntrack keeps for a while. Only flows that still lead to a pod matter.
     flows: flows.filter(
       (line) =>
         !/TIME_WAIT|CLOSE|LAST_ACK/.test(line) &&
@@ -51,7 +54,7 @@ export async function readNodeState(
   };
 }
 
-/** Lines of `after` that `before` does not have as often. */
+/** Returns the lines that occur more often in `after` than in `before`. */
 export function leftBehind(before: NodeState, after: NodeState): Record<string, string[]> {
   return Object.fromEntries(
     Object.entries(after).map(([what, lines]) => {

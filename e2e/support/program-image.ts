@@ -1,4 +1,4 @@
-/** Images that hold one static program and nothing else, made without any tool for images. */
+/** Builds images that contain only one static program, without an image tool. */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import type { Cluster } from './cluster.ts';
 
-/** Puts it onto every worker under this name. */
+/** Loads the program as the image `reference` on every worker. */
 export async function loadProgram(cluster: Cluster, program: string, reference: string): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'trimast-image-'));
   try {
@@ -16,7 +16,7 @@ export async function loadProgram(cluster: Cluster, program: string, reference: 
   }
 }
 
-/** As `docker save` writes it. */
+/** Creates an archive in the format of `docker save`. */
 export function makeArchive(folder: string, program: string, reference: string): string {
   const tar = (archive: string, from: string, ...names: string[]) =>
     execFileSync('tar', ['--create', '--file', join(folder, archive), '--directory', from, ...names]);

@@ -6,7 +6,7 @@ import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 
 const repository = resolve(import.meta.dirname, '../..');
-/** The launcher notes there that packages are installed. */
+/** The launcher records in this directory that the packages are installed. */
 const kept = '.cache/trimast';
 
 export function hasRelease(commit: string): boolean {
@@ -16,12 +16,12 @@ export function hasRelease(commit: string): boolean {
 export class Release {
   readonly folder = mkdtempSync(join(tmpdir(), 'trimast-released-'));
 
-  /** `paths`: only those of the release's files. Absent: all of them, ready to run. */
+  /** Exports only `paths` if given. Otherwise exports the whole release, ready to run. */
   constructor(commit: string, ...paths: string[]) {
     const archive = execFileSync('git', ['-C', repository, 'archive', commit, ...paths], { maxBuffer: 2 ** 28 });
     execFileSync('tar', ['x', '-C', this.folder], { input: archive });
     if (paths.length > 0) return;
-    // The same packages, but not what each version has made of its sources and keeps among them.
+    // Shares the installed packages, but not `.cache`, which holds each version's own build output.
     const from = join(repository, 'node_modules');
     const to = join(this.folder, 'node_modules');
     mkdirSync(join(to, kept), { recursive: true });
@@ -29,7 +29,7 @@ export class Release {
     cpSync(join(from, kept, 'node'), join(to, kept, 'node'));
   }
 
-  /** Runs its `trimast` on a local cluster, without holding up this process. */
+  /** Runs the release's `trimast` on a local cluster, without blocking this process. */
   run(dir: string, ...args: string[]): Promise<unknown> {
     return promisify(execFile)(join(this.folder, 'trimast'), ['--dir', dir, ...args], { maxBuffer: 2 ** 26 });
   }

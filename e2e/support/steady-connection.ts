@@ -1,21 +1,22 @@
 /**
- * One TCP connection to a server that says back what it hears, held open and spoken through several times a second. As a program, in a node's network
- * namespace: `node steady-connection.ts HOST PORT` says `begun` at the first answer, and as JSON what it saw once its input ends.
+ * Keeps one TCP connection to an echo server open and uses it several times a second. As a program in a node's network
+ * namespace, `node steady-connection.ts HOST PORT` prints `begun` at the first response, and a JSON report when its
+ * input ends.
  */
 import { connect } from 'node:net';
 
 export interface ConnectionReport {
   readonly answers: number;
-  /** Between two answers. */
+  /** The longest time between two responses. */
   readonly longestSilenceMs: number;
-  /** Why it did not last; undefined: it is still open and answers. */
+  /** Why the connection ended, or undefined if it was still responding. */
   readonly ended: string | undefined;
 }
 
 export interface SteadyConnection {
-  /** Resolves with the first answer, or when there will be none. */
+  /** Resolves at the first response, or when the connection fails. */
   readonly begun: Promise<void>;
-  /** Says one more thing and waits for its answer. */
+  /** Sends a last message and waits for its response. */
   stop(): Promise<ConnectionReport>;
 }
 

@@ -1,4 +1,7 @@
-/** The stock kube-controller-manager and kube-scheduler, in place of ours, against a cluster that was made with `--disable scheduler,controllers`. */
+/**
+ * Runs the stock kube-controller-manager and kube-scheduler against a cluster created with `--disable
+ * scheduler,controllers`.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, existsSync, openSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
@@ -7,7 +10,7 @@ import type { Cluster } from './cluster.ts';
 
 const programs = ['kube-controller-manager', 'kube-scheduler'] as const;
 
-/** Folder of both: `TRIMAST_KUBERNETES_BIN`, else one on PATH. */
+/** Finds a directory with both programs: `TRIMAST_KUBERNETES_BIN`, or else one on PATH. */
 export function findStockComponents(): string | undefined {
   const folders = [process.env.TRIMAST_KUBERNETES_BIN ?? '', ...(process.env.PATH ?? '').split(delimiter)];
   return folders.find((folder) => folder !== '' && programs.every((name) => existsSync(join(folder, name))));
@@ -16,7 +19,7 @@ export function findStockComponents(): string | undefined {
 export interface StockComponents {
   /** Errors and panics that the two have logged. */
   errors(): string[];
-  /** Both still run. */
+  /** Whether both programs are still running. */
   running(): boolean;
   stop(): Promise<void>;
 }
@@ -51,7 +54,7 @@ export async function startStockComponents(folder: string, cluster: Cluster): Pr
   };
 }
 
-/** What the program is started with; makes its certificate. */
+/** Issues the program's certificate and returns its flags. */
 export async function stockFlags(name: (typeof programs)[number], cluster: Cluster): Promise<string[]> {
   const pki = join(cluster.dir, 'pki');
   const network = networkOf(cluster);
@@ -62,7 +65,8 @@ export async function stockFlags(name: (typeof programs)[number], cluster: Clust
     `--authorization-kubeconfig=${kubeconfig}`,
     '--bind-address=127.0.0.1',
     `--secure-port=${await freePort('127.0.0.1')}`,
-    // There is one of each, and who loses a lease ends: on a machine that plays all nodes that comes of standing still for a while.
+    // Only one instance of each runs. With leader election, a stall of this overloaded machine would make it lose its
+    // lease and exit.
     '--leader-elect=false',
   ];
   if (name !== 'kube-controller-manager') return flags;

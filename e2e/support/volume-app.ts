@@ -26,7 +26,7 @@ export class VolumeApp {
     this.claim = `data-${this.pod}`;
   }
 
-  /** The volume is at /data. */
+  /** Creates the StatefulSet, with the volume at /data. */
   async apply(): Promise<void> {
     const { size = '64Mi', isBlock = false, env = {} } = this.#options;
     const labels = { app: this.#name };
@@ -80,7 +80,7 @@ export class VolumeApp {
     return stdout;
   }
 
-  /** Keeps the claim. */
+  /** Deletes the StatefulSet and keeps the claim. */
   async remove(): Promise<void> {
     await this.#cluster.kubectl(`delete statefulset ${this.#name} -n ${this.namespace} --cascade=foreground`);
   }

@@ -1,4 +1,7 @@
-/** Which workers of a cluster on this machine have a folder mounted, as the kernel says: for a node itself, or for a process in one of its pods. */
+/**
+ * Finds the workers of a local cluster that have a directory mounted according to the kernel, either on the node or in
+ * one of its pods.
+ */
 import { readdirSync, readFileSync } from 'node:fs';
 import { parseMounts } from '../../src/lib/fs/mountinfo.ts';
 
@@ -7,7 +10,7 @@ export function holdersOf(folder: string): Set<string> {
   for (const pid of ['self', ...readdirSync('/proc').filter((name) => /^\d+$/.test(name))]) {
     const mountinfo = read(`/proc/${pid}/mountinfo`);
     if (!mountinfo.includes(folder)) continue;
-    // Others may have copies of the machine's mounts from the time at which they began.
+    // Other processes may have stale copies of the machine's mounts from when they started.
     const pod = /\/trimast-[^/\n]*-(worker-\d+)\/kubepods/.exec(read(`/proc/${pid}/cgroup`))?.[1];
     if (pid !== 'self' && !pod) continue;
     for (const { root, target } of parseMounts(mountinfo)) {
@@ -20,7 +23,7 @@ export function holdersOf(folder: string): Set<string> {
   return holders;
 }
 
-/** Empty for a process that has just ended. */
+/** Returns an empty string for a process that has just exited. */
 function read(file: string): string {
   try {
     return readFileSync(file, 'utf8');

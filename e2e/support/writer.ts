@@ -7,9 +7,9 @@ import { loadKubeconfig } from '../../src/client/kubeconfig.ts';
 import { type Call, noted } from './gaps.ts';
 
 export interface WriteHistory {
-  /** Name of each ConfigMap whose creation was acknowledged. */
+  /** The names of the ConfigMaps whose creation was acknowledged. */
   readonly acknowledged: string[];
-  /** Moments of acknowledgement, milliseconds on a monotonic clock. */
+  /** The time of each acknowledgment, in milliseconds on a monotonic clock. */
   readonly acknowledgedAtMs: number[];
   readonly failures: string[];
   readonly calls: Call[];
@@ -19,7 +19,10 @@ export function connect(kubeconfigFile: string): HttpClient {
   return new HttpClient(loadKubeconfig(kubeconfigFile));
 }
 
-/** Creates ConfigMaps `<prefix>-<n>` in `namespace`, open loop: a slow answer does not slow the next request. Each is tried once. */
+/**
+ * Creates ConfigMaps `<prefix>-<n>` in `namespace` in an open loop, so a slow response does not delay the next request.
+ * Each create is tried once.
+ */
 export class SteadyWriter {
   readonly history: WriteHistory = { acknowledged: [], acknowledgedAtMs: [], failures: [], calls: [] };
   readonly #client: HttpClient;
@@ -53,7 +56,7 @@ export class SteadyWriter {
         this.history.acknowledgedAtMs.push(performance.now());
       },
       (error: unknown) => {
-        // A retry of the transport may meet its own first try: that one was written, but nobody was told.
+        // A transport-level retry may conflict with its own first attempt, which was written but never acknowledged.
         this.history.failures.push(
           `${name}: ${error instanceof ApiError ? `${error.reason}: ${error.message}` : String(error)}`,
         );

@@ -1,6 +1,6 @@
 /**
- * A master as somebody runs it who wrote its configuration by hand: `up` has made the file, a test changes it, and no command writes it again. The process
- * is known to `./trimast` all the same.
+ * Runs a master from a hand-edited configuration. `up` creates the file, a test changes it, and no command rewrites it.
+ * `./trimast` still tracks the process.
  */
 import { spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync, writeFileSync } from 'node:fs';
@@ -22,7 +22,7 @@ export class WrittenMaster {
     this.#file = this.#command.at(-1)!;
   }
 
-  /** It runs. */
+  /** The master must be running. */
   static async of(cluster: Cluster, name: string): Promise<WrittenMaster> {
     const { pid } = (await cluster.status()).members.find((member) => member.name === name)!;
     return new WrittenMaster(cluster, name, pid!);
@@ -32,15 +32,18 @@ export class WrittenMaster {
     return JSON.parse(readFileSync(this.#file, 'utf8'));
   }
 
-  /** Once it is down. `change`: what its configuration says otherwise; undefined: nothing of the kind. */
+  /**
+   * Starts the master, which must be down. `change` overrides configuration fields, and an undefined value removes a
+   * field.
+   */
   async start(change: Config = {}): Promise<void> {
     writeFileSync(this.#file, JSON.stringify({ ...this.config, ...change }));
     this.spawn(this.#file);
-    // Whoever runs already is only noted.
+    // `start` only registers a process that is already running.
     await this.#cluster.must('start', this.name);
   }
 
-  /** Another process with that configuration, at the same machine. Returns its id. */
+  /** Starts a master process with the configuration `file` in this master's network namespace. Returns its PID. */
   spawn(file: string): number {
     const { dir } = this.#cluster;
     const members: { name: string; namespace?: string }[] = JSON.parse(

@@ -1,4 +1,4 @@
-/** The dashboard at running containers: logs and terminals, also while masters are killed. */
+/** Tests the dashboard's logs and terminals with running containers, also while masters are killed. */
 import type { Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { barriersEverywhere, openBrowser, signIn } from '../support/browser.ts';
@@ -33,10 +33,10 @@ function start(name: string, script: string): Promise<string> {
 
 const signedIn = () => signIn(browser, cluster);
 
-/** What a terminal shows. */
+/** Locates the terminal's visible rows. */
 const screenOf = (page: Page) => page.locator('.xterm-rows');
 
-/** BusyBox asks the terminal where its cursor is, and takes what is typed until then for a part of the answer. */
+/** BusyBox queries the terminal for the cursor position, and treats any input before the response as part of it. */
 async function reachPrompt(page: Page): Promise<void> {
   const prompts = async () => (await screenOf(page).textContent())?.split('#').length ?? 0;
   await expect.poll(prompts).toBeGreaterThan(1);
@@ -48,11 +48,11 @@ async function reachPrompt(page: Page): Promise<void> {
   await expect.poll(afterEnter).toBeGreaterThan(before);
 }
 
-/** All numbers that the counter has written, from the top of a log to what is its end now: more comes all the time. */
+/** Collects all numbers that the counter has logged, from the top to the current end. The log keeps growing. */
 async function countedLines(log: Locator): Promise<number[]> {
   const found = new Set<number>();
   const end = await latest(log);
-  // The page draws other lines once it has seen that it was scrolled.
+  // Waits for two frames, because the page renders new lines only after it has handled the scroll.
   const drawn = () =>
     log.page().evaluate('new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve)))');
   await log.evaluate((element) => element.scrollTo(0, 0));
@@ -93,7 +93,7 @@ test('a shell is three steps away; what it prints stays text', async () => {
   await page.keyboard.type(`echo "$((6*7)) ${hostile.replaceAll('"', '\\"')}"\n`);
   await expect.poll(() => screenOf(page).textContent()).toContain(`42 ${hostile}`);
   expect(await page.evaluate(() => 'hurt' in globalThis)).toBe(false);
-  // The text alone would also be in what was typed.
+  // Computes the marker, because a literal would also match the typed command.
   await page.keyboard.type("printf '\\033[38;2;12;34;56m%s\\033[0m\\n' dark$((6*7))\n");
   const dark = "[...document.querySelectorAll('.xterm-rows span')].find((one) => one.textContent === 'dark42')";
   await expect.poll(() => page.evaluate(`${dark} && getComputedStyle(${dark}).color`)).toBe('rgb(12, 34, 56)');
@@ -134,7 +134,7 @@ test('with the leader killed, list and log go on without a gap or a double line,
   await terminal.goto(`${ui}object/pods/default/counter?tab=terminal`);
   await terminal.getByText('Connected').waitFor();
 
-  // The leader, and the master that serves these pages, if it is another one.
+  // Kills the leader, and then the master that serves these pages.
   const servingName = "fetch('/debug/status').then((r) => r.json()).then(({ name }) => name)";
   for (const victimOf of [async () => (await cluster.leader()).name, () => page.evaluate<string>(servingName)]) {
     const victim = await victimOf();
@@ -195,7 +195,7 @@ test('logs of deleted pods are found from the list, in their workload, and under
   await lastWords.waitFor({ timeout: 60_000 });
   await cluster.kubectl('delete pod short --grace-period=1');
   await page.getByText('Deleted. Showing the last known state').waitFor();
-  // Asks anew for what was written.
+  // Changing the range requests the log again.
   await page.getByLabel('Show').selectOption('1h');
   await lastWords.waitFor();
 

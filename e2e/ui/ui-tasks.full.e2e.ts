@@ -1,4 +1,4 @@
-/** What people do in the dashboard on a working day, each in at most four steps from the page of the object. */
+/** Tests everyday dashboard tasks. Each must take at most four steps from the object's page. */
 import type { Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { barriersEverywhere, openBrowser, signIn } from '../support/browser.ts';
@@ -23,7 +23,7 @@ afterAll(async () => {
 
 type Step = () => Promise<unknown>;
 
-/** What takes more than four is too much for something that one does every day. */
+/** Runs the steps of a task. The type limits an everyday task to four steps. */
 async function task(...steps: readonly [Step, Step?, Step?, Step?]): Promise<void> {
   for (const step of steps) await step?.();
 }
@@ -296,7 +296,7 @@ test('dialogs stand in nobody’s way, and texts of objects stay texts in them',
   await open('deployments.apps/default/web');
   for (const name of ['Undo', 'Delete']) {
     await button(name).waitFor();
-    // The palette has them, too.
+    // The command palette offers these actions too.
     await page.keyboard.press('Control+K');
     await page.keyboard.type(name);
     await page.keyboard.press('Enter');

@@ -1,4 +1,6 @@
-/** The dashboard in a real browser: signing in, lists that outlive a master, what a user may not see, and texts that stay texts. */
+/**
+ * Tests the dashboard in a real browser: sign-in, lists during a master failure, access restrictions and HTML escaping.
+ */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Route } from 'playwright-core';
@@ -43,7 +45,7 @@ test('"trimast ui" signs in once; the first page is small and shows who leads', 
   let bytes = 0;
   const asked = new Set<string>();
   page.on('requestfinished', async (request) => {
-    // What is asked for again and again, to stay true, is not the first page.
+    // Repeated polling requests do not count towards the size of the first page.
     const name = `${request.method()} ${request.url()}`;
     if (asked.has(name)) return;
     asked.add(name);
@@ -94,7 +96,7 @@ test('a connection that breaks while the page starts costs neither the page nor 
   await page.getByRole('heading', { name: 'Masters' }).waitFor();
   await page.getByRole('link', { name: 'Pods', exact: true }).waitFor();
   expect(broken.sort()).toEqual(paths.sort());
-  // What stood there before the first answer is gone.
+  // The placeholder that was shown before the first response is gone.
   expect(await page.getByRole('banner').count()).toBe(1);
   await page.context().close();
 });
@@ -104,7 +106,7 @@ test('who is signed in sees the cluster before any script runs', async () => {
   const scripts = '**/ui/assets/*';
   await page.route(scripts, (route) => route.abort());
   const nodes = page.getByRole('heading', { name: 'Nodes' });
-  // A busy machine sends the page without it.
+  // Retries, because a busy server sends the page without the prerendered content.
   await expect.poll(async () => (await page.goto(ui)) && nodes.count(), { timeout: 30_000 }).toBe(1);
   expect(await page.getByRole('listitem').filter({ hasText: 'leader' }).count()).toBe(1);
   await page.context().close();
@@ -179,7 +181,7 @@ test('the keyboard alone finds an object by a part of its name, and asks who rea
   const tab = page.getByRole('link', { name: 'Connectivity' });
   await tab.waitFor();
   const isThere = async () => (await page.evaluate('document.activeElement?.textContent')) === 'Connectivity';
-  // The focus went to the new page with the user.
+  // Focus has moved to the new page, so a few Tab presses reach the link.
   for (let steps = 0; steps < 12 && !(await isThere()); steps++) await page.keyboard.press('Tab');
   expect(await isThere()).toBe(true);
   await page.keyboard.press('Enter');
@@ -268,7 +270,7 @@ test('a page of another origin can neither frame it nor act in its name', async 
     expect(other.frames()[1]?.url()).toMatch(/^chrome-error:/);
     const namespaces = new URL('/api/v1/namespaces', ui).href;
     await other.evaluate(async (url) => {
-      // Without a type, so that nothing is asked before, and the server would take it.
+      // A body without a content type causes no CORS preflight, and the server would accept it.
       const body = new Blob([JSON.stringify({ metadata: { name: 'forged' } })]);
       await fetch(url, { method: 'POST', mode: 'no-cors', credentials: 'include', body }).catch(() => undefined);
     }, namespaces);

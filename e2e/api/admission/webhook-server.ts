@@ -1,6 +1,6 @@
 /**
- * An admission webhook as its own process, as operators run them: `node webhook-server.ts ADDRESS CERT KEY`. Prints its port. What it thinks of
- * an object stands in the object's data: `refuse` (a message), `warn`; `/mutate` puts a label on.
+ * An admission webhook that runs as a separate process: `node webhook-server.ts ADDRESS CERT KEY`. It prints its port.
+ * The object's data selects the response: `refuse` holds a denial message and `warn` a warning. `/mutate` adds a label.
  */
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:https';

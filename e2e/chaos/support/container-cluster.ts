@@ -1,4 +1,6 @@
-/** Masters as containers on a network of their own: started through testcontainers, broken through the engine. */
+/**
+ * Runs masters as containers on their own network. testcontainers starts them, and the engine's API injects the faults.
+ */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,7 +19,7 @@ const statusTimeoutMs = 1_500;
 const stopSeconds = 10;
 const pauseAttempts = 5;
 const pauseRetryMs = 200;
-/** What can be done to a container as a whole. */
+/** The faults that can be applied to a whole container. */
 const possible: readonly FaultKind[] = ['kill', 'kill-all', 'restart', 'rolling-restart', 'pause', 'partition'];
 
 type EngineContainer = ReturnType<ContainerRuntimeClient['container']['dockerode']['getContainer']>;
@@ -94,7 +96,7 @@ export class ContainerCluster implements ChaosTarget {
   async destroy(): Promise<void> {
     for (const transport of this.#transports.values()) transport.close();
     const { dockerode } = this.#client.container;
-    // Also one whose start has failed.
+    // Lists by network, to include containers that failed to start.
     const found = await dockerode.listContainers({ all: true, filters: { network: [this.#network] } });
     await Promise.all(found.map(({ Id }) => removeContainer(dockerode.getContainer(Id))));
     await dockerode.getNetwork(this.#network).remove();
@@ -110,7 +112,7 @@ export class ContainerCluster implements ChaosTarget {
       const request = { method: 'GET', path: '/debug/status', timeoutMs: statusTimeoutMs };
       return JSON.parse((await this.#transports.get(master)!.send(request)).toString('utf8')) as MasterState;
     } catch {
-      // Down, paused or off the network: one answer for all.
+      // The master is down, paused or disconnected. The caller treats these cases alike.
       return undefined;
     }
   }
@@ -119,7 +121,7 @@ export class ContainerCluster implements ChaosTarget {
     return this.#ends;
   }
 
-  /** Notes which containers do not run though they should. */
+  /** Records the containers that should be running but have exited. */
   async inspectAll(): Promise<void> {
     for (const master of this.#shouldRun) {
       const { State } = await this.#container(master).inspect();
@@ -143,7 +145,7 @@ export class ContainerCluster implements ChaosTarget {
     this.#shouldRun.add(master);
   }
 
-  /** The kernel does not freeze a busy container at once; the engine gives up early. */
+  /** Retries, because the kernel takes time to freeze a busy container and the engine gives up early. */
   async pause(master: string): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       try {
@@ -160,7 +162,9 @@ export class ContainerCluster implements ChaosTarget {
     if ((await this.#container(master).inspect()).State.Paused) await this.#container(master).unpause();
   }
 
-  /** A container can only be taken off its network as a whole: that happens to whoever has most of the links. */
+  /**
+   * A container can only be disconnected from its whole network. Disconnects the masters that appear in the most links.
+   */
   async block(links: readonly Link[]): Promise<void> {
     const network = this.#client.container.dockerode.getNetwork(this.#network);
     for (const { id, address } of this.#disconnected)
@@ -195,7 +199,7 @@ export class ContainerCluster implements ChaosTarget {
   async #create(image: string, member: Master): Promise<void> {
     const started = await new MasterContainer(image, this.#network, member.address)
       .withCommand([...masterCommand, '--config', `/cluster/${member.name}.json`])
-      // A container that starts again finds its code compiled.
+      // Lets a restarted container reuse its compiled code.
       .withEnvironment({ NODE_COMPILE_CACHE: '/var/cache/node' })
       .withBindMounts([{ source: this.#folder, target: '/cluster', mode: 'ro' }])
       .withWaitStrategy(Wait.forLogMessage('master started'))
@@ -206,7 +210,7 @@ export class ContainerCluster implements ChaosTarget {
   }
 }
 
-/** One that did not start is removed by testcontainers, too: whoever comes second waits for its end. */
+/** testcontainers also removes a container that failed to start. If that removal is in progress, this waits for it. */
 async function removeContainer(container: EngineContainer): Promise<void> {
   try {
     await container.remove({ force: true, v: true });
@@ -223,7 +227,10 @@ function ignoreGone(error: unknown): void {
 
 const serverOf = ({ address }: Master) => `https://${address}:${ports.api}`;
 
-/** The engine finds a range that is free; made again with it by name, addresses in it may be chosen. Returns the first three numbers. */
+/**
+ * Lets the engine pick a free subnet, then recreates the network with that subnet specified, which allows fixed
+ * addresses. Returns the first three octets.
+ */
 async function createNetwork(client: ContainerRuntimeClient, name: string): Promise<string> {
   const draft = await client.network.create({ Name: `${name}-draft` });
   const { IPAM } = await draft.inspect();

@@ -1,4 +1,7 @@
-/** A container engine for tests: the one that runs, else a private dockerd that touches nothing of the machine's, and goes with the tests. */
+/**
+ * Provides a container engine for tests: the running engine if there is one, or else a private dockerd that leaves the
+ * host's configuration alone and stops with the tests.
+ */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { request } from 'node:http';
@@ -16,7 +19,7 @@ export interface DockerEngine {
   stop(): Promise<void>;
 }
 
-/** Why there can be no engine here; undefined when there can. */
+/** Returns the reason why no engine is available, or undefined if one is. */
 export async function engineUnavailable(): Promise<string | undefined> {
   if (process.platform !== 'linux') return 'the image takes the Node.js of this machine: it needs Linux';
   if (process.env.DOCKER_HOST || (await answers(defaultSocket))) return undefined;
@@ -31,12 +34,12 @@ export async function engineUnavailable(): Promise<string | undefined> {
 
 /** Sets DOCKER_HOST for testcontainers. */
 export async function startEngine(): Promise<DockerEngine> {
-  // Its helper container would have to be pulled.
+  // Ryuk, the cleanup container of testcontainers, would have to be pulled.
   process.env.TESTCONTAINERS_RYUK_DISABLED = 'true';
   if (process.env.DOCKER_HOST || (await answers(defaultSocket))) return { stop: async () => undefined };
   const engine = await startOwnEngine();
   process.env.DOCKER_HOST = engine.host;
-  // Where it would look for this machine's address: a network that this engine does not have.
+  // Otherwise testcontainers looks up the host's address in a network that this engine does not have.
   process.env.TESTCONTAINERS_HOST_OVERRIDE = '127.0.0.1';
   return {
     async stop() {
@@ -46,13 +49,13 @@ export async function startEngine(): Promise<DockerEngine> {
   };
 }
 
-/** A private one, whatever else runs. */
+/** Starts a private dockerd, even if another engine is running. */
 export async function startOwnEngine(): Promise<DockerEngine & { readonly host: string }> {
   const folder = mkdtempSync(join(tmpdir(), 'trimast-dockerd-'));
   const socket = join(folder, 'docker.sock');
   const log = openSync(join(folder, 'dockerd.log'), 'w');
   const places = ['data-root', 'exec-root'].flatMap((name) => [`--${name}`, join(folder, name)]);
-  // Containers talk to each other and to this machine over one bridge: no rule, no forwarding, no way out.
+  // Containers reach each other and the host over one bridge, without iptables rules, forwarding or outside access.
   const quiet = ['--iptables=false', '--ip6tables=false', '--ip-forward=false', '--ip-masq=false', '--bridge=none'];
   const daemon = spawn(
     'dockerd',
@@ -96,7 +99,7 @@ async function end(daemon: ChildProcess): Promise<void> {
   clearTimeout(timer);
 }
 
-/** What dockerd may leave mounted would keep its folder from being removed. */
+/** Mounts that dockerd leaves behind would prevent the removal of its directory. */
 async function unmountWithin(folder: string): Promise<void> {
   const mounts = readFileSync('/proc/self/mounts', 'utf8')
     .split('\n')

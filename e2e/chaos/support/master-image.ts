@@ -1,4 +1,6 @@
-/** An image with nothing in it but Node.js, the libraries that it is linked against, and this repository's program. Nothing is pulled. */
+/**
+ * Builds an image that contains only Node.js, its shared libraries and this repository's program. Nothing is pulled.
+ */
 import { execFileSync } from 'node:child_process';
 import {
   cpSync,
@@ -16,7 +18,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { GenericContainer } from 'testcontainers';
 
 const root = resolve(import.meta.dirname, '../../..');
-/** Loaded by the C library at run time, so that ldd does not tell of them. */
+/** The C library loads these at run time, so ldd does not list them. */
 const nameServiceLibraries = ['libnss_files.so.2', 'libnss_dns.so.2', 'libresolv.so.2'];
 
 export const masterCommand = [
@@ -54,19 +56,19 @@ function copyNode(files: string): void {
   }
 }
 
-/** Sources, and the packages that they need at run time. */
+/** Copies the sources and their runtime dependencies. */
 function copyProgram(target: string): void {
   mkdirSync(target, { recursive: true });
   cpSync(join(root, 'package.json'), join(target, 'package.json'));
   cpSync(join(root, 'src'), join(target, 'src'), { recursive: true });
   for (const folder of runtimePackages()) {
-    // A package's own node_modules are listed by themselves.
+    // Packages in a nested node_modules are listed, and copied, separately.
     const filter = (source: string) => !source.startsWith(join(root, folder, 'node_modules'));
     cpSync(join(root, folder), join(target, folder), { recursive: true, filter });
   }
 }
 
-/** Folders such as `node_modules/pino`, as the lock file has them. */
+/** Returns the directories of the runtime dependencies in the lock file, such as `node_modules/pino`. */
 function runtimePackages(): string[] {
   const { packages } = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')) as {
     packages: Record<string, { dev?: boolean; optional?: boolean; devOptional?: boolean }>;
@@ -79,7 +81,7 @@ function runtimePackages(): string[] {
   return needed.map(([folder]) => folder).filter((folder) => existsSync(join(root, folder)));
 }
 
-/** A link where that is possible: Node.js alone has 150 MB. */
+/** Uses a hard link where possible, because Node.js alone is 150 MB. */
 function place(source: string, target: string): void {
   mkdirSync(dirname(target), { recursive: true });
   if (existsSync(target)) return;

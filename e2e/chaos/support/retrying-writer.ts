@@ -1,27 +1,32 @@
-/** A client with the usual retry: what failed for want of a connection or of a server in order is tried again, as client libraries do by themselves. */
+/**
+ * A client with a typical retry policy. Like the client libraries, it retries connection failures and server errors.
+ */
 import { ApiError } from '../../../src/api/status.ts';
 import { resources } from '../../../src/api/types.ts';
 import type { HttpClient } from '../../../src/client/http-client.ts';
 import { type Call, noted } from '../../support/gaps.ts';
 import { connect } from '../../support/writer.ts';
 
-/** As often as client-go tries a request again, and for about as long as its first pauses. */
+/** Matches client-go's number of retries and, roughly, its initial backoff. */
 const attempts = 10;
 const firstPauseMs = 10;
 const maxPauseMs = 1_000;
 
 export interface RetryingHistory {
-  /** Acknowledged, the names of ConfigMaps and the moments on a monotonic clock. */
+  /** The names of the acknowledged ConfigMaps, and the monotonic time of each acknowledgment. */
   readonly acknowledged: string[];
   readonly acknowledgedAtMs: number[];
-  /** Calls that failed for good. */
+  /** Calls that failed and were not retried again. */
   readonly failures: string[];
-  /** Each try. */
+  /** Every attempt, including retries. */
   readonly calls: Call[];
   retries: number;
 }
 
-/** Open loop: every call begins when it is due, however slow others are. Half of the calls write, half read what was written. */
+/**
+ * Generates open-loop load: each call starts on schedule, however slow the others are. Half of the calls write, and
+ * half read an earlier write.
+ */
 export class RetryingWriter {
   readonly history: RetryingHistory = { acknowledged: [], acknowledgedAtMs: [], failures: [], calls: [], retries: 0 };
   readonly #client: HttpClient;
@@ -67,7 +72,7 @@ export class RetryingWriter {
       try {
         await this.#client.create(resources.configMaps, object);
       } catch (error) {
-        // The first try arrived, only its answer did not.
+        // AlreadyExists on a retry means that an earlier attempt succeeded but its response was lost.
         if (attempt === 0 || !(error instanceof ApiError) || error.reason !== 'AlreadyExists') throw error;
       }
     });

@@ -1,4 +1,7 @@
-/** Kills the leader again and again while workloads change, and tells what the judge found and how soon the next leader bound a pod. */
+/**
+ * Kills the leader repeatedly while workloads change. Reports the checker's findings and how soon each new leader bound
+ * a pod.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Pod } from '../../../src/api/generated/types/core-v1.ts';
 import { resources, type TypedObject } from '../../../src/api/types.ts';
@@ -17,9 +20,9 @@ const connections = 16;
 const settleMs = 90_000;
 
 export interface KillsResult {
-  /** What did not fit; it ends with the first kill after which there is something. */
+  /** The inconsistencies found. The run stops after the first kill that produces any. */
   readonly findings: readonly string[];
-  /** From each kill until a pod that was made after it had a node. */
+  /** For each kill, the time until a pod created after the kill was bound. */
   readonly bindingsMs: readonly number[];
   readonly seen: Judge['seen'];
 }
@@ -70,9 +73,9 @@ export async function killLeaders(cluster: Cluster, kills: number, seed: number)
   return { findings, bindingsMs, seen: judge.seen };
 }
 
-/** `client` is on a master that lives. */
+/** `client` must be connected to a surviving master. */
 async function killAndBind(leader: Member, log: ObjectLog, client: HttpClient, kill: number): Promise<number> {
-  // Its connections are there before it counts: each pod that waits for a leader takes one.
+  // Opens the connections before the measurement, because each create that waits for a leader occupies one.
   await Promise.all(Array.from({ length: connections }, () => client.raw('/version')));
   const bound = Promise.withResolvers<number>();
   const isOurs = ({ metadata }: TypedObject) => metadata?.labels?.kill === String(kill);

@@ -1,15 +1,18 @@
-/** A client program of a test: says "ready" as a line of JSON, works until it is told "finish", and says what it saw. */
+/**
+ * Runs a test's client program. The program prints "ready" as a JSON line, works until it reads "finish", and then
+ * prints its result.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 
 export interface Result {
   readonly event: 'result';
-  /** Writes that were answered with success. */
+  /** The number of successful writes. */
   readonly acknowledged: number;
   readonly refused: number;
-  /** In the end the client's view is what was written. */
+  /** Whether the client's final view matches what was written. */
   readonly same: boolean;
-  /** Acknowledged, and never seen. */
+  /** Acknowledged writes that the client never observed. */
   readonly missed?: readonly string[];
   readonly [more: string]: unknown;
 }
@@ -41,7 +44,8 @@ export class ClientProgram {
       });
       this.#ended.then((code) => reject(this.#failure(`ended with ${code} before it was ready`)), reject);
     });
-    // Whoever waits for it is told; a program of a test that failed earlier is waited for by nobody.
+    // Avoids an unhandled rejection if the test failed before awaiting `ready`. Callers that await it still get the
+    // error.
     this.ready.catch(() => undefined);
   }
 

@@ -1,4 +1,4 @@
-/** Go and Python, where a machine has them; what is missing is said, and the tests that need it are skipped. */
+/** Finds Go, Python and Helm. If a tool is missing, the reason is reported and the tests that need it are skipped. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,10 +7,10 @@ export type Tool = { readonly file: string } | { readonly missing: string };
 
 const buildTimeoutMs = 15 * 60_000;
 const installTimeoutMs = 5 * 60_000;
-/** What the Python session was written for. */
+/** The client version that the Python session was written for. */
 const kubernetesClient = 'kubernetes==34.1.0';
 
-/** Go as TRIMAST_GO names it; not just any on PATH, because the first build of these programs takes minutes. */
+/** Uses only the Go that TRIMAST_GO names, not one on PATH, because the first build of these programs takes minutes. */
 export function findGo(): Tool {
   const file = process.env.TRIMAST_GO;
   if (!file) return { missing: 'TRIMAST_GO names no Go' };
@@ -18,7 +18,7 @@ export function findGo(): Tool {
   return ran.status === 0 ? { file } : { missing: `TRIMAST_GO: ${file} is no Go` };
 }
 
-/** Builds the programs of `go/` into `folder`. Where modules cannot be fetched, it says so. */
+/** Builds the programs in `go/` into `folder`. Reports the tool as missing if modules cannot be fetched. */
 export function buildGoPrograms(go: string, folder: string): Tool {
   const built = spawnSync(go, ['build', '-o', `${folder}/`, './...'], {
     cwd: join(import.meta.dirname, 'go'),
@@ -33,7 +33,10 @@ export function buildGoPrograms(go: string, folder: string): Tool {
   throw new Error(`go build failed:\n${built.stderr}`);
 }
 
-/** A Python of its own below `folder`, with these packages installed (default: the Kubernetes client); or why not. */
+/**
+ * Creates a Python virtual environment in `folder` with these packages (default: the Kubernetes client), or reports why
+ * it cannot.
+ */
 export function installPythonClient(folder: string, ...packages: readonly string[]): Tool {
   const python = process.env.TRIMAST_PYTHON ?? 'python3';
   const venv = spawnSync(python, ['-m', 'venv', folder], { encoding: 'utf8' });
@@ -47,7 +50,7 @@ export function installPythonClient(folder: string, ...packages: readonly string
   return installed.status === 0 ? { file } : { missing: `pip cannot install ${wanted.join(' and ')}` };
 }
 
-/** Helm as TRIMAST_HELM names it, or on PATH; version 3. */
+/** Finds Helm 3 through TRIMAST_HELM or PATH. */
 export function findHelm(): Tool {
   const file = process.env.TRIMAST_HELM ?? 'helm';
   if (file.includes('/') && !existsSync(file)) throw new Error(`TRIMAST_HELM: there is no ${file}`);

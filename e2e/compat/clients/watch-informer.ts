@@ -1,4 +1,7 @@
-/** The informer of @kubernetes/client-node, as a program of its own, while a master is killed. Words with the test as in `go/internal/session`. */
+/**
+ * Runs an informer of @kubernetes/client-node in a separate process while a master is killed. It uses the same protocol
+ * with the test as `go/internal/session`.
+ */
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -18,7 +21,7 @@ const settleWithinMs = 60_000;
 const mapCount = 20;
 const namespace = process.env.SESSION_NAMESPACE ?? '';
 
-/** What somebody knows: the last value of each name, and every value that there ever was. */
+/** Records the latest value of each name, and all values that each name has had. */
 class Knowledge {
   readonly last = new Map<string, string>();
   readonly ever = new Set<string>();
@@ -46,7 +49,7 @@ const saw = ({ metadata, data }: V1ConfigMap) => {
 informer.on('add', saw);
 informer.on('update', saw);
 informer.on('delete', ({ metadata }) => void seen.last.delete(metadata!.name!));
-// As its documentation says: a watch that fails is started again by whoever uses it.
+// The library's documentation requires the caller to restart a failed watch.
 informer.on('error', () => {
   restarts++;
   setTimeout(() => void informer.start().catch(() => undefined), 200);
@@ -110,7 +113,7 @@ async function write(name: string, round: number): Promise<void> {
   written.put(name, value);
 }
 
-/** What was not acknowledged may have happened; a last write says how it ends. */
+/** Unacknowledged writes may have been applied, so a final write fixes the expected end state. */
 async function writeLast(name: string): Promise<void> {
   const body = { metadata: { name }, data: { round: 'last' } };
   const done = await until(async () => {
@@ -148,7 +151,7 @@ async function until(holds: () => boolean | Promise<boolean>): Promise<boolean> 
     try {
       if (await holds()) return true;
     } catch {
-      // Asked again: a master may just be electing.
+      // Retries, because the masters may be electing a leader.
     }
     await sleep(50);
   }

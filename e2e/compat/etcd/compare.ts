@@ -1,9 +1,10 @@
 /**
- * Asks etcd and Trimast the same with the same etcdctl, and compares output and exit codes.
+ * Runs the same etcdctl commands against etcd and Trimast, and compares output and exit codes.
  *
  *   node e2e/compat/etcd/compare.ts --etcdctl PATH [--dir CLUSTER] [--only WORD] [--verbose]
  *
- * etcd and etcdutl are taken from the folder of etcdctl. `--dir`: the folder of a running cluster (else one is made and removed).
+ * etcd and etcdutl must be in the same directory as etcdctl. `--dir` is the directory of a running cluster. Without it,
+ * a temporary cluster is created.
  */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -24,7 +25,7 @@ export interface Comparison {
   readonly differences: readonly Difference[];
 }
 
-/** `access`: environment of etcdctl for the cluster that is compared with etcd. */
+/** `access` holds etcdctl's environment variables for the cluster that is compared with etcd. */
 export async function compare(
   etcdctl: string,
   access: Readonly<Record<string, string>>,
@@ -35,7 +36,7 @@ export async function compare(
     const reference = new Side('etcd', etcdctl, { ETCDCTL_ENDPOINTS: etcd.endpoints });
     const subject = new Side('trimast', etcdctl, access);
     const both = (step: Step) => Promise.all([reference.run(step), subject.run(step)]);
-    // Until both have a leader.
+    // Waits until both sides have a leader.
     await both({ name: 'start', args: 'put cmp/up 1 --command-timeout=30s', setup: true });
     const differences: Difference[] = [];
     let compared = 0;
@@ -55,7 +56,7 @@ export async function compare(
   }
 }
 
-/** What `trimast status` says about the etcd interface, as etcdctl's environment. */
+/** Returns etcdctl's environment variables for the cluster, based on `trimast status`. */
 export async function accessOf(cluster: Cluster): Promise<Record<string, string>> {
   const { etcd } = JSON.parse(await cluster.must('status', '-o', 'json'));
   return {
@@ -66,7 +67,7 @@ export async function accessOf(cluster: Cluster): Promise<Record<string, string>
   };
 }
 
-/** `etcdctl` in the folder that TRIMAST_ETCD_BIN names, or on PATH, if etcd and etcdutl are beside it. */
+/** Finds `etcdctl` in the TRIMAST_ETCD_BIN directory or on PATH. etcd and etcdutl must be in the same directory. */
 export function findEtcdctl(): string | undefined {
   const folders = [process.env.TRIMAST_ETCD_BIN ?? '', ...(process.env.PATH ?? '').split(':')].filter(Boolean);
   const folder = folders.find((one) => ['etcd', 'etcdctl', 'etcdutl'].every((name) => existsSync(join(one, name))));

@@ -1,4 +1,4 @@
-/** Three databases under Patroni, and a table of numbered rows in them. */
+/** Three PostgreSQL servers under Patroni, with a table of numbered rows. */
 import { waitFor } from '../../support/cluster.ts';
 import { type EtcdSection, PatroniServer, type PatroniTools } from './patroni.ts';
 import { Primaries } from './primaries.ts';
@@ -10,7 +10,7 @@ const names = ['pg1', 'pg2', 'pg3'] as const;
 export class PatroniCluster {
   readonly servers: ReadonlyMap<string, PatroniServer>;
   readonly primaries: Primaries;
-  /** Number of the last row. */
+  /** The number of the last row. */
   written = 0;
 
   private constructor(servers: ReadonlyMap<string, PatroniServer>) {
@@ -19,7 +19,7 @@ export class PatroniCluster {
     this.primaries = new Primaries([...servers.values()]);
   }
 
-  /** `folder`: one that everybody may enter. */
+  /** `folder` must be accessible to all users. */
   static async start(tools: PatroniTools, folder: string, etcd: EtcdSection): Promise<PatroniCluster> {
     const servers = new Map<string, PatroniServer>();
     for (const name of names) servers.set(name, await PatroniServer.create(tools, folder, name, etcd));
@@ -34,13 +34,19 @@ export class PatroniCluster {
     }
   }
 
-  /** One more row; resolves with who took it. An attempt without an answer may have counted: so each row has a number of its own. */
+  /**
+   * Inserts a row and resolves to the primary that accepted it. Each row has a unique number, so retrying after a lost
+   * response is safe.
+   */
   async write(): Promise<string> {
     const row = `INSERT INTO kills VALUES (${++this.written}) ON CONFLICT (id) DO UPDATE SET id = excluded.id RETURNING 1`;
     return (await this.#ask(row, takeoverMs)).primary;
   }
 
-  /** Each promotion begins a new one, also that of a primary that had given up. It is the first part of a log file's name. */
+  /**
+   * Returns the timeline, which is the prefix of the WAL file name. Every promotion starts a new timeline, even that of
+   * a former primary.
+   */
   async timeline(): Promise<number> {
     const { answer } = await this.#ask('SELECT pg_walfile_name(pg_current_wal_lsn())', takeoverMs);
     return Number.parseInt(answer.slice(0, 8), 16);
@@ -55,7 +61,7 @@ export class PatroniCluster {
     await waitFor('another primary', async () => ![undefined, than].includes(this.primaries.current[0]), takeoverMs);
   }
 
-  /** How many each database has; resolves once these are the same. */
+  /** Waits until all databases have the same number of rows, and returns that number. */
   async sameRows(): Promise<number> {
     return waitFor(
       'replicas that have all rows',
@@ -72,7 +78,7 @@ export class PatroniCluster {
     await Promise.all([...this.servers.values()].map((server) => server.kill()));
   }
 
-  /** Asks whoever is the primary, until one answers. */
+  /** Sends the query to the current primary, and retries until it gets a response. */
   async #ask(query: string, timeoutMs: number): Promise<{ primary: string; answer: string }> {
     return waitFor(`a primary that answers ${query}`, () => this.#try(query), timeoutMs);
   }

@@ -1,41 +1,44 @@
-/** Kills members of an etcd and databases that Patroni leads by it, in turn, and tells what the databases said meanwhile. */
+/**
+ * Alternately kills members of an etcd and the Patroni databases that depend on it, and reports the databases'
+ * behavior.
+ */
 import { waitFor } from '../../support/cluster.ts';
 import type { EtcdSection, PatroniTools } from './patroni.ts';
 import { PatroniCluster } from './patroni-cluster.ts';
 
 const contentTimeoutMs = 90_000;
 
-/** The etcd that Patroni uses, or what takes its place. */
+/** The etcd that Patroni uses, or a substitute. */
 export interface KillableStore {
   readonly etcd: EtcdSection;
   readonly members: readonly string[];
-  /** Of the member that leads. */
+  /** Returns the name of the leader. */
   leader(): Promise<string>;
   kill(name: string): Promise<void>;
   start(name: string): Promise<void>;
 }
 
-/** Again and again, each healed before the next: members of the store, and databases. */
+/** The repeating sequence of victims: store members and databases. Each is restarted before the next kill. */
 const turns = ['leader', 'primary', 'follower', 'primary', 'leader', 'replica'] as const;
 
 export interface Kill {
   readonly turn: (typeof turns)[number];
   /**
-   * After the kill of a primary: until another one takes writes. Of a member of the store: until every Patroni has asked the store and found
-   * everything in order. Of a replica: until a row is written.
+   * The recovery time. For a primary, until another primary accepts writes. For a store member, until every Patroni has
+   * completed a healthy check of the store. For a replica, until a row is written.
    */
   readonly ms: number;
-  /** New timelines: one for each primary that took over, or gave up and took over again. */
+  /** The number of new timelines: one for each promotion, including that of a demoted primary. */
   readonly promotions: number;
 }
 
 export interface KillsResult {
   readonly kills: readonly Kill[];
   readonly samples: number;
-  /** Who took themselves for the primary at the same time. */
+  /** The sets of servers that claimed to be primary at the same time. */
   readonly conflicts: readonly (readonly string[])[];
   readonly written: number;
-  /** What the databases have of it in the end. */
+  /** The number of rows in the databases at the end. */
   readonly rows: number;
 }
 
@@ -51,7 +54,7 @@ export async function killInTurn(
     const kills: Kill[] = [];
     while (kills.length < count) {
       const turn = turns[kills.length % turns.length]!;
-      // Replication is asynchronous: what is written last may be lost with its primary, and nobody promised otherwise.
+      // Waits for the replicas before the kill, because asynchronous replication may lose a primary's last writes.
       const primary = await databases.write();
       await databases.sameRows();
       const timeline = await databases.timeline();

@@ -1,6 +1,7 @@
 /**
- * PostgreSQL servers under Patroni, which keeps in an etcd who is the primary: each with its data in a folder of its own, on 127.0.0.1.
- * Needs Debian's packages `postgresql`, `patroni`, `python3-etcd` and `python3-idna` and, as root, their user `postgres`.
+ * Runs PostgreSQL servers on 127.0.0.1 under Patroni, which records the primary in an etcd. Each server has its own
+ * data directory. Needs the Debian packages `postgresql`, `patroni`, `python3-etcd` and `python3-idna` and, when run as
+ * root, the user `postgres`.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import {
@@ -20,14 +21,14 @@ import { freePort } from '../../../src/lib/testing/free-port.ts';
 
 export interface PatroniTools {
   readonly patroni: string;
-  /** Of PostgreSQL. */
+  /** PostgreSQL's binary directory. */
   readonly binDir: string;
-  /** As whom they run: PostgreSQL refuses to be root. */
+  /** The user that runs the servers, because PostgreSQL refuses to run as root. */
   readonly uid: number;
   readonly gid: number;
 }
 
-/** A section `etcd3` of Patroni's configuration. */
+/** The `etcd3` section of Patroni's configuration. */
 export interface EtcdSection {
   readonly hosts: readonly string[];
   readonly protocol: 'http' | 'https';
@@ -36,7 +37,7 @@ export interface EtcdSection {
   readonly keyFile?: string;
 }
 
-/** Or what is missing. */
+/** Returns the tools, or a description of what is missing. */
 export function findPatroni(): PatroniTools | string {
   const patroni = (process.env.PATH ?? '').split(':').find((folder) => existsSync(join(folder, 'patroni')));
   const [version] = existsSync('/usr/lib/postgresql') ? readdirSync('/usr/lib/postgresql').sort().reverse() : [];
@@ -61,7 +62,7 @@ export class PatroniServer {
     this.port = port;
   }
 
-  /** Does not start it yet. `root` must be a folder that everybody may enter. */
+  /** Configures a server without starting it. `root` must be accessible to all users. */
   static async create(tools: PatroniTools, root: string, name: string, etcd: EtcdSection): Promise<PatroniServer> {
     const [port, restPort] = [await freePort('127.0.0.1'), await freePort('127.0.0.1')];
     const server = new PatroniServer(tools, root, name, port);
@@ -90,7 +91,7 @@ export class PatroniServer {
       restapi: { listen: `127.0.0.1:${restPort}`, connect_address: `127.0.0.1:${restPort}` },
       etcd3: { hosts: etcd.hosts, protocol: etcd.protocol, ...Object.fromEntries(files) },
       bootstrap: {
-        // The shortest that Patroni takes.
+        // The shortest intervals that Patroni accepts.
         dcs: { ttl: 20, loop_wait: 3, retry_timeout: 5, postgresql: { use_pg_rewind: true } },
         initdb: [{ encoding: 'UTF8' }, 'data-checksums'],
       },
@@ -105,7 +106,7 @@ export class PatroniServer {
         remove_data_directory_on_diverged_timelines: true,
       },
     };
-    // JSON is YAML.
+    // JSON is valid YAML.
     const configFile = join(server.folder, 'patroni.yml');
     writeFileSync(configFile, JSON.stringify(config, null, 2));
     own(configFile);
@@ -122,17 +123,17 @@ export class PatroniServer {
     });
   }
 
-  /** What Patroni has logged so far, bytes. */
+  /** The current size of Patroni's log in bytes. */
   get logged(): number {
     return statSync(this.#log).size;
   }
 
-  /** Whether its Patroni has, after that place in its log, asked the etcd and found everything in order. */
+  /** Whether Patroni has logged a healthy check of etcd after the log offset `logged`. */
   isContentSince(logged: number): boolean {
     return readFileSync(this.#log).subarray(logged).includes('INFO: no action. ');
   }
 
-  /** Patroni and PostgreSQL at once, as when a machine loses its power. */
+  /** Kills Patroni and PostgreSQL together, like a power failure. */
   async kill(): Promise<void> {
     const patroni = this.#process;
     if (patroni?.pid === undefined || patroni.exitCode !== null || patroni.signalCode !== null) return;
@@ -143,7 +144,7 @@ export class PatroniServer {
       try {
         process.kill(pid, 'SIGKILL');
       } catch {
-        // It has ended by itself.
+        // The process has already exited.
       }
     }
     await exited;
@@ -156,7 +157,7 @@ export class PatroniServer {
   #postmaster(): number | undefined {
     const file = join(this.folder, 'data', 'postmaster.pid');
     const pid = existsSync(file) ? Number(readFileSync(file, 'utf8').split('\n')[0]) : 0;
-    // The file outlives a killed server, and its number may be another's by then.
+    // The PID file outlives a killed server, and its PID may have been reused.
     const isOurs =
       pid > 0 && existsSync(`/proc/${pid}`) && readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes(this.folder);
     return isOurs ? pid : undefined;

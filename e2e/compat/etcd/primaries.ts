@@ -1,16 +1,16 @@
-/** Asks databases themselves, again and again, which of them is a primary, over connections that stay open. */
+/** Polls the databases directly over persistent connections to find out which are primaries. */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { setTimeout as delay } from 'node:timers/promises';
 
 const pauseMs = 200;
-/** Who does not answer in time is no primary in that round. */
+/** A database that does not respond within this time is not counted as a primary in that round. */
 const roundMs = 2_000;
 const queryMs = 20_000;
 
 interface Database {
   readonly name: string;
-  /** Where its socket lies. */
+  /** The directory of its Unix socket. */
   readonly folder: string;
   readonly port: number;
 }
@@ -24,7 +24,7 @@ class Session {
     this.database = database;
   }
 
-  /** The first field of the first row; undefined when the database does not answer. */
+  /** Returns the first field of the first row, or undefined if the database does not respond. */
   async ask(query: string, timeoutMs: number): Promise<string | undefined> {
     const psql = this.#psql ?? this.#connect();
     const line = new Promise<string | undefined>((resolve) => {
@@ -32,7 +32,7 @@ class Session {
     });
     psql.stdin.write(`${query};\n`);
     const found = await Promise.race([line, delay(timeoutMs)]);
-    // What comes later would be taken for the next answer.
+    // A late response would be mistaken for the response to the next query.
     if (found === undefined) this.close();
     return found ?? undefined;
   }
@@ -64,10 +64,10 @@ export class Primaries {
   readonly #sessions: ReadonlyMap<string, Session>;
   readonly #ending = new AbortController();
   readonly #done: Promise<void>;
-  /** Rounds, and those in which more than one database took itself for the primary. */
+  /** The number of rounds. `conflicts` lists the rounds in which more than one database claimed to be primary. */
   samples = 0;
   readonly conflicts: string[][] = [];
-  /** As of the last round. */
+  /** The primaries in the last round. */
   current: readonly string[] = [];
 
   constructor(databases: readonly Database[]) {
@@ -75,7 +75,7 @@ export class Primaries {
     this.#done = this.#run();
   }
 
-  /** Runs a query on a database of that name. */
+  /** Runs a query on the named database. */
   async query(name: string, query: string): Promise<string | undefined> {
     const session = new Session(this.#databaseOf(name));
     try {
@@ -98,7 +98,7 @@ export class Primaries {
   async #run(): Promise<void> {
     while (!this.#ending.signal.aborted) {
       let found = await this.#ask([...this.#sessions.keys()]);
-      // One may have taken over between two questions: only who still says so counts.
+      // A failover may have happened between two queries, so an apparent conflict is checked again.
       if (found.length > 1) found = await this.#ask(found);
       if (found.length > 1) this.conflicts.push(found);
       this.current = found;

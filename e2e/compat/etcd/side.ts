@@ -1,4 +1,6 @@
-/** One of the two that are compared: runs a step with its own endpoints and what it captured, and gives what it said in a comparable form. */
+/**
+ * One side of the comparison. It runs steps with its own endpoints and captured values, and returns normalized output.
+ */
 import { spawn } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,7 +13,7 @@ export interface Outcome {
 }
 
 const stepTimeoutMs = 60_000;
-/** What a client that goes on running needs until it has connected, or has said what it has to say. */
+/** The time that a long-running client needs to connect or to print its output. */
 const settleMs = 3_000;
 
 export class Side {
@@ -23,7 +25,7 @@ export class Side {
     ['exit3', 'exit 3'],
   ]);
 
-  /** `access`: ETCDCTL_ENDPOINTS and, with TLS, the files. */
+  /** `access` holds ETCDCTL_ENDPOINTS and, for TLS, the variables for the certificate files. */
   constructor(name: string, etcdctl: string, access: Readonly<Record<string, string>>) {
     this.name = name;
     this.#etcdctl = etcdctl;
@@ -79,14 +81,14 @@ export class Side {
   }
 }
 
-/** Replaces what differs by nature: ids, addresses, revisions, sizes, times; and the order of members. */
+/** Masks values that always differ (IDs, addresses, revisions, sizes, times), and sorts the members. */
 export function normalize(output: string): string {
   const lines = output
     .split('\n')
     .filter((line) => !line.startsWith('{"level"') && !/^\d{4}[-/]\d\d[-/]\d\d[T ]/.test(line))
     .map(normalizeLine);
   const isMember = (line: string) => /^(N, (un)?started|\| N \| (un)?started|URL, N, VERSION|\| URL \|)/.test(line);
-  // Ids and who leads are not the same on both sides, and with them the order.
+  // The order of members depends on IDs and on the leader, which differ between the sides.
   const members = lines.filter(isMember).sort();
   return lines
     .map((line) => (isMember(line) ? members.shift()! : line))

@@ -1,4 +1,4 @@
-/** Three members of etcd, on 127.0.0.1, in a temporary folder. */
+/** Runs three etcd members on 127.0.0.1, in a temporary directory. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,15 +7,15 @@ import { freePort } from '../../../src/lib/testing/free-port.ts';
 
 export interface RunningEtcd {
   readonly endpoints: string;
-  /** What its clients need besides, as `benchmark` and `etcdctl` take it. */
+  /** The TLS flags for clients such as `benchmark` and `etcdctl`. */
   readonly tls: readonly string[];
   readonly names: readonly string[];
   readonly pids: readonly number[];
-  /** Of the member that leads. */
+  /** Returns the name of the leader. */
   leader(): Promise<string>;
-  /** As when a machine loses its power. */
+  /** Kills the member with SIGKILL. */
   kill(name: string): Promise<void>;
-  /** With the data that it had. */
+  /** Starts the member with its existing data. */
   start(name: string): void;
   stop(): Promise<void>;
 }
@@ -26,7 +26,9 @@ interface TlsFiles {
   readonly keyFile: string;
 }
 
-/** `files`: mutual TLS between members and for clients, all with this one certificate, which is good for 127.0.0.1. */
+/**
+ * `files` enables mutual TLS for peers and clients. All use this one certificate, which must be valid for 127.0.0.1.
+ */
 export async function startEtcd(binary: string, files?: TlsFiles, flags: readonly string[] = []): Promise<RunningEtcd> {
   const dir = mkdtempSync(join(tmpdir(), 'etcd-reference-'));
   const ports = await Promise.all(Array.from({ length: 6 }, () => freePort('127.0.0.1')));
@@ -84,7 +86,7 @@ export async function startEtcd(binary: string, files?: TlsFiles, flags: readonl
   };
 }
 
-/** Over the JSON gateway; without TLS only. */
+/** Queries the JSON gateway. Works only without TLS. */
 async function isLeader(url: string): Promise<boolean> {
   const response = await fetch(`${url}/v3/maintenance/status`, { method: 'POST', body: '{}' });
   const { header, leader } = (await response.json()) as { header?: { member_id: string }; leader?: string };

@@ -1,19 +1,19 @@
 /**
- * What is asked of both, in order, as arguments of etcdctl. Text in braces is what an earlier step captured from the same side. Keys are below
- * `cmp/`, so that a Kubernetes cluster's own keys do not matter.
+ * The etcdctl commands that run on both sides, in order. Text in braces is a value that an earlier step captured on the
+ * same side. All keys are under `cmp/`, so that a Kubernetes cluster's own keys do not interfere.
  */
 export interface Step {
   readonly name: string;
   readonly args: string;
   readonly program?: 'etcdctl' | 'etcdutl';
   readonly stdin?: string;
-  /** Goes on running: these are run meanwhile, then it gets SIGINT. */
+  /** Marks a long-running command. These commands run while it is active, and then it gets SIGINT. */
   readonly meanwhile?: readonly string[];
-  /** Remembers the first group of the pattern under a name. */
+  /** Stores the pattern's first capture group under a name. */
   readonly capture?: readonly [name: string, pattern: RegExp];
-  /** Waited before. */
+  /** The time to wait before the step. */
   readonly pauseMs?: number;
-  /** Only what it captures counts. */
+  /** The step's output is not compared. Only its effect and capture matter. */
   readonly setup?: boolean;
 }
 
@@ -132,7 +132,7 @@ export const steps: readonly Step[] = [
   {
     name: 'member add again',
     args: 'member add new --peer-urls=https://127.0.0.1:59999 --learner',
-    // Within the same second etcd gives the same id again and complains of that instead.
+    // Within the same second, etcd generates the same member ID and reports that conflict instead.
     pauseMs: 1_500,
   },
   { name: 'member add, no URL', args: 'member add new --peer-urls=nonsense --learner' },

@@ -1,4 +1,4 @@
-/** The version of kubectl with which the answers were recorded. */
+/** The kubectl version that made the recording. */
 export const recordedVersion = '1.35';
 
 /**
@@ -8,17 +8,17 @@ export const recordedVersion = '1.35';
 export const clientDifferences: Readonly<Record<string, readonly string[]>> = {
   [recordedVersion]: [],
   '1.34': [
-    // It words the error differently.
+    // This version words the error differently.
     'kubectl scale deployment none --replicas=1',
-    // It prints its own version.
+    // kubectl prints its own version.
     "kubectl version | sed 's/+trimast//'",
-    // It lacks this flag.
+    // This version lacks the flag.
     'kubectl --as=ann --as-group=team --as-uid=7 --as-user-extra=k=v auth whoami',
-    // It capitalizes "URLs" differently.
+    // This version capitalizes "URLs" differently.
     'kubectl describe flowschema global-default',
-    // It still lists the tokens of a service account.
+    // This version still lists the tokens of a service account.
     'kubectl describe serviceaccount default',
-    // It lacks the kyaml format.
+    // This version lacks the kyaml format.
     'kubectl get pods -o nothing',
   ],
 };

@@ -1,4 +1,7 @@
-/** A list of commands on our cluster and on a reference: a real kube-apiserver, or what one answered when it was recorded. */
+/**
+ * Runs a list of commands on a Trimast cluster and compares the output with a reference: a real kube-apiserver or a
+ * recording of one.
+ */
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
@@ -18,13 +21,13 @@ export interface Report {
 }
 
 export interface Request {
-  /** Name of a file in `commands`, without its ending. */
+  /** The name of a file in `commands`, without its extension. */
   readonly list: string;
   readonly kubectl: string;
-  /** As recorded answers are filed, for example "1.35". */
+  /** The version under which the recordings are stored, for example "1.35". */
   readonly version: string;
   readonly ours?: string | undefined;
-  /** A kubeconfig; without one the recorded answers count. */
+  /** The kubeconfig of the reference cluster. If absent, the recording is used. */
   readonly theirs?: string | undefined;
   /** Commands that run, but whose output is not compared. */
   readonly except?: readonly string[] | undefined;

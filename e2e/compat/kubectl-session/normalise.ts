@@ -1,4 +1,4 @@
-/** What two clusters, or one at two times, cannot have in common becomes a word; everything else stays to be compared. */
+/** Replaces values that differ between clusters or runs with placeholders. All other output is compared. */
 const alphabet = '[bcdfghjklmnpqrstvwxz2456789]';
 
 const rules: readonly (readonly [RegExp, string])[] = [
@@ -20,16 +20,16 @@ const rules: readonly (readonly [RegExp, string])[] = [
 ];
 
 /**
- * What is not compared, and why:
+ * Output that is not compared, and why:
  *
- * - what a hollow node says of a pod: theirs are played by another program, which knows no containers, and no kubelet would say either;
- * - the metrics API: ours has it built in, a kube-apiserver by itself has not;
- * - the kinds of snapshots of volumes: ours has them from the start, elsewhere they are installed;
- * - the kinds of volume backups, log collection and the image registry, and the roles for them: only ours has them;
- * - what a refusal says beyond its code, reason and field: where etcd would have kept the object, the whole object that a patch would have made
- *   (ours repeats the patch), and what of a JSON patch did not fit (only ours says it);
- * - informational log lines of kubectl itself, such as about a watch that its own timeout ended;
- * - sentences about fields: theirs are Kubernetes' own (see `explain` in README.md).
+ * - Pod status from hollow nodes: the reference simulates nodes with another program, which reports no containers.
+ * - The metrics API: it is built into Trimast but not into kube-apiserver.
+ * - The volume snapshot kinds: Trimast has them built in, while other clusters install them.
+ * - The kinds and roles for volume backups, log collection and the image registry: only Trimast has them.
+ * - Error details beyond code, reason and field: the etcd key, the patched object (Trimast prints the patch), and the
+ *   failing part of a JSON patch (only Trimast prints it).
+ * - kubectl's own informational log lines, such as the one for a watch that timed out.
+ * - Field descriptions: the reference has Kubernetes' own texts (see `explain` in README.md).
  */
 const left: readonly (readonly [RegExp, string])[] = [
   [/^I\d{4} [\d:.]+ +\d+ \S+\.go:\d+\] .*\n/gm, ''],
@@ -42,13 +42,13 @@ const left: readonly (readonly [RegExp, string])[] = [
   [/(the server rejected our request due to an error in our request): .*/g, '$1'],
 ];
 
-/** Columns are as wide as their widest value, so how many blanks there are between two says nothing. */
+/** Column widths depend on the widest value, so the number of spaces between columns is ignored. */
 const collapse = (line: string) => line.replace(/(?<=\S)[ \t]{2,}/g, '  ').trimEnd();
 
-/** Sentences about fields, which are indented and have no type. */
+/** Matches field descriptions, which are indented lines without a type. */
 const description = /^ {4}(?! *enum: | *\S+\t<).*\n|^\s*\n/gm;
 
-/** `command`: what printed it. */
+/** `command` is the command that printed the text. */
 export function normalise(printed: string, command = ''): string {
   const text = /^kubectl explain\b/.test(command) ? printed.replace(description, '') : printed;
   const replaced = [...left, ...rules].reduce((result, [pattern, word]) => result.replace(pattern, word), text);

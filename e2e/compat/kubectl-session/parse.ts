@@ -1,10 +1,10 @@
 /**
- * Lists of commands: one shell command a line, run in the folder `inputs`.
+ * Parses command lists. Each line is one shell command, which runs in the `inputs` directory.
  *
- *   # text     a remark
+ *   # text     a comment
  *   $ command  output and exit code are compared
- *   % command  run until it succeeds, for at most a minute; says that controllers are done, so its output is not compared
- *   - command  run, and nothing is compared: cleaning up
+ *   % command  retried for up to a minute to wait for controllers; output is not compared
+ *   - command  cleanup; nothing is compared
  */
 export interface Step {
   readonly kind: 'compared' | 'settled' | 'unchecked';
@@ -15,7 +15,7 @@ export interface Step {
 
 const kinds = { $: 'compared', '%': 'settled', '-': 'unchecked' } as const;
 
-/** Throws for a line that is none of these. */
+/** Throws for a line without one of these prefixes. */
 export function parseSteps(file: string, text: string): Step[] {
   const steps: Step[] = [];
   for (const [index, line] of text.split('\n').entries()) {
@@ -28,7 +28,7 @@ export function parseSteps(file: string, text: string): Step[] {
   return steps;
 }
 
-/** Asks only, so it can be asked again until controllers are done. */
+/** Whether the command only reads, so that it can be repeated until controllers have caught up. */
 export function isReadOnly(command: string): boolean {
   return /^kubectl( -n \S+)? (get|describe|events|rollout (history|status)|auth can-i|cluster-info|api-resources|diff|wait)\b/.test(
     command,

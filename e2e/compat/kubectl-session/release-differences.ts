@@ -1,4 +1,7 @@
-/** The reference is an older Kubernetes than the one that Trimast serves. Lines about what came since are not compared. */
+/**
+ * The reference is an older Kubernetes version than the one that Trimast serves. Lines about newer features are not
+ * compared.
+ */
 const newNames = [
   'cluster-?trust-?bundle',
   'device-?taint-?(rules|eviction)',
@@ -8,7 +11,7 @@ const newNames = [
   'storage-version-migrator',
 ];
 
-/** By the commands that print them. */
+/** Pairs of a command pattern and the lines to ignore in its output. */
 const newLines: readonly (readonly [command: RegExp, line: RegExp])[] = [
   [/api-|apiservices|openapi\/v3|clusterrole|can-i --list/, new RegExp(newNames.join('|'))],
   [/explain pods /, /^ {12,}message\t<string>$/],

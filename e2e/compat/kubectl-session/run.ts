@@ -1,4 +1,4 @@
-/** Runs one command as a shell would, with kubectl and the cluster that it is to speak to. */
+/** Runs one shell command with the given kubectl and cluster. */
 import { execFile } from 'node:child_process';
 import { dirname, join } from 'node:path';
 import { normalise } from './normalise.ts';
@@ -6,7 +6,7 @@ import type { Step } from './parse.ts';
 
 export interface Side {
   readonly kubeconfig: string;
-  /** For kubectl's caches; never shared between clusters. */
+  /** The home directory for kubectl's caches. It is never shared between clusters. */
   readonly home: string;
 }
 
@@ -21,7 +21,10 @@ const commandTimeoutMs = 90_000;
 const settleTimeoutMs = 60_000;
 export const inputs = join(import.meta.dirname, 'inputs');
 
-/** `kubectlFolder` holds a program `kubectl`. Output is normalised. What never settles returns its last failure. */
+/**
+ * `kubectlFolder` contains the `kubectl` binary. The output is normalized. A step that never settles returns its last
+ * failure.
+ */
 export async function runStep(step: Step, side: Side, kubectlFolder: string): Promise<Result> {
   const deadlineMs = performance.now() + settleTimeoutMs;
   for (;;) {
@@ -49,7 +52,7 @@ function runShell(command: string, side: Side, kubectlFolder: string): Promise<R
   });
 }
 
-/** As it is recorded: every line says where it came from. */
+/** Formats a result for the recording. Each line's prefix marks it as stdout, stderr or exit code. */
 export function format(result: Result): string {
   const lines = (mark: string, text: string) =>
     text === ''

@@ -1,7 +1,8 @@
 /**
- * Compares by hand, or records what a real kube-apiserver answers:
+ * Runs a comparison manually, or records the output from a real kube-apiserver:
  *
- *   node e2e/compat/kubectl-session/session.ts --kubectl FILE [--ours KUBECONFIG] [--theirs KUBECONFIG [--record]] [LIST...]
+ *   node e2e/compat/kubectl-session/session.ts --kubectl FILE [--ours KUBECONFIG] [--theirs KUBECONFIG [--record]]
+ *   [LIST...]
  */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
@@ -45,7 +46,7 @@ for (const list of positionals.length > 0 ? positionals : lists) {
 console.log(`kubectl ${version}: ${compared} commands, ${different} differ`);
 process.exitCode = different > 0 ? 1 : 0;
 
-/** In unified form; minus is the reference. */
+/** Returns a unified diff in which `-` lines are the reference. */
 function diff(theirs: string, ours: string): string {
   const folder = mkdtempSync(join(tmpdir(), 'kubectl-session-'));
   const files = [join(folder, 'theirs'), join(folder, 'ours')] as const;

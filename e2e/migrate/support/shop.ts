@@ -1,4 +1,4 @@
-/** An application as it runs on k3s: a chart with PostgreSQL and a file store on `local-path`, and what surrounds it. */
+/** A typical k3s application: a chart with PostgreSQL and a file store on `local-path`, and related objects. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { postgresImage, postgresUser } from '../../support/postgres/image.ts';
@@ -27,7 +27,7 @@ function workload(kind: string, name: string, pod: object, more: object = {}) {
 const startPostgres = `[ -s /data/db/PG_VERSION ] || initdb -D /data/db -U postgres -A trust --no-locale -E UTF8 || exit 1
 exec postgres -D /data/db -c unix_socket_directories=/tmp`;
 
-/** Writes the chart, and returns its folder. */
+/** Writes the chart and returns its directory. */
 export function writeChart(folder: string): string {
   const postgres = { ...tools, ...mount, name: 'postgres', image: postgresImage, command: ['sh', '-c', startPostgres] };
   const asPostgres = { runAsUser: postgresUser, runAsGroup: postgresUser };
@@ -82,7 +82,9 @@ function jobSpec() {
   return { template: { spec: { restartPolicy: 'Never', containers: [{ ...tools, command: ['sleep', '0'] }] } } };
 }
 
-/** What k3s' provisioner would make: the class, and a directory on the node for each claim. */
+/**
+ * Returns the objects that k3s' provisioner would create: the class, and a volume in a node directory for each claim.
+ */
 export function localPathVolumes(node: string, directory: string): string {
   const volume = (name: string, storage: string) => ({
     apiVersion: 'v1',
@@ -148,7 +150,7 @@ export const live = list(
   },
 );
 
-/** It selects no object, so any Service with a ready pod will do. */
+/** The webhook matches no object, so any Service with a ready pod will do. */
 const webhook = {
   name: 'check.example.test',
   admissionReviewVersions: ['v1'],
@@ -194,7 +196,7 @@ ln private/key hard; ln -s private/key soft; ln -s /nowhere dangling; mkfifo pip
 chown -R 1234:5678 private setuid; chown -h 42:43 soft; chmod 2750 private; chmod 400 private/key; chmod 4755 setuid
 touch -d 2001-02-03T04:05:06Z random; chown 7:8 .; chmod 751 .`;
 
-/** Independent of the migration's own checksums, and with link counts. */
+/** Describes the files, including link counts, independently of the migration's own checksums. */
 export const describeFiles = `cd /data; export LC_ALL=C
 find . | sort | while read -r name; do printf '%q\\n' "$name"; done
 find . ! -type d -exec stat -c '%N %F %a %u:%g %h %s %Y' {} + | sort

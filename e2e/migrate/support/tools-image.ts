@@ -9,7 +9,7 @@ export const toolsImage = 'example.test/tools:latest';
 const forHelpers = 'bash cat cut du find sha256sum sleep sort stat sync tar touch wc xargs';
 const forTests = 'chmod chown dd head ln mkdir mkfifo truncate';
 
-/** Makes a Docker archive in the folder, and returns its path. */
+/** Creates a Docker archive in the directory and returns its path. */
 export function makeToolsImage(postgres: string, folder: string): string {
   const image = join(folder, 'tools-image');
   const files = join(image, 'files');

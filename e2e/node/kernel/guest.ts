@@ -1,6 +1,6 @@
 /**
- * A machine with a kernel of its own: Debian's, emulated by qemu, so it needs no rights on this machine's processor. It is made of packages once, keeps nothing
- * and has no network. Ten times slower than this machine, or more.
+ * A guest machine with Debian's kernel, fully emulated by qemu, so it needs no hardware virtualization. It is built
+ * once from packages, keeps no state and has no network. It is at least ten times slower than the host.
  */
 import { copyFileSync, existsSync, globSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
@@ -14,7 +14,7 @@ const packages = [
   ...['nfs-kernel-server', 'nfs-common', 'open-iscsi', 'tgt', 'e2fsprogs'],
 ];
 
-/** Into the folder $1/root. Its own scripts would make an initrd with everything. */
+/** Unpacks the kernel into $1/root. The package's own scripts would build a full initrd. */
 const installKernel = `
   cd "$1"
   name=$(apt-cache depends linux-image-amd64 | sed -n 's/.*Depends: \\(linux-image-[0-9].*\\)/\\1/p')
@@ -23,7 +23,7 @@ const installKernel = `
   chroot root depmod "\${name#linux-image-}"
   rm "$name"_*.deb`;
 
-/** What it needs before it can read its disk, from $1/root to $1/initrd. */
+/** Builds $1/initrd from $1/root, with only the modules that the guest needs to mount its disk. */
 const makeInitrd = `
   cd "$1"
   version=$(ls root/lib/modules)
@@ -48,12 +48,12 @@ EOF
   chmod +x early/init
   (cd early && find . | busybox cpio -o -H newc) >initrd`;
 
-/** The folder $1 as the disk $2 of $3. Without a mount. */
+/** Creates the disk image $2 of size $3 from the directory $1, without mounting it. */
 const makeDisk = 'truncate -s "$3" "$2.new" && mke2fs -q -F -t ext4 -d "$1" "$2.new" && mv "$2.new" "$2"';
 
 const shell = (script: string, ...args: string[]) => must('sh', ['-ec', script, 'sh', ...args]);
 
-/** Makes what is not there yet; needs root, debootstrap and a Debian mirror. */
+/** Builds the guest unless it exists. Needs root, debootstrap and a Debian mirror. */
 async function makeGuest(folder: string): Promise<void> {
   const root = join(folder, 'root');
   if (existsSync(join(folder, 'disk'))) return;
@@ -65,9 +65,10 @@ async function makeGuest(folder: string): Promise<void> {
 }
 
 /**
- * Runs `test.sh` of the folder `files` in the guest, with the product at /opt/trimast. Resolves with its exit code and all that it has printed.
+ * Runs `test.sh` from the directory `files` in the guest, with the product at /opt/trimast. Resolves to its exit code
+ * and output.
  *
- * `folder` keeps the guest for the next time.
+ * `folder` caches the guest for later runs.
  */
 export async function runInGuest(folder: string, files: string): Promise<{ code: number; log: string }> {
   mkdirSync(folder, { recursive: true });

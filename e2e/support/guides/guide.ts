@@ -1,4 +1,7 @@
-/** The commands of a page of the manual, so that a test can run them as printed and tell which ones it has not run. */
+/**
+ * Extracts the commands from a page of the manual, so that a test can run them as printed and list those that it has
+ * not run.
+ */
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 

@@ -1,10 +1,10 @@
-/** A cgroup for each machine in every hierarchy of this host: within the machine it is the root. */
+/** Gives each machine a cgroup in every hierarchy of this host. Inside the machine, that cgroup is the root. */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 const root = '/sys/fs/cgroup';
 
-/** Mount points: one per controller, a single one, or both. */
+/** Returns the cgroup mount points: one per v1 controller, the v2 hierarchy, or both. */
 function hierarchies(): string[] {
   return readFileSync('/proc/self/mountinfo', 'utf8')
     .split('\n')
@@ -13,7 +13,7 @@ function hierarchies(): string[] {
     .filter((place) => place === root || place.startsWith(`${root}/`));
 }
 
-/** `folder` on the host is seen at `place` in the machine. */
+/** `folder` on the host is mounted at `place` in the machine. */
 export interface MachineCgroup {
   readonly folder: string;
   readonly place: string;
@@ -32,7 +32,7 @@ export function makeCgroups(name: string): void {
       }
     }
     mkdirSync(folder, { recursive: true });
-    // A new cpuset is empty, and takes no process.
+    // A new v1 cpuset is empty and accepts no process.
     for (const file of ['cpuset.cpus', 'cpuset.mems']) {
       if (!existsSync(controllers) && existsSync(join(folder, file))) {
         writeFileSync(join(folder, file), readFileSync(join(place, file)));
@@ -41,7 +41,7 @@ export function makeCgroups(name: string): void {
   }
 }
 
-/** Where a process goes that is to run in the machine. */
+/** Returns the cgroups that a process must join to run in the machine. */
 export function entrances(name: string): string[] {
   return machineCgroups(name).map(({ folder }) => {
     const leaf = join(folder, 'init');
@@ -49,7 +49,7 @@ export function entrances(name: string): string[] {
   });
 }
 
-/** Its processes have been killed, but may still be on their way out. */
+/** Retries, because the machine's killed processes may still be exiting. */
 export async function removeCgroups(name: string): Promise<void> {
   for (const { folder } of machineCgroups(name)) {
     for (let attempt = 1; existsSync(folder); attempt++) {

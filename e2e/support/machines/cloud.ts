@@ -1,6 +1,7 @@
 /**
- * A cloud of these machines, over `trimast.cloud.v1`: one group, whose machines are made, started and joined when the cluster wants more of them, and
- * end with their disks when it wants fewer. All of them have this host's processors and memory; what is too much is kept from pods.
+ * A `trimast.cloud.v1` provider backed by test machines. It has one node group. Machines are created, started and
+ * joined when the group grows, and destroyed with their disks when it shrinks. Each machine sees all of this host's
+ * CPUs and memory, so the excess is reserved to keep it from pods.
  */
 import { cpus, totalmem } from 'node:os';
 import { join } from 'node:path';
@@ -12,21 +13,21 @@ import type { MachineSet } from './machine-set.ts';
 import { trimastCommand } from './masters.ts';
 
 const mebibyte = 2 ** 20;
-/** What agents keep free by themselves (`housekeeping.evictionHard`). */
+/** The memory that agents keep free by default (`housekeeping.evictionHard`). */
 const keptFreeBytes = 100 * mebibyte;
-/** Starting one takes a processor for seconds. */
+/** Starting a machine occupies a CPU for seconds. */
 const startedAtOnce = Math.max(1, cpus().length);
 const agentFile = '/root/agent.json';
 const scheme = 'machines://';
 
 export interface CloudOptions {
-  /** What a new machine runs: `trimast join ADDRESS --token T`, as `trimast token create` prints it. */
+  /** Returns the command for a new machine: `trimast join ADDRESS --token T`, as `trimast token create` prints it. */
   readonly join: () => string | Promise<string>;
   readonly maxSize: number;
-  /** Of each machine, for pods; default all that the host has. */
+  /** The resources of each machine that are available to pods. Default: all of the host's. */
   readonly cpus?: number;
   readonly memoryMiB?: number;
-  /** For each thing that it does. */
+  /** Called for each action of the cloud. */
   readonly log?: (line: string) => void;
 }
 
@@ -39,7 +40,7 @@ export class MachineCloud {
   #starting = 0;
   #made: number;
 
-  /** A set that had such a cloud before goes on with its machines. */
+  /** Adopts the group's machines that already exist in the set. */
   constructor(set: MachineSet, options: CloudOptions) {
     this.#set = set;
     this.#options = options;
@@ -63,12 +64,12 @@ export class MachineCloud {
     addService(this.#server, CloudService, handlers as ServiceHandlers<typeof CloudService>);
   }
 
-  /** Those of the group. */
+  /** The machines of the group. */
   get machines(): readonly Machine[] {
     return this.#set.machines.filter(({ name }) => name.startsWith(`${this.group}-`));
   }
 
-  /** For `cloud.address` of the masters, which may run in machines of the same set. */
+  /** The value for the masters' `cloud.address`. It also works for masters in machines of the same set. */
   get address(): string {
     return `unix:${join(this.#set.socketFolder, 'cloud.sock')}`;
   }
@@ -81,7 +82,7 @@ export class MachineCloud {
     });
   }
 
-  /** The machines stay. */
+  /** Stops the server and leaves the machines running. */
   close(): void {
     this.#waiting.length = 0;
     this.#server.forceShutdown();
@@ -106,7 +107,8 @@ export class MachineCloud {
         await machine.must(...trimastCommand, ...join, '--agent-config', agentFile);
         this.#options.log?.(`${name} has joined`);
       } catch (error) {
-        // Removed meanwhile, or it cannot: as long as pods wait, the cluster asks for another one.
+        // The machine was removed meanwhile or failed to start. The cluster requests another one while pods are
+        // pending.
         this.#options.log?.(`${name} does not start: ${(error as Error).message}`);
         await this.#remove(name);
       }

@@ -8,7 +8,7 @@ import { gateway } from './network.ts';
 
 /** Forwards the same port of the machines' gateway to `127.0.0.1:port`, until the returned server is closed. */
 export async function forwardPort(machines: MachineSet, port: number): Promise<Server> {
-  // A socket stays in the namespace where it was made, so a child makes it and hands it over.
+  // A socket stays in the network namespace in which it was created, so a child creates it and passes it back.
   const script = `const server = require('node:net').createServer();
     server.listen(${port}, '${gateway}', () => process.send('listening', server));`;
   const [program, ...args] = machines.asClient([process.execPath, '-e', script]);

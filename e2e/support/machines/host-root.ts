@@ -1,13 +1,14 @@
 /**
- * An empty Debian system as a folder, copied from what this machine has installed: in two seconds and without a mirror. Its dpkg knows what is there, so
- * packages can be installed and their dependencies are checked. Of the same release as this machine; `ensureRoot` makes others.
+ * Builds a minimal Debian root directory from this machine's installed packages, in two seconds and without a mirror.
+ * Its dpkg database is valid, so packages can be installed with dependency checks. It has this machine's Debian
+ * release; use `ensureRoot` for other releases.
  */
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { must } from './run.ts';
 
 const dpkg = '/var/lib/dpkg';
-/** Made when packages are configured, so none of them lists it. */
+/** These files are created when packages are configured, so no package lists them. */
 const madeLater = [
   'etc/passwd',
   'etc/group',
@@ -17,10 +18,13 @@ const madeLater = [
   'etc/alternatives/awk',
 ];
 
-/** It may have been left out when this machine was made, and nobody misses it. */
+/** Documentation is not needed, and may be missing on this machine. */
 const documentation = /^\/usr\/share\/(doc|doc-base|info|locale|man|zoneinfo)\//;
 
-/** Essential packages, useradd, `packages`, and all that these need. @throws Error when one of them is not installed here */
+/**
+ * Copies the essential packages, useradd, `packages`, and all their dependencies.
+ * @throws Error if one of them is not installed on this machine
+ */
 export async function makeHostRoot(folder: string, packages: readonly string[]): Promise<void> {
   const installed = parseStatus(readFileSync(join(dpkg, 'status'), 'utf8'));
   const chosen = withDependencies(installed, ['passwd', ...packages]);
@@ -52,13 +56,13 @@ interface Installed {
   readonly name: string;
   readonly architecture: string;
   readonly isEssential: boolean;
-  /** Each by any of several names. */
+  /** The dependencies, each as a list of alternatives. */
   readonly needs: readonly (readonly string[])[];
   readonly provides: readonly string[];
   readonly text: string;
 }
 
-/** /var/lib/dpkg/status: stanzas of fields. */
+/** Parses the stanzas of /var/lib/dpkg/status. */
 function parseStatus(text: string): Installed[] {
   return text
     .split('\n\n')

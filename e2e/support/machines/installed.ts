@@ -1,4 +1,4 @@
-/** Machines with systemd on which the release archive is unpacked, and what tests ask of their masters. */
+/** Creates machines with systemd and the unpacked release archive, and inspects their masters. */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { waitFor } from '../cluster.ts';

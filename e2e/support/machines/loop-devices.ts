@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { must, run } from './run.ts';
 
-/** Detaches those that show a volume image below `directory`. */
+/** Detaches the loop devices of the volume images under `directory`. */
 export async function detachLoopDevices(directory: string): Promise<void> {
   if (!existsSync(directory)) return;
   const search = ['-name', 'containerd', '-prune', '-o', '-name', 'image', '-type', 'f', '-print'];

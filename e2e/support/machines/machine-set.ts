@@ -1,4 +1,4 @@
-/** Machines in a network of their own. All there is to know about them lies in one folder, so any process can go on with them. */
+/** A set of machines in a private network. All its state is in one directory, so any process can reopen it. */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -7,27 +7,27 @@ import { addressOf, makeNetwork, removeNetwork } from './network.ts';
 import { type Output, run } from './run.ts';
 
 export interface SetOptions {
-  /** Also the host names; at most 15 letters, digits and hyphens each. */
+  /** The machine names, which are also the host names. Each has at most 15 letters, digits and hyphens. */
   readonly names: readonly string[];
-  /** A Debian root folder (`ensureRoot`). */
+  /** A Debian root directory (see `ensureRoot`). */
   readonly root: string;
-  /** Such as `/sbin/init`, where the root has systemd; without it the first process only waits. */
+  /** The init program, such as `/sbin/init` if the root has systemd. Without it, the first process only waits. */
   readonly init?: string;
-  /** Folders of this host that every machine sees under the same path, and cannot change. */
+  /** Host directories that every machine mounts read-only at the same path. */
   readonly hostFolders?: readonly string[];
   /** A power failure loses what was not synced, as on a real host. */
   readonly losesUnsyncedWrites?: boolean;
 }
 
-/** What the network has addresses for. */
+/** The number of machine addresses in the network. */
 const maxMachines = 240;
 
 export class MachineSet {
   readonly folder: string;
-  /** Names what lies outside of the folder: two sets never share it. */
+  /** A unique ID that names the set's resources outside its directory. */
   readonly id: string;
   readonly #options: SetOptions;
-  /** In the order of their addresses. One that was taken out leaves its place empty, so nobody gets its address. */
+  /** The machines in address order. A removed machine leaves an empty slot, so that its address is not reused. */
   readonly #machines: (Machine | undefined)[] = [];
 
   private constructor(folder: string, options: SetOptions) {
@@ -37,7 +37,7 @@ export class MachineSet {
     for (const name of options.names) this.#machines.push(name === '' ? undefined : this.#make(name, options.names));
   }
 
-  /** All of them new and on. */
+  /** Creates a new set and powers on all its machines. */
   static async create(folder: string, options: SetOptions): Promise<MachineSet> {
     if (existsSync(join(folder, 'set.json'))) throw new Error(`${folder} has machines already`);
     options.names.forEach(checkName);
@@ -51,7 +51,7 @@ export class MachineSet {
     return set;
   }
 
-  /** Those that an earlier `create` made, on or off. */
+  /** Opens a set that `create` made earlier, whether its machines are on or off. */
   static open(folder: string): MachineSet {
     const file = join(resolve(folder), 'set.json');
     if (!existsSync(file)) throw new Error(`no machines in ${folder}`);
@@ -62,12 +62,12 @@ export class MachineSet {
     return this.#machines.filter((machine) => machine !== undefined);
   }
 
-  /** Of this host. A program that listens at a socket in it is reached from every machine, by the same path. */
+  /** A host directory that every machine sees at the same path, for Unix sockets. */
   get socketFolder(): string {
     return join(this.folder, 'sockets');
   }
 
-  /** One more, which is still off. Earlier machines do not know its name. */
+  /** Adds a machine that is still off. Existing machines cannot resolve its name. */
   add(name: string): Machine {
     checkName(name);
     if (this.machines.some((known) => known.name === name)) throw new Error(`there is a machine ${name} already`);
@@ -79,7 +79,7 @@ export class MachineSet {
     return machine;
   }
 
-  /** Off, with its disk gone, and not known any more. */
+  /** Powers the machine off, deletes its disk and removes it from the set. */
   async takeOut(name: string): Promise<void> {
     const machine = this.get(name);
     await machine.burn();
@@ -95,7 +95,7 @@ export class MachineSet {
     return machine;
   }
 
-  /** A program of this host, in the machines' network: such as a client that none of them runs. */
+  /** Runs a host program in the machines' network, for example as an external client. */
   client(...command: string[]): Promise<Output> {
     const [program, ...args] = this.asClient(command);
     return run(program!, args);
@@ -104,7 +104,7 @@ export class MachineSet {
     return ['nsenter', `--net=/run/netns/${this.id}`, ...command];
   }
 
-  /** Off, disks and network gone. */
+  /** Powers off all machines, and deletes their disks and the network. */
   async remove(): Promise<void> {
     await Promise.all(this.machines.map((machine) => machine.powerOff()));
     await removeNetwork(this.id);

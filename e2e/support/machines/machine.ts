@@ -1,4 +1,4 @@
-/** One machine: a disk that stays, and processes in namespaces of their own that end together when its power goes. */
+/** One machine: a persistent disk, and processes in their own namespaces that all die when it is powered off. */
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -18,27 +18,27 @@ const environment = [
   // These machines reach no registry. A test of add-ons loads their images and unsets this.
   'TRIMAST_ADDONS=none',
 ];
-/** `sh -c` with this: CGROUP... -- COMMAND... */
+/** A script for `sh -c` that joins cgroups and runs a command. Arguments: CGROUP... -- COMMAND... */
 const joinCgroups = 'while [ "$1" != -- ]; do echo $$ >"$1/cgroup.procs"; shift; done; shift; exec "$@"';
 const bootTimeoutMs = 30_000;
 
 export interface MachineOptions {
-  /** Everything of this machine on the host. */
+  /** The host directory with all of this machine's state. */
   readonly folder: string;
   readonly name: string;
-  /** From 1. */
+  /** The machine's position in its set, starting at 1. */
   readonly index: number;
-  /** Names the network's namespace and the cgroups. */
+  /** The set's ID, which names the network namespace and the cgroups. */
   readonly set: string;
-  /** A Debian root folder, never written to. */
+  /** A Debian root directory. It is never written to. */
   readonly root: string;
-  /** The first process; empty: one that only waits. */
+  /** The first process. If empty, a process that only waits. */
   readonly init: string;
-  /** Folders of the host, seen in the machine under the same path and not to be changed there. */
+  /** Host directories that are mounted read-only at the same path in the machine. */
   readonly hostFolders: readonly string[];
-  /** Text of /etc/hosts. */
+  /** The content of /etc/hosts. */
   readonly hosts: string;
-  /** Its disk is an image (`disk-image.ts`), which the host cannot look into. */
+  /** Whether the disk is an image (see `disk-image.ts`), whose files the host cannot access. */
   readonly losesUnsyncedWrites: boolean;
 }
 
@@ -57,12 +57,12 @@ export class Machine {
     return this.#first() !== undefined;
   }
 
-  /** What the first process printed; that of `daemon` is in the machine's own /var/log. */
+  /** The file with the first process's output. Programs started by `daemon` log to the machine's /var/log. */
   get consoleFile(): string {
     return join(this.#options.folder, 'console.log');
   }
 
-  /** Starts it with the disk that it has, or with a new one. */
+  /** Starts the machine with its existing disk, or with a new one. */
   async powerOn(): Promise<void> {
     if (this.isOn) return;
     const { folder, root, init, set, index, hostFolders } = this.#options;
@@ -99,7 +99,7 @@ export class Machine {
     if ((await this.run('test', '-x', '/etc/rc.local')).code === 0) await this.daemon('rc.local', '/etc/rc.local');
   }
 
-  /** Everything in it is killed at once; the disk stays, less unsynced writes if it is an image. */
+  /** Kills all processes at once. The disk is kept, but an image loses its unsynced writes. */
   async powerOff(): Promise<void> {
     const first = this.#first();
     const isImage = existsSync(this.#image);
@@ -108,19 +108,19 @@ export class Machine {
     } finally {
       this.#kill();
     }
-    // The first process goes last: when it is gone, nothing of the machine runs or is mounted.
+    // The first process exits last. Once it is gone, the machine has no processes or mounts.
     while (this.#first()) await new Promise((done) => setTimeout(done, 5));
     await removeCgroups(this.#cgroup);
     await (isImage ? releaseDiskImage(this.#image) : detachLoopDevices(join(this.#disk, 'lib/trimast')));
   }
 
-  /** Off, and everything lost: the next start begins with an empty machine. */
+  /** Powers the machine off and deletes its disk, so that the next start is a fresh machine. */
   async burn(): Promise<void> {
     await this.powerOff();
     for (const path of [this.#disk, this.#image]) rmSync(path, { recursive: true, force: true });
   }
 
-  /** For everything in the machine, until it is powered off. /proc/meminfo still shows the host's memory. */
+  /** Limits the whole machine's memory until it is powered off. /proc/meminfo still shows the host's memory. */
   limitMemory(bytes: number): void {
     const file = machineCgroups(this.#cgroup)
       .flatMap(({ folder }) => [join(folder, 'memory.max'), join(folder, 'memory.limit_in_bytes')])
@@ -129,12 +129,12 @@ export class Machine {
     writeFileSync(file, String(bytes));
   }
 
-  /** A path on the host, while the machine is on. */
+  /** The host path of the machine's network namespace. Valid while the machine is on. */
   get networkNamespace(): string {
     return `/proc/${this.#first()}/ns/net`;
   }
 
-  /** The network cable: pulled out, neither side is told by the other. */
+  /** Disconnects the network without closing any connection. */
   unplug(): Promise<void> {
     return setCable(this.#options.set, this.name, 'down');
   }
@@ -152,12 +152,12 @@ export class Machine {
     return run(program!, args, input);
   }
 
-  /** @throws Error with all that was printed when it fails. */
+  /** @throws Error with the command's output if it fails. */
   async must(...command: string[]): Promise<string> {
     return succeeded([`${this.name}:`, ...command], await this.run(...command));
   }
 
-  /** Starts a program that goes on; what it prints is in /var/log/NAME.log. */
+  /** Starts a background program. Its output goes to /var/log/NAME.log. */
   async daemon(name: string, ...command: string[]): Promise<void> {
     await this.must(
       'sh',
@@ -178,7 +178,10 @@ export class Machine {
     succeeded([`${this.name}:`, ...command], await this.runWith(text, ...command));
   }
 
-  /** The command of the host that runs `command` in this machine. @throws Error when it is off */
+  /**
+   * Returns the host command that runs `command` in this machine.
+   * @throws Error if the machine is off
+   */
   entering(command: readonly string[]): string[] {
     const first = this.#first();
     if (!first) throw new Error(`${this.name} is off`);
@@ -204,19 +207,19 @@ export class Machine {
   get #image(): string {
     return `${this.#disk}.img`;
   }
-  /** Process id and start time of the first process. */
+  /** The file with the PID and start time of the first process. */
   get #firstFile(): string {
     return join(this.#options.folder, 'first');
   }
 
-  /** Its host id, while it runs: another process may have the same number later. */
+  /** Returns the host PID of the first process while it runs. The start time guards against PID reuse. */
   #first(): number | undefined {
     try {
       const [pid, startTicks] = readFileSync(this.#firstFile, 'utf8').trim().split(' ');
       const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
       return stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19] === startTicks ? Number(pid) : undefined;
     } catch {
-      // It was never on, or has ended.
+      // The machine was never started, or has stopped.
       return undefined;
     }
   }
@@ -242,7 +245,7 @@ export class Machine {
     const files = {
       hostname: name,
       hosts,
-      // Nobody answers there, and says so at once.
+      // No DNS server listens there, so lookups fail immediately.
       'resolv.conf': `nameserver ${gateway}`,
       'machine-id': randomUUID().replaceAll('-', ''),
     };

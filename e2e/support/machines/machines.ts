@@ -1,4 +1,4 @@
-/** Machines from the command line: see README.md. */
+/** The command line for test machines. See README.md. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
@@ -106,7 +106,7 @@ async function cloud(set: MachineSet, args: string[]): Promise<number> {
   return 0;
 }
 
-/** Runs it in the place of this program. */
+/** Runs a command with this process's standard streams, and returns its exit code. */
 function pass([program, ...args]: string[]): Promise<number> {
   return new Promise((done, failed) => {
     const child = spawn(program!, args, { stdio: 'inherit' });

@@ -1,4 +1,7 @@
-/** Masters on machines of their own, which see this repository and run from it: the first by `trimast init`, the others by the line that it prints. */
+/**
+ * Installs masters on separate machines that run from this repository. The first uses `trimast init`, and the others
+ * the join command that it prints.
+ */
 import { execFile } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -8,27 +11,30 @@ import { MachineSet } from './machine-set.ts';
 
 const repository = resolve(import.meta.dirname, '../../..');
 export const launcher = join(repository, 'trimast');
-/** With what this host has compiled already: new machines would each begin with that. */
+/** Uses this host's compile cache, so that new machines need not each compile the sources. */
 export const trimastCommand = [
   ...['env', `NODE_COMPILE_CACHE=${join(repository, 'node_modules/.cache/compile')}`, launcher],
 ] as const;
 const masters = ['m1', 'm2', 'm3'];
 
-/** What `output` tells to run on a new master, as somebody pastes it. */
+/** Extracts the arguments of the join command for a master from `output`. */
 export const joinLine = (output: string): string[] =>
   /trimast (join \S+ --token master\..*)/.exec(output)![1]!.trim().split(' ');
 
-/** What workers need, and Node.js. */
+/** The packages that workers and Node.js need. */
 export const workerPackages = [
   ...['containerd', 'runc', 'containernetworking-plugins', 'nftables', 'iproute2', 'mount', 'conntrack', 'catatonit'],
   ...['busybox-static', 'libatomic1', 'libstdc++6', 'e2fsprogs'],
 ];
 
-/** A root folder for machines that may also be workers, of what this host has installed. */
+/** Builds a root directory for machines that can be workers, from this host's installed packages. */
 export const makeWorkerRoot = (folder: string, morePackages: readonly string[] = []): Promise<void> =>
   makeHostRoot(folder, [...workerPackages, ...morePackages]);
 
-/** In the machines the repository is read-only: what the launcher finds out on its first use, and what members run from, is made before. */
+/**
+ * The repository is read-only inside the machines, so this prepares the launcher's cache and the members' program
+ * beforehand.
+ */
 export async function buildProgram(): Promise<void> {
   await promisify(execFile)(launcher, ['version']);
   const program = join(repository, 'src/cli/host/member-program.ts');
@@ -39,7 +45,7 @@ export async function buildProgram(): Promise<void> {
   await promisify(execFile)(process.execPath, ['-e', `import(${pages}).then((it) => it.ensurePages())`]);
 }
 
-/** Empty ones; `spares` are machines without a master. */
+/** Creates empty machines for three masters. `spares` names additional machines. */
 export async function makeMachines(
   folder: string,
   spares: readonly string[] = [],
@@ -52,7 +58,7 @@ export async function makeMachines(
   return MachineSet.create(join(folder, 'set'), options);
 }
 
-/** `init` are further arguments of that command. */
+/** `init` holds extra arguments for `trimast init`. */
 export async function installMasters(machines: MachineSet, ...init: readonly string[]): Promise<void> {
   await buildProgram();
   const [first, ...others] = masters;

@@ -1,12 +1,15 @@
 /**
- * The network of a set of machines: a network namespace with a bridge, to which each machine has a cable. It leads nowhere else, neither to this host nor
- * beyond, so any number of sets may use the same addresses.
+ * The network of a machine set: a network namespace with a bridge that every machine connects to. It is isolated from
+ * this host and the outside, so any number of sets can use the same addresses.
  */
 import { existsSync } from 'node:fs';
 import { must, run } from './run.ts';
 
 const prefix = '192.168.50';
-/** Of the namespace itself: the machines' gateway, behind which nothing is, and the address of `client` programs. */
+/**
+ * The namespace's own address. It is the machines' gateway, with no route beyond, and the source address of `client`
+ * programs.
+ */
 export const gateway = `${prefix}.1`;
 
 /** `index` counts from 1. */
@@ -25,14 +28,14 @@ export async function makeNetwork(namespace: string): Promise<void> {
       'link add lan type bridge',
       `address add ${gateway}/24 dev lan`,
       'link set lan up',
-      // Whoever asks for an address outside is told at once that there is no way.
+      // Connections to outside addresses fail immediately.
       'route add unreachable default',
     ],
   );
   await must('ip', ['netns', 'exec', namespace, 'sh', '-c', 'echo 1 >/proc/sys/net/ipv4/ip_forward']);
 }
 
-/** The cable of a machine that has just started; the old one went with its namespace. */
+/** Connects a machine that has just started. Its previous link was removed with its namespace. */
 export async function connectMachine(namespace: string, name: string, index: number, pid: number): Promise<void> {
   await run('ip', ['-n', namespace, 'link', 'delete', name]);
   await must('ip', [
@@ -62,7 +65,7 @@ export async function connectMachine(namespace: string, name: string, index: num
   );
 }
 
-/** Pulls the cable of a machine out, or plugs it in. */
+/** Takes a machine's link down or up. */
 export async function setCable(namespace: string, name: string, state: 'up' | 'down'): Promise<void> {
   await must('ip', ['-n', namespace, 'link', 'set', name, state]);
 }

@@ -1,17 +1,17 @@
-/** Empty Debian systems as folders, made with debootstrap once and then only read. */
+/** Minimal Debian root directories, built once with debootstrap and then only read. */
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { must } from './run.ts';
 
 export interface RootOptions {
   readonly suite?: 'bookworm' | 'trixie' | string;
-  /** Beyond those that every Debian system has. */
+  /** Packages to install in addition to the base system. */
   readonly packages?: readonly string[];
-  /** Where downloaded packages are kept for the next root. */
+  /** A directory that caches downloaded packages for later roots. */
   readonly cache?: string;
 }
 
-/** Makes the folder if it is not there; needs root, debootstrap and a Debian mirror, and takes a minute or more. */
+/** Builds the directory unless it exists. Needs root, debootstrap and a Debian mirror, and takes a minute or more. */
 export async function ensureRoot(folder: string, options: RootOptions = {}): Promise<void> {
   if (existsSync(folder)) return;
   const { suite = 'bookworm', packages = [], cache } = options;
@@ -27,12 +27,12 @@ export async function ensureRoot(folder: string, options: RootOptions = {}): Pro
       making,
       'http://deb.debian.org/debian',
     ]);
-    // What is installed later starts no service by itself: the machines have no systemd.
+    // Keeps packages that are installed later from starting services, because the machines have no systemd.
     writeFileSync(`${making}/usr/sbin/policy-rc.d`, '#!/bin/sh\nexit 101\n', { mode: 0o755 });
     renameSync(making, folder);
   } catch (error) {
     rmSync(making, { recursive: true, force: true });
-    // Another process was quicker.
+    // Ignores the error if another process created the directory first.
     if (!existsSync(folder)) throw error;
   }
 }

@@ -1,8 +1,8 @@
-/** Programs that machines are made with, and those that run in them. */
+/** Runs the programs that set up machines, and programs inside machines. */
 import { spawn } from 'node:child_process';
 
 export interface Output {
-  /** 128 and more: ended by a signal. */
+  /** 128 or more means that a signal killed the program. */
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
@@ -26,7 +26,10 @@ export function run(command: string, args: readonly string[], input = ''): Promi
   });
 }
 
-/** `input`: lines. @throws Error with all that was printed when it fails. */
+/**
+ * `input` holds the lines for standard input.
+ * @throws Error with the program's output if it fails.
+ */
 export async function must(command: string, args: readonly string[], input: readonly string[] = []): Promise<string> {
   return succeeded([command, ...args], await run(command, args, input.map((line) => `${line}\n`).join('')));
 }

@@ -1,4 +1,4 @@
-/** An image with the PostgreSQL server that is installed on this machine (Debian: postgresql), and no more than it needs. */
+/** Builds a minimal image from the PostgreSQL server installed on this machine (Debian package postgresql). */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -9,14 +9,17 @@ export const postgresUser = 70;
 
 const root = '/usr/lib/postgresql';
 
-/** Undefined: there is none. */
+/** Returns undefined if no PostgreSQL server is installed. */
 export function postgresFolder(): string | undefined {
   const [version] = existsSync(root) ? readdirSync(root).sort().reverse() : [];
   const folder = join(root, version ?? '');
   return existsSync(join(folder, 'bin/initdb')) ? folder : undefined;
 }
 
-/** Makes a Docker archive `postgres.tar` in the folder, and returns its path. `more`: paths of further programs. */
+/**
+ * Creates the Docker archive `postgres.tar` in the directory and returns its path. `more` lists further programs to
+ * include.
+ */
 export function makePostgresImage(postgres: string, folder: string, more: readonly string[] = []): string {
   const files = join(folder, 'postgres-root');
   const take = (path: string) => cpSync(path, join(files, path), { recursive: true, dereference: true });

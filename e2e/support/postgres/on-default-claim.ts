@@ -9,12 +9,12 @@ const start = `if [ ! -s ${data}/begun ]; then
 fi
 exec postgres -D ${data} -c listen_addresses='*' -c unix_socket_directories=/tmp`;
 
-/** A manifest. The pod `db-0` runs on `node`. */
+/** Returns a manifest whose pod `db-0` runs on `node`. */
 export function postgresOnDefaultClaim(node: string): string {
   const labels = { app: 'db' };
   const pod = {
     nodeSelector: { 'kubernetes.io/hostname': node },
-    // On SIGTERM it serves its clients on, so it uses all of this time.
+    // On SIGTERM, PostgreSQL keeps serving its connected clients, so it uses the whole grace period.
     terminationGracePeriodSeconds: 15,
     securityContext: { runAsUser: postgresUser, runAsGroup: postgresUser },
     containers: [

@@ -1,13 +1,15 @@
-/** Inserts one row after the other, each a transaction, and goes on after every failure. What the server has acknowledged is remembered. */
+/**
+ * Inserts rows continuously, one per transaction, and reconnects after every failure. Records the acknowledged rows.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 
 export interface SteadyWriterOptions {
-  /** Of PostgreSQL. */
+  /** PostgreSQL's installation directory. */
   readonly folder: string;
   readonly host: string;
-  /** Of a process in whose network it works. */
+  /** The client runs in the network namespace of this process. */
   readonly pid: number;
 }
 
@@ -60,7 +62,7 @@ export async function query(options: SteadyWriterOptions, text: string): Promise
 }
 
 function spawnPsql({ folder, host, pid }: SteadyWriterOptions) {
-  // A server that vanishes without a word is given up soon.
+  // Short timeouts detect a server that disappears without closing its connections.
   const target = `host=${host} user=postgres connect_timeout=2 tcp_user_timeout=3000`;
   const program = [join(folder, 'bin/psql'), '-XqtA', '-v', 'ON_ERROR_STOP=1', target];
   return spawn('nsenter', [`--net=/proc/${pid}/ns/net`, ...program], { stdio: ['pipe', 'pipe', 'ignore'] });

@@ -1,4 +1,4 @@
-/** A way to one server, as a load balancer gives it. It can break, and lead elsewhere from then on. */
+/** A TCP proxy to one server that stands in for a load balancer. A test can break it and point it at another server. */
 import { connect, createServer, type Server, type Socket } from 'node:net';
 
 export interface Destination {
@@ -9,7 +9,7 @@ export interface Destination {
 export class Road {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
-  /** Where new connections go; undefined: nowhere. */
+  /** The destination of new connections. If undefined, they are closed. */
   to: Destination | undefined;
 
   constructor(to: Destination) {
@@ -32,13 +32,13 @@ export class Road {
     });
   }
 
-  /** Resolves to its port on this host. */
+  /** Resolves to the local port. */
   async listen(): Promise<number> {
     await new Promise<void>((resolve) => this.#server.listen(0, '127.0.0.1', resolve));
     return (this.#server.address() as { port: number }).port;
   }
 
-  /** Ends all connections; new ones are refused until `to` is set again. */
+  /** Closes all connections, and rejects new ones until `to` is set again. */
   break(): void {
     this.to = undefined;
     for (const socket of this.#sockets) socket.destroy();

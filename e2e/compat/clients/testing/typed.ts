@@ -1,4 +1,4 @@
-/** The example clients of typed gRPC, made ready to run as docs/integrate/grpc.md says; or why not. */
+/** Prepares the typed gRPC example clients as docs/integrate/grpc.md describes, or reports which tool is missing. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { cpSync, globSync, mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -21,7 +21,7 @@ const run = (file: string, args: readonly string[], cwd = root, env: NodeJS.Proc
 
 export const nodeClient: Prepared = { command: [process.execPath, join(examples, 'main.mjs')] };
 
-/** With a Python that has gRPC: to install it takes a minute. */
+/** Requires a Python that already has gRPC, because installing it takes a minute. */
 export async function preparePython(folder: string): Promise<Prepared> {
   const python = process.env.TRIMAST_PYTHON ?? 'python3';
   try {
@@ -37,7 +37,7 @@ export async function preparePython(folder: string): Promise<Prepared> {
   return { command: [python, join(examples, 'main.py')], env: { PYTHONPATH: gen } };
 }
 
-/** With the compiler of the Python client. Its first build takes minutes, so it has to be asked for. */
+/** Uses the Python client's protoc. The first build takes minutes, so it runs only if TRIMAST_GO is set. */
 export async function prepareGo(folder: string, python: Prepared): Promise<Prepared> {
   const go = process.env.TRIMAST_GO;
   if (!go) return { missing: 'TRIMAST_GO names no Go' };
@@ -55,7 +55,7 @@ export async function prepareGo(folder: string, python: Prepared): Promise<Prepa
   return { command: [join(folder, 'example')] };
 }
 
-/** The same is true of its first build. */
+/** The first build takes minutes, so it runs only if TRIMAST_MAVEN is set. */
 export async function prepareJava(folder: string): Promise<Prepared> {
   const maven = process.env.TRIMAST_MAVEN;
   if (!maven) return { missing: 'TRIMAST_MAVEN names no Maven' };
@@ -64,10 +64,10 @@ export async function prepareJava(folder: string): Promise<Prepared> {
   return { command: ['java', '-cp', `${folder}/target/classes:${folder}/target/dependency/*`, 'Main'] };
 }
 
-/** Says each change that it sees with its revision at the end of the line. */
+/** A running example client. It prints one line per observed change, ending in the revision. */
 export class RunningClient {
   output = '';
-  /** Rejects when it fails. */
+  /** Rejects if the program fails. */
   readonly ended: Promise<void>;
   readonly #child: ChildProcess;
 
@@ -88,11 +88,11 @@ export class RunningClient {
         else reject(new Error(`${file} ended with ${code}:\n${this.output}${errors}`));
       });
     });
-    // Whoever waits for it is told.
+    // Avoids an unhandled rejection. Callers that await `ended` still get the error.
     this.ended.catch(() => undefined);
   }
 
-  /** Of the changes that it has seen, without bookmarks. */
+  /** The revisions of the observed changes, excluding bookmarks. */
   get revisions(): string[] {
     return [...this.output.matchAll(/^(?!.*BOOKMARK).* (\d+)$/gm)].map(([, revision]) => revision!);
   }
