@@ -94,7 +94,7 @@ async function refusals(data: Record<string, string>): Promise<boolean[]> {
   return results.map(({ status }) => status === 'rejected');
 }
 
-test('a validating webhook refuses on every master, under its name, and warns kubectl', async () => {
+test("a validating webhook's denial names the webhook on every master, and its warnings reach kubectl", async () => {
   await cluster.kubectl('apply -f -', configuration('Validating', { url }));
   await waitFor('every master to ask', async () => (await refusals({ refuse: 'not this' })).every(Boolean));
   const refused = masters[0]!.create(resources.configMaps, configMap({ refuse: 'not this' }));
@@ -106,7 +106,7 @@ test('a validating webhook refuses on every master, under its name, and warns ku
   expect([output.code, output.stderr]).toEqual([0, 'Warning: careful\n']);
 });
 
-test('a mutating webhook behind a Service without a selector is reached by its endpoints', async () => {
+test('a mutating webhook behind a Service without a selector is reached through its EndpointSlice', async () => {
   const service = { apiVersion: 'v1', kind: 'Service', metadata: { name: 'hook' }, spec: { ports: [{ port: 443 }] } };
   const slice = {
     apiVersion: 'discovery.k8s.io/v1',
@@ -126,7 +126,7 @@ test('a mutating webhook behind a Service without a selector is reached by its e
   await cluster.kubectl('delete mutatingwebhookconfiguration e2e-mutating');
 });
 
-test('when the webhook is gone, its failure policy counts', async () => {
+test('the failure policy applies when the webhook is unreachable', async () => {
   hook.kill();
   const failing = masters[1]!.create(resources.configMaps, configMap());
   await expect(failing).rejects.toMatchObject({ reason: 'InternalError' });
@@ -138,7 +138,7 @@ test('when the webhook is gone, its failure policy counts', async () => {
   await cluster.kubectl('delete validatingwebhookconfiguration e2e-validating');
 });
 
-test('a policy in CEL counts on every master as soon as it is bound', async () => {
+test('every master enforces a CEL policy once it is bound', async () => {
   const meta = { apiVersion: 'admissionregistration.k8s.io/v1', metadata: { name: 'small' } };
   const validations = [{ expression: 'object.data.size() < 3', message: 'too much' }];
   const policy = {
@@ -154,7 +154,7 @@ test('a policy in CEL counts on every master as soon as it is bound', async () =
   await cluster.kubectl('delete validatingadmissionpolicybinding small');
 });
 
-test('a crowd through three masters fills a quota to the last place, and not further', async () => {
+test('concurrent creates through three masters fill a quota exactly and never exceed it', async () => {
   await cluster.kubectl('create namespace crowded');
   await cluster.kubectl('create quota places --hard=configmaps=21 -n crowded');
   const key = { name: 'places', namespace: 'crowded' };

@@ -62,7 +62,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test('pods, services and nodes are reached through any master', async () => {
+test('any master proxies requests to pods, services and nodes', async () => {
   const root = '/api/v1/namespaces/default';
   const raw = (path: string) => cluster.kubectl(`get --raw ${path}`);
   const linked = (prefix: string) => `<a href="${prefix}/next">next</a>`;
@@ -78,7 +78,7 @@ test('pods, services and nodes are reached through any master', async () => {
   expect(missing.stderr).toContain('no endpoints available for service "web"');
 });
 
-test('a certificate request is approved, signed, and the certificate lets its user in', async () => {
+test('an approved certificate signing request yields a certificate that authenticates its user', async () => {
   const [key, csr] = [join(folder, 'jane.key'), join(folder, 'jane.csr')];
   execFileSync(
     'openssl',
@@ -107,7 +107,7 @@ test('a certificate request is approved, signed, and the certificate lets its us
   expect([answer.code, answer.text]).toEqual([403, expect.stringContaining('User \\"jane\\" cannot list resource')]);
 });
 
-test('a Secret of type service-account-token is filled, and its token speaks for the account', async () => {
+test('a Secret of type service-account-token receives a token that authenticates as the account', async () => {
   const secret = {
     apiVersion: 'v1',
     kind: 'Secret',
@@ -124,7 +124,7 @@ test('a Secret of type service-account-token is filled, and its token speaks for
   );
 });
 
-test('metrics, health checks and what the API registers of itself', async () => {
+test('serves metrics, health checks and the built-in APIServices', async () => {
   const metrics = await cluster.kubectl('get --raw /metrics');
   expect(missingSeries(metrics, ['apiserver_longrunning_requests', 'trimast_raft_term'])).toEqual([]);
   expect(await cluster.kubectl('get --raw /readyz?verbose')).toContain('[+]poststarthook/rbac/bootstrap-roles ok');
@@ -135,7 +135,7 @@ test('metrics, health checks and what the API registers of itself', async () => 
   expect(services).toContain('apiservice.apiregistration.k8s.io/v1.\n');
 });
 
-test('a service account that may read metrics finds on masters and nodes what rules and dashboards need', async () => {
+test('a service account with metrics access can scrape the series for rules and dashboards from masters and nodes', async () => {
   await cluster.kubectl('create serviceaccount scraper');
   const role = 'create clusterrole scraper --verb=get --resource=nodes/metrics --dry-run=client -o json';
   const { rules, ...named } = JSON.parse(await cluster.kubectl(role));
@@ -168,7 +168,7 @@ test('a service account that may read metrics finds on masters and nodes what ru
   expect([refused.code, refused.text]).toEqual([403, expect.stringContaining('may not get nodes/proxy')]);
 });
 
-test('the audit log has what the policy asks for, and no secrets', async () => {
+test('the audit log contains the events that the policy selects, and no Secret data', async () => {
   await cluster.kubectl('create secret generic hidden --from-literal=password=hunter2');
   const events = await waitFor('audit events', async () => {
     const lines = readFileSync(join(folder, 'audit.log'), 'utf8').trim().split('\n');

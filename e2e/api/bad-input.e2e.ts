@@ -75,7 +75,7 @@ async function nothingChanged(before: { items: unknown[] }, path: string): Promi
 
 const listed = async (path: string) => (await send('GET', path)).body as unknown as { items: unknown[] };
 
-test('a caller without credentials may see versions and health only; one with a wrong token is a 401', async () => {
+test('an anonymous caller can read the version but not objects, and an invalid token gets 401', async () => {
   const answer = await send('GET', '/api/v1/namespaces', undefined, {}, true);
   expect(answer).toMatchObject({ code: 403, body: { kind: 'Status', reason: 'Forbidden' } });
   expect((await send('GET', '/version', undefined, {}, true)).code).toBe(200);
@@ -83,7 +83,7 @@ test('a caller without credentials may see versions and health only; one with a 
   expect(wrong).toMatchObject({ code: 401, body: { kind: 'Status', reason: 'Unauthorized' } });
 });
 
-test('an unknown field: refused by name under Strict, warned by default', async () => {
+test('strict field validation rejects an unknown field and names it', async () => {
   const before = await listed(configMaps);
   const strict = await send('POST', `${configMaps}?fieldValidation=Strict`, configMap('typo', { dota: {} }), json);
   expect(strict).toMatchObject({
@@ -93,7 +93,7 @@ test('an unknown field: refused by name under Strict, warned by default', async 
   await nothingChanged(before, configMaps);
 });
 
-test('a wrong type: says which field and what was expected', async () => {
+test('a value of the wrong type gets 400 with the field name', async () => {
   const before = await listed(deployments);
   const body = JSON.stringify({
     apiVersion: 'apps/v1',
@@ -114,7 +114,7 @@ test('a 5 MB body gets 413', async () => {
   await nothingChanged(before, configMaps);
 });
 
-test('a stale resourceVersion gets 409 and keeps what is there', async () => {
+test('a stale resourceVersion gets 409 and leaves the object unchanged', async () => {
   const created = await send('POST', configMaps, configMap('stale', { data: { a: '1' } }), json);
   expect(created.code).toBe(201);
   const path = `${configMaps}/stale`;
@@ -133,7 +133,7 @@ test('a name that is not DNS-1123 gets 422 with the field', async () => {
   });
 });
 
-test('broken JSON, an unknown media type and an unknown resource each get a Status, and what no API has a plain 404', async () => {
+test('invalid JSON, an unknown media type and an unknown resource get a Status; an unknown API group gets a plain 404', async () => {
   expect(await send('POST', configMaps, '{"kind":', json)).toMatchObject({ code: 400, body: { kind: 'Status' } });
   expect(await send('POST', configMaps, 'x', { 'content-type': 'text/plain' })).toMatchObject({
     code: 415,
@@ -145,7 +145,7 @@ test('broken JSON, an unknown media type and an unknown resource each get a Stat
   expect(await send('GET', '/apis/none/v1/things')).toMatchObject({ code: 404, text: '404 page not found\n' });
 });
 
-test('half a TLS handshake and garbage on every port of a master leave it as it was', async () => {
+test('a master survives partial TLS handshakes and garbage on every port', async () => {
   const before = await listed(configMaps);
   const master = started.members.find((member) => member.kind === 'master')!;
   for (const port of Object.values(master.ports)) {
@@ -163,7 +163,7 @@ test('half a TLS handshake and garbage on every port of a master leave it as it 
   await nothingChanged(before, configMaps);
 });
 
-test('an agent, though it has a certificate of the cluster, may not speak on the Raft port', async () => {
+test("the Raft port rejects an agent's certificate", async () => {
   const master = started.members.find((member) => member.kind === 'master')!;
   const pki = (name: string) => join(cluster.dir, 'pki', name);
   const tls = { caFile: pki('ca.crt'), certFile: pki('worker-1.crt'), keyFile: pki('worker-1.key') };
@@ -177,7 +177,7 @@ test('an agent, though it has a certificate of the cluster, may not speak on the
   expect(pidsOf(await cluster.status())).toEqual(pidsOf(started));
 });
 
-test('an agent may write only what is its own', async () => {
+test('an agent may write only its own objects', async () => {
   const master = started.members.find((member) => member.kind === 'master')!;
   const pki = (name: string) => join(cluster.dir, 'pki', name);
   const asAgent = (args: string[]) =>

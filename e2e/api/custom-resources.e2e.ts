@@ -46,7 +46,7 @@ metadata: { name: ${name}${metadata} }
 spec: { ${spec} }
 `;
 
-test('a definition brings a kind with discovery, documentation, validation, columns and scale', async () => {
+test('a CRD adds a kind with discovery, documentation, validation, printer columns and a scale subresource', async () => {
   await cluster.kubectl('apply -f -', definition);
   await cluster.kubectl('wait --for=condition=Established crd/crontabs.stable.example.com --timeout=30s');
   expect(await cluster.kubectl('explain crontab.spec')).toMatch(/cronSpec\s+<string> -required-\s+When to work\./);
@@ -60,7 +60,7 @@ test('a definition brings a kind with discovery, documentation, validation, colu
   await expect(unknown).rejects.toThrow('unknown field "spec.extra"');
 });
 
-test('a quota counts them', async () => {
+test('a quota counts custom resources', async () => {
   await cluster.kubectl('create namespace counted');
   await cluster.kubectl('-n counted create quota one --hard=count/crontabs.stable.example.com=1');
   const used = () => cluster.kubectl('-n counted get quota one -o jsonpath={.status.used}');
@@ -73,7 +73,7 @@ test('a quota counts them', async () => {
   await cluster.kubectl('delete namespace counted');
 });
 
-test('dependents go with their owners, objects with their namespace and with their definition', async () => {
+test('custom resources are deleted with their owner, their namespace or their CRD', async () => {
   const uid = await cluster.kubectl('get crontab a -o jsonpath={.metadata.uid}');
   const owner = `, ownerReferences: [{ apiVersion: stable.example.com/v1, kind: CronTab, name: a, uid: ${uid} }]`;
   await cluster.kubectl('apply -f -', object('child', 'cronSpec: x', owner));
@@ -95,7 +95,7 @@ test('dependents go with their owners, objects with their namespace and with the
   expect(await cluster.kubectl('get crontabs -A -o name')).toBe('');
 });
 
-test('objects of a definition that serves no version any more go with it, too', async () => {
+test('deleting a CRD that serves no version also deletes its objects', async () => {
   await cluster.kubectl('apply -f -', object('unseen', 'cronSpec: x'));
   const nothingServed = '[{"op":"replace","path":"/spec/versions/0/served","value":false}]';
   await cluster.kubectl(`patch crd crontabs.stable.example.com --type=json -p ${nothingServed}`);

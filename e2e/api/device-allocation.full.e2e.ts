@@ -52,7 +52,7 @@ const shows = (command: string, text: string) =>
   waitFor(text, async () => (await cluster.kubectl(command)).includes(text));
 const refused = (name: string) => shows(`describe pod ${name}`, 'cannot allocate all claims');
 
-test('a taint rule is tried out, evicts, and keeps new pods away', async () => {
+test('a DeviceTaintRule supports a dry run, evicts pods and blocks new pods', async () => {
   const rule = (effect: string) =>
     object('DeviceTaintRule', 'repair', { deviceSelector: { pool: 'tainted' }, taint: { key: 'repair', effect } });
   await apply(...driverOf('tainted', [{ devices: [{ name: 'd' }] }]), ...claiming('victim', 'tainted'));
@@ -68,7 +68,7 @@ test('a taint rule is tried out, evicts, and keeps new pods away', async () => {
   await scheduled('late');
 });
 
-test('partitions and shares end with their counter and capacity', async () => {
+test('partitions and shared devices are limited by their counters and capacity', async () => {
   const counters = { memory: { value: '8Gi' } };
   const partition = (name: string) => ({
     name,
@@ -100,7 +100,7 @@ test('a pod is bound when the driver reports its device attached', async () => {
   await scheduled('waiting');
 });
 
-test('a class serves an extended resource', async () => {
+test('a DeviceClass provides an extended resource', async () => {
   const resource = 'example.com/gpu';
   await apply(...driverOf('plain', [{ devices: [{ name: 'd' }] }], { extendedResourceName: resource }));
   await apply(podOf('classic', { limits: { [resource]: 1 } }));

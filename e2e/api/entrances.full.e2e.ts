@@ -212,7 +212,7 @@ async function expectTable(routes: readonly Route[]): Promise<void> {
   console.log(`${routes.length} routes, ${routes.length * identities.length} cells, ${awaited.size} audit events`);
 }
 
-test('routes of machines and identities, at the API port', async () => {
+test('the machine and identity routes on the API port admit only the permitted identities', async () => {
   const routes = Object.entries(machineRoutes).map(([name, rule]) => {
     // A node that has left is revoked. If it repeats the request, it gets a success response and nothing changes.
     const who = name === 'POST /trimast/leave' ? [...served[rule]!, 'revoked' as const] : served[rule]!;
@@ -221,12 +221,12 @@ test('routes of machines and identities, at the API port', async () => {
   await expectTable(routes);
 });
 
-test('certificate routes, at the gRPC port', async () => {
+test('the certificate routes on the gRPC port admit only the permitted identities', async () => {
   const routes = Object.entries(machineRoutes).filter(([name]) => name.includes('/certificates'));
   await expectTable(routes.map(([name, rule]) => httpRoute(name, served[rule]!, 'grpc')));
 });
 
-test('methods of the gRPC port', async () => {
+test('the methods on the gRPC port admit only the permitted identities', async () => {
   const object = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { namespace: 'default', name: 'absent' }, data: 1 };
   const request = {
     resource: { version: 'v1', resource: 'configmaps' },
@@ -247,7 +247,7 @@ test('methods of the gRPC port', async () => {
   await expectTable(routes);
 });
 
-test('methods of the etcd port', async () => {
+test('the methods on the etcd port admit only the permitted identities', async () => {
   const services = [etcd.KV, etcd.Watch, etcd.Lease, etcd.Cluster, etcd.Maintenance, Lock, Election, KvService];
   const paths = services.flatMap(({ typeName, methods }) => methods.map(({ name }) => `/${typeName}/${name}`));
   const ruleOf = (path: string) => (/\/Member(?!List)/.test(path) ? 'administrator' : 'etcd-client');
@@ -300,7 +300,7 @@ function attributesOf(
   };
 }
 
-test('every verb of every resource and subresource of the REST API', async () => {
+test('every verb of every REST resource and subresource admits only the authorized identities', async () => {
   const get = async (path: string) => JSON.parse((await ports.ask(master, 'api', path, credentials.admin)).text);
   const { groups } = await get('/apis');
   const roots = ['/api/v1', ...groups.flatMap((one: Group) => one.versions.map((at) => `/apis/${at.groupVersion}`))];
@@ -336,7 +336,7 @@ function typedRequest({ verb, sends, definition }: Method): Uint8Array {
   return verb === 'port' ? field(1, Buffer.concat([key, Buffer.from([3 << 3, 80])])) : key;
 }
 
-test('every method of typed gRPC', async () => {
+test('every typed gRPC method admits only the authorized identities', async () => {
   const restVerbs: Readonly<Record<string, string>> = {
     'create-many': 'create',
     apply: 'patch',
@@ -376,7 +376,7 @@ function typedRoute(method: Method, who: readonly Identity[]): Route {
   };
 }
 
-test('the dashboard and the registry', async () => {
+test('the dashboard and registry routes admit only the permitted identities', async () => {
   const dashboard = ['POST /ui/codes', 'GET /ui/session', 'GET /ui/objects?name=x', 'GET /ui/glance', 'POST /ui/reach'];
   const digest = `sha256:${'0'.repeat(64)}`;
   const repository = (calls: string[], who: readonly Identity[]) =>

@@ -43,7 +43,7 @@ function client<S extends typeof KV | typeof ClusterService | typeof Maintenance
   return one;
 }
 
-test('what one master acknowledges, every other one has', async () => {
+test('a write that one master acknowledges is readable on the next master', async () => {
   for (const master of [0, 1, 2]) {
     const { header } = await client(KV, master).unary(KV.method.put, {
       key: bytes('e2e/a'),
@@ -54,7 +54,7 @@ test('what one master acknowledges, every other one has', async () => {
   }
 });
 
-test('Kubernetes objects are there to read, and kubectl is the way to write', async () => {
+test('Kubernetes objects are readable, and a write is rejected with a pointer to kubectl', async () => {
   const key = { key: bytes('/registry/core/namespaces/default') };
   const { kvs } = await client(KV, 0).unary(KV.method.range, key);
   expect(JSON.parse(Buffer.from(kvs[0]!.value).toString())).toMatchObject({ kind: 'Namespace' });
@@ -65,7 +65,7 @@ test('Kubernetes objects are there to read, and kubectl is the way to write', as
   expect((await client(KV, 0).unary(KV.method.range, key)).count).toBe(1n);
 });
 
-test('members and status, from each', async () => {
+test('lists all members, and every member reports the same leader', async () => {
   const { members } = await client(ClusterService, 0).unary(ClusterService.method.memberList, {});
   expect(members.map((member) => member.clientURLs[0])).toEqual(access.endpoints);
   const leaders = await Promise.all(
@@ -74,7 +74,7 @@ test('members and status, from each', async () => {
   expect(new Set(leaders).size).toBe(1);
 });
 
-test('plain HTTP for probes and Patroni: to the same certificates', async () => {
+test('the HTTP endpoints for probes and Patroni accept the same certificates as gRPC', async () => {
   const ask = async (
     path: string,
     { caFile, certFile, keyFile }: Pick<EtcdAccess, 'caFile' | 'certFile' | 'keyFile'>,
@@ -90,7 +90,7 @@ test('plain HTTP for probes and Patroni: to the same certificates', async () => 
   expect(await ask('/health', lb)).toMatchObject([403, { message: expect.stringContaining('trimast:etcd-clients') }]);
 });
 
-test('a certificate of the cluster that is not for this interface, and bytes that are no HTTP/2', async () => {
+test('rejects a cluster certificate without etcd access, and survives bytes that are not HTTP/2', async () => {
   const pki = dirname(access.certFile);
   const lb = { caFile: access.caFile, certFile: join(pki, 'lb.crt'), keyFile: join(pki, 'lb.key') };
   await expect(client(KV, 0, lb).unary(KV.method.range, { key: bytes('a') })).rejects.toMatchObject({

@@ -123,14 +123,14 @@ test('there is an object of each kind', async () => {
   expect([...kinds.values()].filter((kind) => !names.some((name) => name.startsWith(`${kind}/`)))).toEqual([]);
 });
 
-test.each(halves)('replaced: %s', async (_, chosen) => {
+test.each(halves)('kubectl replace changes nothing: %s', async (_, chosen) => {
   const kinds = await kindsOf(chosen);
   const before = await printed(kinds);
   await giveBack('replace', before);
   expect(changes(before, await printed(kinds))).toEqual({});
 });
 
-test.each(halves)('applied by the server, which takes note of the manager once: %s', async (_, chosen) => {
+test.each(halves)('server-side apply records the manager once and changes nothing else: %s', async (_, chosen) => {
   const kinds = await kindsOf(chosen);
   const before = await printed(kinds);
   await giveBack('apply --server-side', before);
@@ -141,7 +141,7 @@ test.each(halves)('applied by the server, which takes note of the manager once: 
 });
 
 // Runs last, because the last-applied annotation that it leaves would appear as a change in the other tests.
-test.each(halves)('applied by kubectl, which keeps a record of it: %s', async (_, chosen) => {
+test.each(halves)('client-side apply adds its annotation and changes nothing else: %s', async (_, chosen) => {
   const kinds = await kindsOf(chosen);
   const before = await printed(kinds);
   await giveBack('apply', before);

@@ -37,7 +37,7 @@ afterAll(async () => {
 const pki = (name: string) => join(cluster.dir, 'pki', name);
 const masterAt = ({ address, ports }: Member) => ({ host: address, port: ports.api! });
 
-describe('the examples go on through the end of the leader', () => {
+describe('the example clients survive the loss of the leader', () => {
   const example = resolve(import.meta.dirname, '../../examples/typed-grpc');
   const folder = (name: string) => join(cluster.dir, 'clients', name);
   const clients: Record<string, () => Prepared | Promise<Prepared>> = {
@@ -113,7 +113,7 @@ describe('the examples go on through the end of the leader', () => {
   });
 });
 
-test('a command with input and its exit code, and a port on which nobody listens', async () => {
+test('exec passes input and returns the exit code, and port forwarding reports a closed port', async () => {
   const { clusters } = JSON.parse(await cluster.kubectl('config view --raw -o json'));
   const address = new URL(clusters[0].cluster.server).host;
   const root = resolve(import.meta.dirname, '../..');

@@ -26,7 +26,7 @@ test('a script keeps using the local cluster, and gets a warning on standard err
   expect({ status, stdout }).toEqual({ status: 0, stdout: 'configmap "scripted" deleted from default namespace\n' });
 });
 
-test('on a terminal, a write needs a yes', async () => {
+test('on a terminal, a write requires confirmation', async () => {
   await cluster.kubectl('create configmap precious');
   expect(onTerminal('delete configmap precious', 'no\n').status).toBe(1);
   expect(onTerminal('kubectl delete configmap precious', '\n').status).toBe(1);

@@ -40,7 +40,7 @@ describe.each([...kubectls])('kubectl 1.%s', (minor, binary) => {
     await cluster.kubectl(`create namespace ${namespace}`);
   });
 
-  test('applied by the server, created and unchanged', async () => {
+  test('server-side apply creates an object, and a repeated apply leaves it unchanged', async () => {
     const first = await kubectl('apply --server-side -f -', manifest(1));
     expect(first).toContain('deployment.apps/web serverside-applied');
     const version = await kubectl('get deployment web -o jsonpath={.metadata.generation}');
@@ -49,7 +49,7 @@ describe.each([...kubectls])('kubectl 1.%s', (minor, binary) => {
     expect(await managers()).toContain('kubectl Apply');
   });
 
-  test('managed fields are hidden unless asked for', async () => {
+  test('managed fields are hidden unless requested', async () => {
     expect(await kubectl('get deployment web -o yaml')).not.toContain('managedFields');
     expect(await kubectl('get deployment web -o yaml --show-managed-fields')).toContain('managedFields');
   });
@@ -66,20 +66,20 @@ describe.each([...kubectls])('kubectl 1.%s', (minor, binary) => {
     expect(await managers()).toContain('robot Apply');
   });
 
-  test('what nobody applies any more goes back to its default', async () => {
+  test('a field that no manager applies any longer returns to its default', async () => {
     await kubectl('apply --server-side -f -', manifest());
     expect(await replicas()).toBe(3);
     await kubectl('apply --server-side --field-manager=robot -f -', manifest());
     expect(await replicas()).toBe(1);
   });
 
-  test('a dry run says the same and changes nothing', async () => {
+  test('a dry run reports the apply and changes nothing', async () => {
     const dry = await kubectl('apply --server-side --dry-run=server -f -', manifest(5));
     expect(dry).toContain('serverside-applied (server dry run)');
     expect(await replicas()).toBe(1);
   });
 
-  test('from client-side to server-side apply, and a diff without a difference', async () => {
+  test('an object moves from client-side to server-side apply, after which the diff is empty', async () => {
     await kubectl('delete deployment web --wait=false');
     await kubectl('apply -f -', manifest(2).replaceAll('web', 'site'));
     await kubectl('apply --server-side -f -', manifest(4).replaceAll('web', 'site'));

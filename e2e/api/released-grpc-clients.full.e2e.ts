@@ -61,7 +61,7 @@ describe.skipIf(!hasRelease(released))(`gRPC clients of ${released}`, () => {
     expect(kinds).toBeGreaterThan(50);
   });
 
-  test('read and patch an object with a field that they do not know, which stays', async () => {
+  test('read and patch an object without losing a field that they do not know', async () => {
     const spec = { preventPodSchedulingIfMissing: true };
     const driver = { apiVersion: 'storage.k8s.io/v1', kind: 'CSIDriver', metadata: { name: 'a.test' }, spec };
     await cluster.kubectl('create -f -', JSON.stringify(driver));

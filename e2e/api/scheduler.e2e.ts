@@ -43,7 +43,7 @@ spec:
 ---`;
 const pod = (name: string) => cluster.json<Pod>(`get pod ${name}`);
 
-test('pods of high priority take the places of low ones, not those that a disruption budget protects', async () => {
+test('high-priority pods preempt low-priority pods, except those that a disruption budget protects', async () => {
   const guarded = `
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -63,7 +63,7 @@ spec: { maxUnavailable: 0, selector: { matchLabels: { app: guarded } } }
   );
 });
 
-test('explain says of every node who refuses a pod that waits; describe says it in one sentence', async () => {
+test('explain shows why each node rejects a pending pod, and describe shows a one-sentence summary', async () => {
   await cluster.kubectl('apply -f -', manifest('late-1', 'low', 1, 'nodeSelector: { zone: "0" }'));
   await waitFor('the condition', async () => (await pod('late-1')).status?.conditions?.[0]?.reason === 'Unschedulable');
   const sentence = `1 Insufficient ${token}, 2 node(s) didn't match Pod's node affinity/selector.`;
@@ -131,7 +131,7 @@ spec:
   expect([...counts.values()].map((pods) => pods.length)).toEqual([10, 10, 10]);
 });
 
-test('the pod of docs/use/devices.md gets the device that it asks for, and the next one gets it after it', async () => {
+test('the example pod of docs/use/devices.md gets its device, and the next pod gets the device afterwards', async () => {
   const page = readFileSync(new URL('../../docs/use/devices.md', import.meta.url), 'utf8');
   const example = /```yaml\n(.*?)```/s.exec(page)![1]!;
   const { items } = await cluster.json<{ items: Node[] }>('get nodes');

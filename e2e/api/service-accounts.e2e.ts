@@ -47,7 +47,7 @@ async function ask(token: string, ca: string): Promise<{ code: number; message: 
   });
 }
 
-test('what a pod finds mounted lets it in as its account, on every master', async () => {
+test("a pod's mounted token authenticates as its ServiceAccount on every master", async () => {
   const [token, ca, namespace] = await Promise.all(
     ['token', 'ca.crt', 'namespace'].map((file) => cluster.kubectl(`exec robot -- cat ${folder}/${file}`)),
   );
@@ -80,7 +80,7 @@ async function shown(): Promise<Record<string, string>> {
   return Object.fromEntries(await Promise.all(ports.map(one)));
 }
 
-test('certificates are renewed while everything runs', async () => {
+test('certificates are renewed while the cluster keeps running', async () => {
   await cluster.kubectl('apply -f -', pod);
   await cluster.kubectl('wait --for=condition=Ready pod/robot --timeout=60s');
   const before = await shown();

@@ -47,7 +47,7 @@ spec:
   await cluster.kubectl(`delete crd/${name} storageversionmigration/gadgets --timeout=60s`);
 });
 
-test("the API server's certificate authorities are published as a ClusterTrustBundle", async () => {
+test("the API server's CA certificates are published as a ClusterTrustBundle", async () => {
   const rootCa = () => cluster.kubectl('get configmap kube-root-ca.crt -o jsonpath={.data.ca\\.crt}');
   await expect.poll(rootCa, { timeout: 30_000 }).toContain('BEGIN CERTIFICATE');
   const selector = '--field-selector spec.signerName=kubernetes.io/kube-apiserver-serving';

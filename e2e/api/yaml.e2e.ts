@@ -70,7 +70,7 @@ const pieces = fc.constantFrom(
 );
 const looksLikeSomething = fc.array(pieces, { minLength: 1, maxLength: 5 }).map((parts) => parts.join(''));
 
-test('plain scalars mean to us what they mean to kubectl', () => {
+test('readYaml parses plain scalars to the same values as kubectl', () => {
   const plain = fc
     .sample(looksLikeSomething, { numRuns: runs, seed })
     .map((text) => text.trim())
@@ -87,7 +87,7 @@ test('plain scalars mean to us what they mean to kubectl', () => {
   expect(differing).toEqual([]);
 });
 
-test('texts that we write are the same texts to kubectl', () => {
+test('kubectl reads the strings that writeYaml writes unchanged', () => {
   const texts = fc.sample(fc.oneof(looksLikeSomething, fc.string(), fc.string({ unit: 'grapheme' })), {
     numRuns: runs,
     seed,

@@ -33,7 +33,7 @@ afterAll(async () => {
 });
 
 test.skipIf(reason !== undefined)(
-  'masters in containers: linearizable through kills, pauses and disconnected networks',
+  'masters in containers stay linearizable through kills, pauses and network disconnects',
   async () => {
     const target = cluster!;
     await waitFor('a leader', async () =>

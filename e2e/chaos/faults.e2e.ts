@@ -62,42 +62,48 @@ async function chaos(name: string, ...args: string[]): Promise<Report> {
 
 const kindsOf = (report: Report) => new Set(report.faults.map((fault) => fault.kind));
 
-test.skipIf(!isRoot)('killed, paused, cut off, stopped masters: all that clients saw fits together', async () => {
-  const kinds = ['kill', 'pause', 'partition', 'restart', 'kill-all'];
-  const report = await chaos(
-    'processes',
-    '--duration',
-    '24s',
-    '--every',
-    '3s',
-    '--faults',
-    kinds.join(','),
-    '--seed',
-    '11',
-  );
-  expect(kindsOf(report)).toEqual(new Set(kinds));
-  expect(report.elections).toBeGreaterThan(1);
-  expect(report.apis.every((api) => api.measures.operations.done > 100)).toBe(true);
-});
-
-test.skipIf(!isRoot)('slow, lossy networks, jumping clocks, full, failing and slow disks: the same', async () => {
-  const kinds = ['delay', 'loss', 'clock', 'disk-full', 'disk-error', 'disk-slow'];
-  const report = await chaos(
-    'machines',
-    '--duration',
-    '30s',
-    '--every',
-    '3s',
-    '--faults',
-    kinds.join(','),
-    '--seed',
-    '12',
-  );
-  expect(kindsOf(report)).toEqual(new Set(kinds));
-});
+test.skipIf(!isRoot)(
+  'the client history stays consistent when masters are killed, paused, partitioned and restarted',
+  async () => {
+    const kinds = ['kill', 'pause', 'partition', 'restart', 'kill-all'];
+    const report = await chaos(
+      'processes',
+      '--duration',
+      '24s',
+      '--every',
+      '3s',
+      '--faults',
+      kinds.join(','),
+      '--seed',
+      '11',
+    );
+    expect(kindsOf(report)).toEqual(new Set(kinds));
+    expect(report.elections).toBeGreaterThan(1);
+    expect(report.apis.every((api) => api.measures.operations.done > 100)).toBe(true);
+  },
+);
 
 test.skipIf(!isRoot)(
-  'a full disk: its master ends and says why, the others go on; with room again, up brings it back',
+  'the client history stays consistent under network delay and loss, clock jumps, and full, failing and slow disks',
+  async () => {
+    const kinds = ['delay', 'loss', 'clock', 'disk-full', 'disk-error', 'disk-slow'];
+    const report = await chaos(
+      'machines',
+      '--duration',
+      '30s',
+      '--every',
+      '3s',
+      '--faults',
+      kinds.join(','),
+      '--seed',
+      '12',
+    );
+    expect(kindsOf(report)).toEqual(new Set(kinds));
+  },
+);
+
+test.skipIf(!isRoot)(
+  'a master with a full disk exits and logs why, the others continue, and up restarts it once space is free',
   async () => {
     const client = connect(cluster.kubeconfig);
     const write = (name: string) =>
@@ -144,7 +150,7 @@ function fill(file: string): void {
   expect(existsSync(file)).toBe(true);
 }
 
-test('what is asked for and not possible is said, before anything is broken', async () => {
+test('rejects an unknown fault or an invalid duration before it injects any fault', async () => {
   const wrong = await cluster.trimast('chaos', 'run', '--faults', 'kill,earthquake');
   expect(wrong.code).toBe(2);
   expect(wrong.stderr).toContain('there is no fault "earthquake". There are: kill, ');

@@ -15,7 +15,7 @@ beforeAll(() => cluster.up('--workers', '0', '--hollow', '3'));
 afterAll(() => cluster.destroy());
 
 test(
-  `${kills} kills of the leader while workloads change (seed ${seed})`,
+  `workloads stay consistent through ${kills} kills of the leader (seed ${seed})`,
   async () => {
     const { findings, bindingsMs, seen } = await killLeaders(cluster, kills, seed);
     const sorted = bindingsMs.map(Math.round).sort((a, b) => a - b);

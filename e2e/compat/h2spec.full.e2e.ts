@@ -42,11 +42,11 @@ describe.skipIf('missing' in go)('h2spec', () => {
   afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
   // A server with an HTTP handler treats an invalid preface as HTTP/1.1, so section 3 runs without a handler.
-  test('the connection preface', async () => {
+  test('passes the connection preface tests', async () => {
     expect(await h2spec(undefined, ['http2/3'])).toMatch(/^2 tests, 2 passed/m);
   });
 
-  test('frames, streams, messages and HPACK', async () => {
+  test('passes the frame, stream, message and HPACK tests', async () => {
     const sections = ['generic', 'hpack', ...[4, 5, 6, 7, 8].map((section) => `http2/${section}`)];
     expect(await h2spec(hello, sections)).toMatch(/^144 tests, 144 passed/m);
   });

@@ -33,35 +33,38 @@ describe(`Helm ${'missing' in helm ? `(skipped: ${helm.missing})` : ''}`, () => 
   };
   const greeting = () => cluster.kubectl('-n shop get configmap shop -o jsonpath={.data.greeting}');
 
-  test.skipIf(!runs).each(hookKinds)('a release with hooks of kind %s lives its whole life', async (hookKind) => {
-    const values = ['--set', `hookKind=${hookKind}`];
-    await run('install', 'shop', chart, '--create-namespace', '--wait', waitSeconds, ...values);
-    expect(await greeting()).toBe('hello');
-    expect(await cluster.kubectl('-n shop get sign shop -o jsonpath={.spec.text}')).toBe('hello');
-    expect(await cluster.kubectl('-n shop get deployment shop -o jsonpath={.status.availableReplicas}')).toBe('1');
+  test.skipIf(!runs).each(hookKinds)(
+    'installs, upgrades, rolls back and uninstalls a release with hooks of kind %s',
+    async (hookKind) => {
+      const values = ['--set', `hookKind=${hookKind}`];
+      await run('install', 'shop', chart, '--create-namespace', '--wait', waitSeconds, ...values);
+      expect(await greeting()).toBe('hello');
+      expect(await cluster.kubectl('-n shop get sign shop -o jsonpath={.spec.text}')).toBe('hello');
+      expect(await cluster.kubectl('-n shop get deployment shop -o jsonpath={.status.availableReplicas}')).toBe('1');
 
-    const changed = [...values, '--set', 'greeting=changed', '--set', 'replicas=2'];
-    await run('upgrade', 'shop', chart, '--wait', waitSeconds, ...changed);
-    expect(await greeting()).toBe('changed');
-    expect(await run('test', 'shop', waitSeconds)).toContain('Phase:          Succeeded');
+      const changed = [...values, '--set', 'greeting=changed', '--set', 'replicas=2'];
+      await run('upgrade', 'shop', chart, '--wait', waitSeconds, ...changed);
+      expect(await greeting()).toBe('changed');
+      expect(await run('test', 'shop', waitSeconds)).toContain('Phase:          Succeeded');
 
-    await run('rollback', 'shop', '1', '--wait', waitSeconds);
-    expect(await greeting()).toBe('hello');
-    const history = JSON.parse(await run('history', 'shop', '-o', 'json')) as { revision: number; status: string }[];
-    expect(history.map(({ revision, status }) => [revision, status])).toEqual([
-      [1, 'superseded'],
-      [2, 'superseded'],
-      [3, 'deployed'],
-    ]);
+      await run('rollback', 'shop', '1', '--wait', waitSeconds);
+      expect(await greeting()).toBe('hello');
+      const history = JSON.parse(await run('history', 'shop', '-o', 'json')) as { revision: number; status: string }[];
+      expect(history.map(({ revision, status }) => [revision, status])).toEqual([
+        [1, 'superseded'],
+        [2, 'superseded'],
+        [3, 'deployed'],
+      ]);
 
-    // An invalid upgrade leaves the release unchanged.
-    await expect(run('upgrade', 'shop', chart, '--set', 'replicas=-1', ...values)).rejects.toThrow('spec.replicas');
-    expect(await greeting()).toBe('hello');
+      // An invalid upgrade leaves the release unchanged.
+      await expect(run('upgrade', 'shop', chart, '--set', 'replicas=-1', ...values)).rejects.toThrow('spec.replicas');
+      expect(await greeting()).toBe('hello');
 
-    await run('uninstall', 'shop', '--wait', waitSeconds);
-    const left = await cluster.kubectl('-n shop get deployments,services,signs -o name');
-    expect(left).toBe('');
-    // Helm never removes CRDs on uninstall.
-    await cluster.kubectl('get crd signs.shop.example.com');
-  });
+      await run('uninstall', 'shop', '--wait', waitSeconds);
+      const left = await cluster.kubectl('-n shop get deployments,services,signs -o name');
+      expect(left).toBe('');
+      // Helm never removes CRDs on uninstall.
+      await cluster.kubectl('get crd signs.shop.example.com');
+    },
+  );
 });

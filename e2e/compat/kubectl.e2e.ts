@@ -61,7 +61,7 @@ describe.each([...kubectls])('kubectl 1.%s', (minor, binary) => {
 
   beforeAll(() => cluster.useKubectl(binary));
 
-  test('apply creates, applies again without a change, then with one', async () => {
+  test('apply reports created, unchanged and configured objects', async () => {
     await cluster.kubectl('apply -f -', `apiVersion: v1\nkind: Namespace\nmetadata: { name: ${namespace} }`);
     expect(await kubectl('apply -f -', manifest(namespace))).toBe(
       'configmap/settings created\ndeployment.apps/web created\n',
@@ -110,7 +110,7 @@ describe.each([...kubectls])('kubectl 1.%s', (minor, binary) => {
     }
   });
 
-  test('describe tells about deployment, pod, node and namespace, with events', async () => {
+  test('describe shows a deployment, pod, node and namespace, with events', async () => {
     const deployment = await kubectl('describe deployment web');
     for (const part of [
       'Replicas:',
@@ -133,7 +133,7 @@ describe.each([...kubectls])('kubectl 1.%s', (minor, binary) => {
     expect(await cluster.kubectl(`describe namespace ${namespace}`)).toContain('Status:       Active');
   });
 
-  test('scale, label, annotate, patch, set image and rollout undo', async () => {
+  test('scale, label, annotate, patch, set image and rollout undo work', async () => {
     expect(await kubectl('scale deployment/web --replicas=2')).toBe('deployment.apps/web scaled\n');
     expect(await kubectl('label deployment web tier=front')).toBe('deployment.apps/web labeled\n');
     expect(await kubectl('annotate deployment web note=x')).toMatch(/^deployment.apps\/web annotated?\n$/);
@@ -152,7 +152,7 @@ describe.each([...kubectls])('kubectl 1.%s', (minor, binary) => {
     );
   });
 
-  test('logs, logs --tail, logs -f', async () => {
+  test('logs works, also with --tail and -f', async () => {
     const [pod] = await settledPods();
     await waitFor('three lines', async () => (await kubectl(`logs ${pod}`)).includes('line 2'));
     expect((await kubectl(`logs ${pod}`)).startsWith('hello\nline 0\n')).toBe(true);
@@ -169,7 +169,7 @@ describe.each([...kubectls])('kubectl 1.%s', (minor, binary) => {
     }
   });
 
-  test('exec: output, exit code, stdin to its end', async () => {
+  test('exec passes on output, the exit code and all of stdin', async () => {
     const name = (await settledPods())[0]!.replace('pod/', '');
     const exec = (command: string[], input?: string, flags: string[] = []) =>
       cluster.tryKubectl(['-n', namespace, 'exec', ...flags, name, '--', ...command], input);
@@ -183,7 +183,7 @@ describe.each([...kubectls])('kubectl 1.%s', (minor, binary) => {
     expect((await exec(['wc', '-c'], text, ['-i'])).stdout.trim()).toBe(String(text.length));
   });
 
-  test('wait, explain, api-resources, version', async () => {
+  test('wait, explain, api-resources and version work', async () => {
     expect(await kubectl('wait --for=condition=Available deployment/web --timeout=30s')).toContain('condition met');
     expect(await kubectl('explain deployment.spec.replicas')).toMatch(/KIND: +Deployment/);
     expect(await kubectl('explain pod.spec.containers')).toContain('image');
@@ -191,7 +191,7 @@ describe.each([...kubectls])('kubectl 1.%s', (minor, binary) => {
     expect(await cluster.kubectl('version')).toContain('Server Version');
   });
 
-  test('server-side apply, cp, port-forward, drain, top and can-i', async () => {
+  test('server-side apply, cp, port-forward, drain, top and can-i work', async () => {
     const settings = JSON.stringify({
       apiVersion: 'v1',
       kind: 'ConfigMap',
@@ -219,7 +219,7 @@ describe.each([...kubectls])('kubectl 1.%s', (minor, binary) => {
     expect(await kubectl('auth can-i create pods')).toBe('yes\n');
   });
 
-  test('delete removes a pod (replaced), then the namespace with everything in it', async () => {
+  test('a deleted pod is replaced, and deleting the namespace removes its contents', async () => {
     const [pod] = (await kubectl('get pods -l app=web -o name')).trim().split('\n');
     expect(await kubectl(`delete ${pod}`)).toContain('deleted');
     await kubectl('rollout status deployment/web --timeout=60s');
@@ -258,7 +258,7 @@ describe.skipIf(!newest)(`kubectl 1.${newest?.[0]}, a longer session`, () => {
   beforeAll(() => cluster.useKubectl(newest![1]));
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-  test('create makes every kind it knows', async () => {
+  test('create works for each of its subcommands', async () => {
     expect(await cluster.kubectl(`create namespace ${namespace}`)).toBe(`namespace/${namespace} created\n`);
     for (const [args, made] of [
       ['configmap settings --from-literal=a=b', 'configmap/settings'],
@@ -279,7 +279,7 @@ describe.skipIf(!newest)(`kubectl 1.${newest?.[0]}, a longer session`, () => {
     expect(await kubectl('expose', 'pod', 'steady', '--port=80')).toBe('service/steady exposed\n');
   });
 
-  test('apply, diff, replace and edit', async () => {
+  test('apply, diff, replace and edit work', async () => {
     const deployment = `
 apiVersion: apps/v1
 kind: Deployment
@@ -334,7 +334,7 @@ spec:
     expect(await refusal('create', '-f', whole)).toContain('deployments.apps "app" already exists');
   });
 
-  test('rollouts: status, history, undo to a revision, pause, restart', async () => {
+  test('rollout status, history, undo to a revision, pause and restart work', async () => {
     const settled = () => kubectl('rollout', 'status', 'deployment/app', '--timeout=60s');
     await settled();
     await kubectl('annotate', 'deployment', 'app', 'kubernetes.io/change-cause=more');
@@ -359,7 +359,7 @@ spec:
     expect(await jsonPath('deployment/app', '.status.unavailableReplicas')).toBe('');
   });
 
-  test('selectors, pages, columns and refusals of get, label and patch', async () => {
+  test('get, label and patch handle selectors, pagination, columns and invalid input', async () => {
     const names = async (...args: string[]) => (await kubectl('get', 'pods', '-o', 'name', ...args)).trim().split('\n');
     expect(await names('-l', 'app in (steady, x), !none')).toEqual(['pod/steady']);
     expect(await names('-l', 'app!=app', '--chunk-size=2')).toEqual([
@@ -390,7 +390,7 @@ spec:
     ]);
   });
 
-  test('pods that do not work say why: get, describe, events, logs', async () => {
+  test('get, describe, events and logs show why a pod fails', async () => {
     const status = async (pod: string) => (await kubectl('get', 'pod', pod, '--no-headers')).split(/ +/)[2];
     await waitFor('the crash', async () => (await status('crashing')) === 'CrashLoopBackOff');
     await waitFor('the failed pull', async () => (await status('unpullable')) === 'ImagePullBackOff');
@@ -426,7 +426,7 @@ spec:
     );
   });
 
-  test('exec in a terminal, cp both ways, port-forward, attach', async () => {
+  test('exec with a terminal, cp in both directions, port-forward and attach work', async () => {
     const terminal = (command: string) => ['-qec', command, '/dev/null'];
     const program = `${newest![1]} --kubeconfig ${cluster.kubeconfig} -n ${namespace}`;
     const tty = spawn('script', terminal(`${program} exec -it steady -- sh -c 'tty; exit 4'`), { stdio: 'pipe' });
@@ -452,7 +452,7 @@ spec:
     expect(await refusal('exec', 'unplaceable', '--', 'ls')).toContain('pod unplaceable does not have a host assigned');
   });
 
-  test('taint, cordon, drain by eviction, uncordon', async () => {
+  test('taint, cordon, drain by eviction and uncordon work', async () => {
     const node = await jsonPath('pod/steady', '.spec.nodeName');
     expect(await kubectl('taint', 'node', node, 'k=v:NoSchedule')).toBe(`node/${node} tainted\n`);
     expect(await kubectl('taint', 'node', node, 'k:NoSchedule-')).toBe(`node/${node} untainted\n`);
@@ -466,7 +466,7 @@ spec:
     await kubectl('rollout', 'status', 'deployment/app', '--timeout=60s');
   });
 
-  test('who may do what, what is served, and clean errors for what is not', async () => {
+  test('auth and discovery commands work, and unsupported requests get clear errors', async () => {
     expect(await kubectl('auth', 'can-i', 'create', 'pods')).toBe('yes\n');
     expect((await attempt(['auth', 'can-i', 'create', 'pods', '--as=nobody'])).stdout).toBe('no\n');
     expect(await kubectl('auth', 'whoami')).toMatch(/Username +kubernetes-admin/);
@@ -480,7 +480,7 @@ spec:
     expect(await refusal('delete', 'namespace', 'kube-system')).toContain('this namespace may not be deleted');
   });
 
-  test('wait and delete: for what, with which cascade, at once', async () => {
+  test('wait handles each kind of condition, and delete handles cascade modes and --force', async () => {
     await kubectl('run', 'brief', ...busybox, ...shell(forever));
     expect(await kubectl('wait', 'pod/brief', '--for=condition=Ready', '--timeout=30s')).toBe(
       'pod/brief condition met\n',

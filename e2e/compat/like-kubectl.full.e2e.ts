@@ -119,12 +119,12 @@ describe('apply', () => {
     ['apply -f @api.json --force-conflicts', 2],
   ]);
 
-  test('the two programs can take turns', async () => {
+  test('each program reports as unchanged what the other one applied', async () => {
     expect((await kubectl('apply -f @maps.json', ours)).stdout).toMatch(/^(\S+ unchanged\n){7}$/);
     expect((await trimast('apply -f @maps.json', theirs)).stdout).toMatch(/^(\S+ unchanged\n){7}$/);
   });
 
-  test('unlike kubectl, it says "unchanged" whenever nothing changed, and keeps one port for two protocols', async () => {
+  test('unlike kubectl, reports "unchanged" whenever nothing changed, and merges one port number with two protocols', async () => {
     expect(await trimast('apply -f @pod.json', ours)).toMatchObject({ code: 0, stdout: 'pod/twice unchanged\n' });
     for (const [file, names] of [
       ['dns-1', ['udp']],
@@ -281,7 +281,7 @@ describe('reading', () => {
     if (code === 0) expect(mine.stderr).toBe(real.stderr);
   });
 
-  test('a list of one type has the version to watch from, which kubectl leaves out', async () => {
+  test('a list of one type includes its resourceVersion, which kubectl omits', async () => {
     const { stdout } = await trimast('get cm -o json', shared);
     expect(JSON.parse(stdout).metadata.resourceVersion).toMatch(/^\d+$/);
   });

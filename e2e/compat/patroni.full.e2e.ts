@@ -24,7 +24,7 @@ interface RunningStore extends KillableStore {
 }
 
 test.skipIf(isMissing)(
-  `one primary at any time${isMissing ? ` (skipped: ${tools})` : ''}`,
+  `there is never more than one primary${isMissing ? ` (skipped: ${tools})` : ''}`,
   async () => {
     if (isMissing) return;
     const store = await (etcdBinary === undefined ? startMasters() : startMembers(etcdBinary));

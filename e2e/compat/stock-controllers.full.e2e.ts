@@ -45,7 +45,7 @@ const selecting = (app: string, extra: object = {}) => ({
   ...extra,
 });
 
-test.skipIf(!folder)(`nodes become Ready and every kind of workload does its work${why}`, async () => {
+test.skipIf(!folder)(`nodes become Ready and every kind of workload runs${why}`, async () => {
   await cluster.kubectl('wait --for=condition=Ready nodes --all --timeout=120s');
   const objects = [
     named('apps/v1', 'Deployment', 'd', selecting('d', { replicas: 2 })),
@@ -69,13 +69,13 @@ test.skipIf(!folder)(`nodes become Ready and every kind of workload does its wor
   expect(slices).toContain('endpointslice');
 });
 
-test.skipIf(!folder)(`a namespace goes with everything in it${why}`, async () => {
+test.skipIf(!folder)(`deleting a namespace deletes its contents${why}`, async () => {
   await cluster.kubectl('create namespace n');
   await cluster.kubectl('-n n create configmap c --from-literal=a=b');
   await cluster.kubectl('delete namespace n --timeout=120s');
 });
 
-test.skipIf(!folder)(`neither of them had anything to complain of${why}`, () => {
+test.skipIf(!folder)(`both components keep running and log no serious errors${why}`, () => {
   expect(stock.running()).toBe(true);
   // Conflicts are normal during upstream's startup. Missing resources or permissions would be Trimast's fault.
   expect(stock.errors().filter((line) => /panic|forbidden|not found|could not find|unknown/i.test(line))).toEqual([]);

@@ -189,7 +189,7 @@ describe.skipIf(programs === undefined).each([
   { driver: 'alone.example.com', hasSidecars: false },
   { driver: 'stock.example.com', hasSidecars: true },
 ])('$driver, with sidecars: $hasSidecars', ({ driver, hasSidecars }) => {
-  test('is there, and who works for it', async () => {
+  test('the driver registers on its node and is served by the expected controllers', async () => {
     await apply(
       { apiVersion: 'storage.k8s.io/v1', kind: 'CSIDriver', metadata: { name: driver }, spec: {} },
       {
@@ -221,7 +221,7 @@ describe.skipIf(programs === undefined).each([
     );
   });
 
-  test('a volume is made, attached, staged, published, grown, copied, and given back in reverse', async () => {
+  test('a volume is created, attached, staged, published, expanded, cloned, and torn down in reverse order', async () => {
     const [data, copy, restored] = ['data', 'copy', 'restored'].map((name) => `${name}-${hasSidecars}`) as Names;
     await apply(claim(data, driver), pod(data, data));
     await kubectl(`wait --for=condition=Ready pod/${data} --timeout=180s`);

@@ -89,7 +89,7 @@ afterAll(async () => {
   rmSync(dir, { recursive: true, force: true });
 });
 
-test('a worker is not Ready at an address that it lacks, and follows with a token', async () => {
+test('a worker whose address changed is not Ready until set-address runs with a token', async () => {
   const address = await renumber('w1', 44);
   await until(() => get('node', 'w1'), /does not have its configured address/);
   await until(async () => String(await isPodReady('w1')), /false/);
@@ -99,7 +99,7 @@ test('a worker is not Ready at an address that it lacks, and follows with a toke
   await expectPodReachable('w1', 'm1');
 });
 
-test('the only master moves, and its worker is told where', async () => {
+test('set-address moves the only master and points its worker at the new address', async () => {
   const address = await renumber('m1', 41);
   expect(await stderrOf('m1', 'status')).toContain('trimast set-address');
   expect(await trimast('m1', 'set-address')).toContain(`--master ${address}`);
@@ -120,7 +120,7 @@ test('one of three masters, also a worker, boots with another address and keeps 
   await expectPodReachable('m1', 'w1');
 });
 
-test('a master that was admitted for a rebuild at an address that it lacks follows too', async () => {
+test('set-address also moves a master that was admitted for a rebuild at its old address', async () => {
   await reboot('m2', 52, `rm -r ${data}`);
   await until(() => shell('m2', `cat ${data}/REBUILD`), /"fill"/);
   await trimast('m2', 'set-address');

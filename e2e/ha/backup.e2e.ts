@@ -40,7 +40,7 @@ afterAll(async () => {
   rmSync(outside, { recursive: true, force: true });
 });
 
-test('a backup has every acknowledged write; one flipped bit is found and named', async () => {
+test('a backup contains every acknowledged write, and a flipped bit is detected and reported', async () => {
   await cluster.kubectl('create configmap kept-2');
   await cluster.kubectl('create secret generic kept --from-literal=a=hush');
   const file = join(outside, await create('--to', outside));
@@ -82,7 +82,7 @@ test('a restore in place is refused while masters run, and moves data aside', as
   expect(await names(cluster)).toEqual(['configmap/kept-1', 'configmap/kept-2']);
 });
 
-test('S3-compatible storage takes and gives backups', async () => {
+test('writes and verifies backups in S3-compatible storage', async () => {
   Object.assign(process.env, s3.environment);
   const name = await create('--to', 's3://bucket/some/where');
   expect([...s3.objects.keys()]).toEqual([`bucket/some/where/${name}`]);
@@ -92,7 +92,7 @@ test('S3-compatible storage takes and gives backups', async () => {
   expect([refused.code, refused.stderr]).toEqual([1, expect.stringContaining('SignatureDoesNotMatch')]);
 });
 
-test('the leader makes them on its own, keeps as many as it is told, also after it was killed', async () => {
+test('the leader takes scheduled backups and applies the retention limit, also after a failover', async () => {
   // The restore in place has raised the revision.
   const scheduled = async (isSinceRestore = true): Promise<string[]> => {
     const { backups } = JSON.parse(await cluster.must('backup', 'list', '-o', 'json')) as {

@@ -71,7 +71,7 @@ function issuerAt(host: string, port: number, ca: string): Promise<string> {
   });
 }
 
-test('the authority is replaced under load, and everybody follows', {
+test('the CA is replaced under load, and every process gets a certificate from the new CA', {
   timeout: 600_000 + minutes * 60_000,
 }, async () => {
   const firstAuthority = readFileSync(join(cluster.dir, 'pki', 'ca.crt'), 'utf8');

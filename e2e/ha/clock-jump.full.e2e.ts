@@ -40,7 +40,7 @@ afterAll(async () => {
   await cluster.destroy();
 });
 
-test('running masters replace their certificates, and backups go on', async () => {
+test('running masters replace their certificates, and backups continue', async () => {
   await jumpAhead([...masters, 'admin']);
   await waitFor('a backup from the future', async () => backupTimes().some((ms) => ms > Date.now()), timeoutMs);
   setClocks(0);

@@ -61,7 +61,7 @@ afterAll(async () => {
   rmSync(work, { recursive: true, force: true });
 });
 
-test('dead masters are replaced: by another machine, from a workstation; and by the same one made anew, from another master', async () => {
+test('dead masters are replaced by a new machine from a workstation, and by a reinstalled machine from another master', async () => {
   await machines.get('m3').burn();
   await trimast('m4', ...joinLine(await workstation('member', 'replace', 'm3', '--by', 'm4')));
   expect(await voters()).toEqual(['m1', 'm2', 'm4']);
@@ -72,7 +72,7 @@ test('dead masters are replaced: by another machine, from a workstation; and by 
   expect(await voters()).toEqual(['m1', 'm2', 'm4']);
 });
 
-test('all masters go by host names, one after the other, and the cluster serves all the time', async () => {
+test('masters switch to host names one at a time while the cluster keeps serving', async () => {
   const names = ['m1', 'm2', 'm4'];
   let written = 0;
   let ended = false;

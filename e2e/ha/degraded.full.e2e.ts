@@ -29,7 +29,7 @@ afterAll(async () => {
   await cluster.destroy();
 });
 
-test('a leader behind an MTU black hole steps down, is not ready, and its link is named', async () => {
+test('a leader behind an MTU black hole steps down and becomes not ready, and the broken link is reported', async () => {
   const leader = await cluster.leader();
   const follower = await followerOf(leader);
   await waitFor('a write', () => write(follower));

@@ -116,7 +116,7 @@ async function awaitPodLimit(prefix: string): Promise<void> {
   await waitFor(`${prefix} to reach the limit of Pending pods`, look, timeout);
 }
 
-test('each field by itself', { timeout }, async () => {
+test('masters survive each field at its maximum', { timeout }, async () => {
   await create(workload('Deployment', 'target'));
   const cases = Object.keys(workloadKinds).flatMap((kind) =>
     integerFields(kind).map((path, index) => ({
@@ -143,7 +143,7 @@ test('each field by itself', { timeout }, async () => {
     await awaitPodLimit(kind === 'HorizontalPodAutoscaler' ? 'target' : name);
 });
 
-test('combinations that multiply', { timeout }, async () => {
+test('masters survive combinations of maximum values that multiply', { timeout }, async () => {
   await create(workload('StatefulSet', 'parallel', { replicas: maxInt32, podManagementPolicy: 'Parallel' }));
   const successPolicy = { rules: [{ succeededIndexes: `0-${maxInt32 - 1}` }] };
   await create(
@@ -158,7 +158,7 @@ test('combinations that multiply', { timeout }, async () => {
   await awaitPodLimit('indexed');
 });
 
-test('all of them can be deleted, with their pods', { timeout }, async () => {
+test('all the workloads can be deleted with their pods', { timeout }, async () => {
   const owners = Object.values(workloadKinds).toReversed();
   for (const resource of owners)
     await client.deleteCollection(resource, { namespace, propagationPolicy: 'Background', gracePeriodSeconds: 0 });

@@ -58,7 +58,7 @@ afterAll(async () => {
   await cluster.destroy();
 });
 
-test('two of three disks are gone: no object and no container is lost, and three masters vote again', async () => {
+test('after losing two of three disks, no object or container is lost and three masters vote again', async () => {
   const before = { names: await names(), containers: await containers() };
   expect(before.containers).toHaveLength(2);
   await cluster.must('kill', 'all-masters');
@@ -73,7 +73,7 @@ test('two of three disks are gone: no object and no container is lost, and three
   expect(await containers()).toEqual(before.containers);
 });
 
-test('an old disk that turns up is refused; the next loss of two is mended as well, and so is the next start of all', async () => {
+test('a stale disk is rejected, and the cluster recovers from a second loss of two disks and from a full restart', async () => {
   await cluster.must('kill', 'master-2');
   rmSync(data('master-2'), { recursive: true });
   cpSync(saved, data('master-2'), { recursive: true });

@@ -33,7 +33,7 @@ afterAll(async () => {
   rmSync(work, { recursive: true, force: true });
 });
 
-test('two of three data disks are blank after a power failure: the third goes on by itself, and takes them in anew', async () => {
+test('when two of three disks are blank after a power failure, the third master recovers and readmits the others', async () => {
   const all = machines.machines;
   await Promise.all(all.map((machine) => machine.powerOff()));
   await Promise.all(all.map((machine) => machine.powerOn()));
@@ -49,7 +49,7 @@ test('two of three data disks are blank after a power failure: the third goes on
   });
 });
 
-test('two of three burn: the third goes on alone with its data, and a new machine joins it', async () => {
+test("when two of three machines are destroyed, recover keeps the third one's data and a new machine joins", async () => {
   await burn('m1', 'm2');
   const output = await trimast('m3', 'recover', '--yes');
   expect(output).toContain('m1 and m2 must not start again');
@@ -60,7 +60,7 @@ test('two of three burn: the third goes on alone with its data, and a new machin
   expect(await trimast('m1', 'get', 'configmaps')).toContain('kept');
 });
 
-test('all burn: a backup with its keys is the same cluster again, also for the kubeconfigs that people have', async () => {
+test('when all machines are destroyed, a backup with keys restores the cluster and existing kubeconfigs keep working', async () => {
   const kubeconfig = await machines.get('m1').readFile('/etc/trimast/kubeconfig');
   const created = await trimast('m1', 'backup', 'create', '--with-keys', '--compression', 'none', '--to', '/root');
   const files = [/^Backup (\S+)/m, /^Keys (\S+)/m].map((pattern) => `/root/${pattern.exec(created)![1]}`);

@@ -59,7 +59,7 @@ afterAll(async () => {
   await cluster.destroy();
 });
 
-test('every master serves reads, writes and watches, leading or not', async () => {
+test('every master serves reads, writes and watches, whether or not it is the leader', async () => {
   const masters = (await cluster.members()).filter((member) => member.kind === 'master');
   const access = loadKubeconfig(cluster.kubeconfig);
   const clients = masters.map(
@@ -140,7 +140,7 @@ test('SIGKILL of the leader under 100 writes/s: every acknowledged write is ther
   }
 });
 
-test('SIGKILL of all masters at once, then up: the same state, revisions go on upward, pods untouched', async () => {
+test('after SIGKILL of all masters and up, the state is intact, revisions keep increasing and pods are untouched', async () => {
   const before = await cluster.json<{ metadata: { uid: string; resourceVersion: string } }>('get deployment steady');
   const containers = await runningContainers();
   const revision = Math.max(...(await cluster.members()).map((member) => member.appliedRevision ?? 0));
@@ -203,7 +203,7 @@ async function allVote(): Promise<void> {
 const problemOf = async (name: string): Promise<string> =>
   ((await cluster.members()).find((member) => member.name === name) as { problem?: string }).problem ?? '';
 
-test('one master is off, another loses its disk, and the power fails: what was acknowledged is there, without a hand', async () => {
+test('acknowledged writes survive a stopped master, a lost disk and a power failure without operator action', async () => {
   const containers = await runningContainers();
   const [one, two, three] = await written();
   await cluster.must('stop', three!.name);
@@ -216,7 +216,7 @@ test('one master is off, another loses its disk, and the power fails: what was a
   expect(await runningContainers()).toEqual(containers);
 });
 
-test('two of three masters are made anew from their configuration: no empty cluster begins, and nothing is lost', async () => {
+test('two of three masters that restart with empty disks do not start an empty cluster, and no data is lost', async () => {
   const containers = await runningContainers();
   const [one, two, three] = await written();
   await cluster.must('kill', 'all-masters');
@@ -238,7 +238,7 @@ test('two of three masters are made anew from their configuration: no empty clus
   expect(await runningContainers()).toEqual(containers);
 });
 
-test('a copy of a master stands aside, and the original goes on, also when either starts again', async () => {
+test('a clone of a master stays out of the cluster and the original keeps serving, also across restarts', async () => {
   const { name, address } = (await cluster.members()).find((member) => member.kind === 'master' && !member.leader)!;
   const original = await WrittenMaster.of(cluster, name);
   const { config } = original;

@@ -35,7 +35,7 @@ afterAll(async () => {
   await cluster.destroy();
 });
 
-test('three masters become five under writes, and three again', async () => {
+test('scales from three masters to five under writes, and back to three', async () => {
   const writer = new SteadyWriter(cluster.kubeconfig, 'default', 'grow', 20);
   await cluster.up('--masters', '5');
   expect(await voters()).toEqual(['master-1', 'master-2', 'master-3', 'master-4', 'master-5']);
@@ -63,7 +63,7 @@ test('a dead master whose disk is gone is replaced in one step, and its id is no
   expect(now).toHaveLength(3);
 });
 
-test('a step that would end the cluster is refused with the reason', async () => {
+test('a change that would break the quorum is refused with the reason', async () => {
   const masters = await list();
   const [down, other] = masters.filter(({ role }) => role === 'voter');
   await cluster.must('kill', down!.name);
@@ -78,7 +78,7 @@ test('a step that would end the cluster is refused with the reason', async () =>
   await cluster.up();
 });
 
-test("what is entered through etcd's interface lets a master in, and it votes when it is promoted", async () => {
+test('a master added through the etcd API joins as a learner, and votes once it is promoted', async () => {
   const [beside] = (await cluster.status()).members.filter(({ kind }) => kind === 'master');
   const { name: host, address, ports } = beside!;
   const pki = new PkiDirectory(join(cluster.dir, 'pki'));

@@ -48,7 +48,7 @@ test('writes are refused before memory runs out', async () => {
   masters.expectAllAlive();
 });
 
-test('deletions make room, and a follower that missed many large writes catches up', {
+test('deletions free space, and a follower that missed many large writes catches up', {
   timeout: 400_000,
 }, async () => {
   for (let index = 60; index < 85; index++) await client.delete(resources.configMaps, keyOf(index));

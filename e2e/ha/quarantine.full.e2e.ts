@@ -57,7 +57,7 @@ describe.each([3, 1])('%i masters', { timeout: 300_000 }, (masters) => {
   });
 
   test.each(masters > 1 ? faults : faults.slice(0, 2))(
-    '$fault: the object is quarantined and others go on',
+    '$fault: the object is quarantined and other objects are still reconciled',
     async ({ fault, says, restarts }) => {
       const before = restartCount();
       await client.create(resources.statefulSets, statefulSet(fault, fault));

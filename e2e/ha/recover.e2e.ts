@@ -27,7 +27,7 @@ afterAll(async () => {
   await cluster.destroy();
 });
 
-test('recovery is refused while a quorum lives, or could', async () => {
+test('recovery is refused while a quorum is running or could be started', async () => {
   const living = await cluster.trimast('recover', '--yes');
   expect([living.code, living.stderr]).toEqual([1, expect.stringContaining('a quorum lives')]);
   await cluster.must('kill', 'all-masters');
@@ -36,7 +36,7 @@ test('recovery is refused while a quorum lives, or could', async () => {
   await cluster.up();
 });
 
-test('from the last disk that is left: the data is there, revisions go on far ahead, a dry run changes nothing', async () => {
+test('recovery from the last disk keeps the data and advances the revision, and a dry run changes nothing', async () => {
   const before = await revisionOf(cluster);
   await cluster.must('kill', 'master-2');
   await cluster.must('kill', 'master-3');
@@ -59,7 +59,7 @@ test('from the last disk that is left: the data is there, revisions go on far ah
   expect(masters.map((master) => master.state)).toEqual(['running', 'running', 'running']);
 });
 
-test('the disk of an old master that turns up again is refused with what to do', async () => {
+test('a master with a disk from before the recovery refuses to start and says what to do', async () => {
   await cluster.must('kill', 'master-2');
   rmSync(data('master-2'), { recursive: true });
   cpSync(saved, data('master-2'), { recursive: true });

@@ -95,7 +95,7 @@ afterAll(async () => {
   await cluster.destroy();
 });
 
-test('a lost disk: the master comes back as a learner and votes again', async () => {
+test('a master that lost its disk rejoins as a learner and votes again', async () => {
   const master = await follower();
   const mark = logOf(master).length;
   await cluster.must('kill', master);
@@ -110,7 +110,7 @@ for (const [what, pattern, at] of [
   ['the journal', /^JOURNAL$/, 40],
   ['a table', /\.(sst|blob)$/],
 ] as const) {
-  test(`a bit in ${what} of a master that is down`, async () => {
+  test(`a stopped master with a flipped bit in ${what} is rebuilt`, async () => {
     const master = await follower();
     await cluster.kubectl(`create configmap before-${what.replaceAll(' ', '-')}`);
     if (what === 'a table') await restart(master);
@@ -134,7 +134,7 @@ for (const [what, pattern, at] of [
   });
 }
 
-test('a bit in a table of a master that runs', async () => {
+test('a running master with a flipped bit in a table is rebuilt', async () => {
   const master = await follower();
   await restart(master);
   const before = (await masters()).find(({ name }) => name === master)!;
@@ -145,7 +145,7 @@ test('a bit in a table of a master that runs', async () => {
   expect((await masters()).find(({ name }) => name === master)!.pid).toBe(before.pid);
 });
 
-test('bits in the values that a master keeps on disk: it starts again, and has them right', async () => {
+test('a master with flipped bits in its on-disk values restarts and serves the correct values', async () => {
   const client = connect(cluster.kubeconfig);
   const value = 'x'.repeat(12_000);
   const metadata = (n: number) => ({ name: `on-disk-${n}`, namespace: 'default' });
@@ -178,7 +178,7 @@ test('bits in the values that a master keeps on disk: it starts again, and has t
   );
 });
 
-test('a bit in the snapshot of a master that runs: it is found, and the state comes as a snapshot from another', async () => {
+test('a running master detects a flipped bit in its snapshot, and receives a snapshot from a peer', async () => {
   const client = connect(cluster.kubeconfig);
   const value = 'x'.repeat(1_000_000);
   const snapshots = (master: string) => readdirSync(data(master)).filter((name) => /^snapshot-\d+-\d+$/.test(name));

@@ -153,13 +153,13 @@ test('a revoked user loses a watch, an exec, a dashboard session and a registry 
   expect(await cluster.must('user', 'list')).toMatch(/alice +Revoked +edit +default/);
 });
 
-test("a revoked administrator loses the agent's port, with a log that it follows there", async () => {
+test("a revoked administrator loses access to the agent's port, including an open log stream", async () => {
   const root = await issueAdministrator('root');
   const log = await startStream(worker, 'https', `${agentLog}?follow=true`, root);
   await revoke('root', [log], [{ member: worker, port: 'https', path: agentLog, as: root }]);
 });
 
-test("the audit log has the scheduler's binding, the agent's calls and the registry's", () => {
+test("the audit log records the scheduler's binding, the agent's calls and registry calls", () => {
   const log = readFileSync(join(folder, 'audit.log'), 'utf8');
   expect(log).toMatch(/pods\/shell\/binding","verb":"create","user":\{"username":"system:/);
   expect(log).toMatch(/pods\/shell\/status","verb":"\w+","user":\{"username":"system:node:worker-1"/);
@@ -167,7 +167,7 @@ test("the audit log has the scheduler's binding, the agent's calls and the regis
   expect(log).toMatch(/certificates\/report","verb":"post","user":\{"username":"system:node:worker-1"/);
 });
 
-test('revocations outlast a restart of all masters and of the agent', async () => {
+test('revocations survive a restart of all masters and of the agent', async () => {
   await cluster.must('restart', 'all-masters');
   await cluster.must('restart', worker.name);
   await expectStillRevoked();
@@ -197,7 +197,7 @@ test('a removed master is refused by masters, Raft and agents, and one of the sa
   await raftSays('welcome', ports.identity(name));
 });
 
-test('users and a removed node stay out after the CA was replaced, the node until it has a new certificate', async () => {
+test('revoked users and a removed node stay rejected after a CA replacement, the node until it gets a new certificate', async () => {
   const identity = ports.identity('worker-1');
   expect((await cluster.trimast('node', 'remove', 'worker-1')).stderr).toContain('is Ready');
   await cluster.must('node', 'remove', 'worker-1', '--force');

@@ -45,7 +45,7 @@ describe.skipIf('missing' in python)(`a provider in Python${'missing' in python 
     await cluster.up(...shape, '--cloud-provider', `unix:${socket}`, '--agent-config', agents);
   });
 
-  test('a Node is taken into use once the cloud knows its machine', async () => {
+  test('a Node is initialized once the cloud knows its machine', async () => {
     const waiting = await nodes();
     expect(waiting.map(taintsOf)).toEqual(
       waiting.map(() => expect.arrayContaining(['node.cloudprovider.kubernetes.io/uninitialized'])),
@@ -69,7 +69,7 @@ describe.skipIf('missing' in python)(`a provider in Python${'missing' in python 
     await cluster.kubectl('wait node --all --for=condition=NetworkUnavailable=False --timeout=60s');
   });
 
-  test('a Service has a load balancer, which goes first', async () => {
+  test('a Service gets a load balancer, which is deleted before the Service', async () => {
     await cluster.kubectl('create service loadbalancer web --tcp=80:8080');
     const service = await waitFor('an address', async () => {
       const found = await cluster.json<Service>('get service web');
@@ -82,7 +82,7 @@ describe.skipIf('missing' in python)(`a provider in Python${'missing' in python 
     expect(read('balancers.json')).toEqual({});
   });
 
-  test('the Node of a machine that is off stays; that of one that is gone goes, and its route', async () => {
+  test('the Node of a stopped machine is kept, and the Node and route of a deleted machine are removed', async () => {
     machines['worker-1']!.off = true;
     tell();
     await cluster.must('kill', 'worker-1');

@@ -52,7 +52,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test('closed ports are named, and the printed commands open them', async () => {
+test('reports closed ports, and the printed commands open them', async () => {
   await sh(
     'm2',
     'for rule in "-i lo" "-i trimast-vx" "-p tcp ! --dport 6444"; do iptables -A INPUT $rule -j ACCEPT; done',

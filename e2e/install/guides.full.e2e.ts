@@ -336,7 +336,7 @@ describe('the guides', { timeout: 900_000 }, () => {
     await local(guides.backup.script('In a local cluster', 1, { FILE, NEW: '/root/new' }));
   });
 
-  test('every command of the pages was run, or has a reason', () => {
+  test('every command in the guides was run, or has a stated reason not to be', () => {
     const all = Object.values(guides);
     /** Commands that the guides mention only in prose, and that the steps above run explicitly. */
     const runBySteps = [

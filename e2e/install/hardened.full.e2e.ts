@@ -97,7 +97,7 @@ test('1.2.29, 4.2.12: no port accepts CBC with SHA-1, also after a renewal', asy
   expect(await script(handshakes, ...ports)).toBe(expected);
 }, 300_000);
 
-test('1.2.3, 1.2.11, 5.2: admission', async () => {
+test('1.2.3, 1.2.11, 5.2: admission denies external IPs and enforces pod security and image pulls', async () => {
   const service = v1('Service', 'grab', { spec: { ports: [{ port: 80 }], externalIPs: ['192.0.2.1'] } });
   expect(await apply(service)).toContain('Use of external IPs is denied');
   const spec = { nodeSelector: { never: 'runs' }, containers: [{ name: 'main', image: 'app:1' }] };

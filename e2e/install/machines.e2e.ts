@@ -85,7 +85,7 @@ function manifest(): string {
   return JSON.stringify({ apiVersion: 'v1', kind: 'List', items });
 }
 
-test('init, two masters and two workers join, and pods find names, the API and each other', async () => {
+test('after init and four joins, pods resolve names and reach the API and each other', async () => {
   const output = await run('m1', 'init');
   const [asMaster, asWorker] = [pasted(output, 'master'), pasted(output, 'worker')];
   // Joins concurrently, as machines started by a provisioning tool would.
@@ -115,12 +115,12 @@ test('init, two masters and two workers join, and pods find names, the API and e
   });
 });
 
-test('doctor hears every member, and finds all paths open', async () => {
+test('doctor gets a report from every member and finds all paths open', async () => {
   const { stdout } = await machines.get('m1').run(...trimastCommand, 'doctor');
   expect(stdout).toMatch(/5 members reported[\s\S]*ok +ports[\s\S]*ok +mtu[\s\S]*ok +certificates/);
 });
 
-test('mistakes are named, and the cluster stays as it is', async () => {
+test('misplaced commands are refused with an explanation', async () => {
   const line = (await run('m1', 'token', 'create')).trim().split(' ').slice(1);
   expect(await refusal('w1', ...line)).toContain('a worker already');
   expect(await refusal('m2', 'init')).toContain('a master already');
@@ -129,7 +129,7 @@ test('mistakes are named, and the cluster stays as it is', async () => {
   expect(await refusal('w1', 'member', 'remove', 'm3')).toContain('run the command on a master, or give --kubeconfig');
 });
 
-test('a worker leaves, is emptied, and comes back under its name; so does a master that was lost', async () => {
+test('a worker that left and was reset rejoins under its name, as does a destroyed master', async () => {
   await run('w2', 'leave');
   expect(await nodes('m1')).toEqual(['w1']);
   await run('w2', 'reset');

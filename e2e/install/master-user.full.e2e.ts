@@ -57,7 +57,7 @@ test(
 );
 
 test(
-  'a host as an earlier version set it up moves to the user, and outlives restarts of its worker',
+  "a master installed by an earlier version moves to the user, and survives restarts of the worker's services",
   async () => {
     await editConfig({ user: undefined, backup: { schedule: '1h', to: '/srv/own/backups' } });
     await sh(`sed -i 's/^RestartSec=.*/&\\nStateDirectory=trimast\\nStateDirectoryMode=0700/' /etc/systemd/system/trimast-*.service
@@ -89,7 +89,7 @@ test(
 );
 
 test(
-  'it replaces the CA together with its agent, and keeps the kubeconfig current',
+  'the master replaces the CA together with its agent, and keeps the kubeconfig current',
   async () => {
     const before = await sh('cat /etc/trimast/kubeconfig');
     await trimast('certs', 'authority', 'replace');
@@ -100,7 +100,7 @@ test(
 );
 
 test(
-  'a virtual address that is added later gets its capability',
+  'the master gets CAP_NET_ADMIN when a virtual address is added later',
   async () => {
     const { network } = JSON.parse(await sh(`cat ${config}`));
     const virtualAddress = machine.address.replace(/\d+$/, '250');
@@ -120,7 +120,7 @@ test(
 );
 
 test(
-  'root restores a backup, converts the log, and upgrades it in place',
+  'root can restore a backup, convert the log and upgrade in place',
   async () => {
     await trimast('backup', 'create', '--to', '/root/backups');
     await sh('systemctl stop trimast-master');
@@ -139,7 +139,7 @@ test(
 );
 
 test(
-  'data that the user cannot reach is never taken for a lost disk',
+  'data that the user cannot access is never mistaken for a lost disk',
   async () => {
     await sh(`systemctl stop trimast-master; cd /var/lib/trimast/master
     mkdir -m 700 /srv/disk; mv log /srv/disk; ln -s /srv/disk/log log; systemctl start trimast-master`);
@@ -158,7 +158,7 @@ test(
 );
 
 test(
-  'a virtual address from "config set" outlives the change of the user',
+  'a virtual address from "config set" survives a change of the user',
   async () => {
     const { virtualAddress, ...network } = JSON.parse(await sh(`cat ${config}`)).network;
     await editConfig({ network });
@@ -172,7 +172,7 @@ test(
 );
 
 test(
-  'removing the master leaves nothing to its user',
+  'removing the master leaves no files owned by its user',
   async () => {
     await trimast('reset', '--master-only', '--force');
     expect(await sh('find /etc/trimast /var/lib/trimast -xdev -user trimast -o -group trimast')).toBe('');

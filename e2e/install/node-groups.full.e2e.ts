@@ -107,7 +107,7 @@ afterAll(async () => {
 });
 
 test(
-  'machines for all pods come in one step, and go as disruption budgets allow',
+  'adds machines for all pods in one step, and removes them as disruption budgets allow',
   async () => {
     const items = [...deployment('web', podCount - 1, '10%'), ...deployment('stays', 1, 0)];
     const file = join(folder, 'pods.json');

@@ -74,7 +74,9 @@ test('reset removes the device, the rules, the key and the kubelet link', { time
   await expect.poll(found, slowly).toEqual([]);
 });
 
-test('without our pod network, a plugin in the standard directories runs pods', { timeout: timeoutMs }, async () => {
+test('with the built-in pod network disabled, a CNI plugin in the standard directories runs pods', {
+  timeout: timeoutMs,
+}, async () => {
   const machine = machines.get('m1');
   await machine.writeFile('/root/agent.json', JSON.stringify({ podNetwork: false }));
   const output = await machine.must(launcher, 'init', '--worker', '--agent-config', '/root/agent.json');

@@ -53,7 +53,7 @@ afterAll(async () => {
   rmSync(work, { recursive: true, force: true });
 });
 
-test('the Debian package brings a master and is upgraded below it; removal keeps its data, purging does not', async () => {
+test('the Debian package installs a master and upgrades while it runs; removal keeps the data and purging deletes it', async () => {
   const machine = machines.get('deb');
   const apt = (...args: string[]) => machine.must('apt-get', '-qy', '--no-install-recommends', ...args);
   const master = () => machine.must('systemctl', 'show', '--property=ActiveState,MainPID', 'trimast-master');
@@ -97,7 +97,7 @@ test('the Debian package brings a master and is upgraded below it; removal keeps
   expect(await machine.must('ls', '/etc', '/var/lib', '/var/log', '/var/cache')).not.toContain('trimast');
 });
 
-test('the archive runs from any folder', async () => {
+test('the archive runs from any directory', async () => {
   const machine = machines.get('tar');
   await machine.must(
     'sh',

@@ -62,7 +62,7 @@ const hasRole = (...roles: string[]) =>
   eventually(roles.join(' or '), async () => roles.includes(JSON.parse(await ask('get --raw /debug/status')).role));
 
 test.each(processors)(
-  'as $name it joins, leads and restarts from its disk',
+  'a master on $name joins, leads and restarts from its disk',
   { timeout: 4 * patienceMs },
   async ({ arch, qemu }) => {
     const program = join(work, arch);

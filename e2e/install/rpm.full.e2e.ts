@@ -27,7 +27,7 @@ afterAll(async () => {
   rmSync(work, { recursive: true, force: true });
 });
 
-test('an upgrade leaves the master running, and a removal ends it and keeps its data', async () => {
+test('an upgrade leaves the master running, and removal stops it and keeps its data', async () => {
   const machine = machines.get('m1');
   const install = (version: string) => machine.must('rpm', '-U', '--nodeps', `${out}/trimast-${version}-1.${own}.rpm`);
   const master = () => machine.must('systemctl', 'show', '--property=ActiveState,MainPID', 'trimast-master');
@@ -49,7 +49,7 @@ test('an upgrade leaves the master running, and a removal ends it and keeps its 
   expect(await master()).toContain('ActiveState=active');
 }, 600_000);
 
-test('the package for the other architecture holds its machine code', async () => {
+test('the package for the other architecture contains binaries for that architecture', async () => {
   await build('--version', '1.0', '--arch', process.arch === 'x64' ? 'arm64' : 'x64');
   const file = `${out}/trimast-1.0-1.${other}.rpm`;
   expect(await must('rpm', ['-qp', '--queryformat=%{ARCH}', file])).toBe(other);

@@ -80,7 +80,7 @@ test('a master that was down applies a change when it returns, and the leader us
   expect(await run('m3', 'backup', 'list', '-o', 'json')).toContain(backups);
 }, 600_000);
 
-test('init --from-backup keeps the stored settings, except those that its options name', async () => {
+test('init --from-backup keeps the stored settings, except those that its options override', async () => {
   const m1 = machines.get('m1');
   await run('m1', 'backup', 'create', '--to', '/root/last', '--with-keys');
   for (const file of (await m1.must('ls', '/root/last')).trim().split('\n')) {

@@ -77,7 +77,7 @@ ExecStart=/bin/true
 ExecStop=/bin/sh -c 'grep /agent/.*pods/ /proc/self/mounts >/root/mounted-at-logout; true'
 `;
 
-test('pods leave the endpoints and get their grace period when the machine shuts down, and outlive a restart of its services', async () => {
+test("pods leave the endpoints and get their grace period at shutdown, and survive a restart of the machine's services", async () => {
   await trimast('init', '--worker', '--node-label', 'tier=db', '--node-taint', 'dedicated=db:PreferNoSchedule');
   expect(await nodeOf()).toMatchObject({
     metadata: { labels: { tier: 'db' } },

@@ -31,7 +31,7 @@ afterAll(async () => {
   await Promise.all([first.destroy(), second.destroy()]);
 });
 
-test('they share no address, port, process or name', async () => {
+test('the clusters share no address, port, process or name', async () => {
   const [one, two] = [await first.status(), await second.status()];
   const endpoints = (members: typeof one.members) =>
     members.flatMap((item) => Object.values(item.ports).map((port) => `${item.address}:${port}`));
@@ -40,7 +40,7 @@ test('they share no address, port, process or name', async () => {
   expect(two.members.filter((item) => pids.has(item.pid))).toEqual([]);
 });
 
-test('an identity of one is a stranger to the other', async () => {
+test('one cluster rejects the credentials of the other', async () => {
   const { address, ports } = (await second.status()).members.find((item) => item.kind === 'master')!;
   const output = await first.tryKubectl([
     `--server=https://${address}:${ports.api}`,
@@ -53,7 +53,7 @@ test('an identity of one is a stranger to the other', async () => {
   expect(output.stdout).toBe('');
 });
 
-test('hollow nodes take pods beside real ones, and say what they are', async () => {
+test('hollow nodes run pods alongside real nodes', async () => {
   const { items: nodes } = await second.json<{ items: Node[] }>('get nodes');
   expect(nodes).toHaveLength(21);
   await second.kubectl('apply -f -', deployment(100));
@@ -62,7 +62,7 @@ test('hollow nodes take pods beside real ones, and say what they are', async () 
   expect(new Set(pods.map((pod) => pod.spec?.nodeName)).size).toBeGreaterThan(15);
 });
 
-test('down of one leaves the other as it is', async () => {
+test('taking one cluster down does not affect the other', async () => {
   await first.kubectl('apply -f -', deployment(2));
   await first.kubectl('rollout status deployment/many --timeout=60s');
   const before = (await first.json<{ items: Pod[] }>('get pods')).items.map(

@@ -42,7 +42,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test('a master works again after a reboot, with what was added to its unit', async ({ skip }) => {
+test("a master returns after a reboot and keeps its unit's drop-in", async ({ skip }) => {
   skip(/^(\/var)?\/tmp\//.test(repository), 'services do not see a clone in /tmp or /var/tmp: move it for this test');
   const trimast = join(repository, 'trimast');
   await machine.must(trimast, 'init');

@@ -43,7 +43,7 @@ afterAll(async () => {
   await cluster.destroy();
 });
 
-test('up brings three masters and two Ready workers, and says how to go on', async () => {
+test('up starts three masters and two Ready workers, and prints the next steps', async () => {
   expect(cluster.upOutput).toContain('kubectl');
   const { members } = await cluster.status();
   expect(members.filter((member) => member.kind === 'master')).toHaveLength(3);
@@ -75,7 +75,7 @@ test('apply: the example runs on both workers, reachable from pod to pod across 
   expect(page.length).toBeGreaterThan(0);
 });
 
-test('kill leader: another leads, pods keep their containers, the Deployment scales afterwards', async () => {
+test('kill leader: another master takes over, pods keep their containers, and the Deployment still scales', async () => {
   const before = await pods();
   const oldLeader = await cluster.leader();
   await cluster.must('kill', 'leader');
@@ -96,13 +96,13 @@ test('kill leader: another leads, pods keep their containers, the Deployment sca
   expect((await cluster.status()).members.every((member) => member.pid !== undefined)).toBe(true);
 });
 
-test('a single command says what is wrong when a member does not exist', async () => {
+test('a command for an unknown member fails and names the member', async () => {
   const output = await cluster.trimast('kill', 'master-9');
   expect(output.code).not.toBe(0);
   expect(output.stdout + output.stderr).toContain('master-9');
 });
 
-test('SIGKILL of every process of the cluster, containers included, then up: the same cluster from disk', async () => {
+test('up restores the cluster from disk after SIGKILL of all its processes and containers', async () => {
   const before = await cluster.json<{ metadata: { uid: string } }>('get deployment hello');
   const pids = shell('ps -eo pid,args')
     .filter((line) => line.includes(cluster.dir) && !line.includes('vitest'))
@@ -116,7 +116,7 @@ test('SIGKILL of every process of the cluster, containers included, then up: the
   await allReady(20);
 });
 
-test('down leaves no process, namespace, mount, folder of mounts, bridge, nftables table or cgroup', async () => {
+test('down leaves no process, namespace, mount, mount directory, bridge, nftables table or cgroup', async () => {
   const id = createHash('sha256').update(realpathSync(cluster.dir)).digest('hex').slice(0, 6);
   const traces = () => ({
     processes: shell('ps -eo args').filter((line) => line.includes(cluster.dir) && !line.includes('vitest')),

@@ -123,7 +123,7 @@ describe.skipIf(!hasRelease(released))(`an upgrade from ${released}`, () => {
     old?.remove();
   });
 
-  test('while one master is old, nothing is stored that it does not know', async () => {
+  test('while one master is old, no kind or field that it does not know is stored', async () => {
     // The leader goes second, so that the old master may see the new version's controllers at work.
     const [first, last, leader] = masters as [Member, Member, Member];
     await cluster.must('restart', first.name);

@@ -39,7 +39,7 @@ afterEach(async () => {
 });
 
 test.skipIf(!hasReleased).each(releases)(
-  'upgrade from $released under load, back half way, and on: nothing is lost, no container restarts',
+  'an upgrade from $released under load, with a partial rollback, loses no data and restarts no container',
   async ({ released, encrypts }) => {
     await startReleased(released);
     const client = connect(cluster.kubeconfig);

@@ -169,7 +169,7 @@ test('a volume under a running writer is refused, with the command that stops th
 });
 
 test(
-  'no helper pod starts without a yes',
+  'no helper pod starts without confirmation',
   async () => {
     await stopSource();
     sourceObjects = await readSource();
@@ -245,7 +245,7 @@ test('objects keep their status, owners, field managers and ports', async () => 
 });
 
 test(
-  'the source is as it was',
+  'the source is unchanged',
   async () => {
     expect(await readSource()).toEqual(sourceObjects);
     await source.kubectl(`-n shop scale --replicas=1 ${apps.join(' ')}`);
@@ -293,7 +293,7 @@ test(
 );
 
 test(
-  '--copy-live copies under a writer and says that it is not verified, once the helper image works',
+  '--copy-live needs a working helper image, copies a volume in use and warns that the copy is not verified',
   async () => {
     await source.kubectl('-n shop create -f -', live);
     await source.kubectl('-n shop wait --for=condition=Ready pod/live --timeout=120s');
@@ -352,7 +352,7 @@ test(
 );
 
 test(
-  'after a rehearsal, the real run brings the new data, and asks before it deletes writes of the target',
+  'after a rehearsal, the real run copies the new data, and asks before it deletes data written in the target',
   async () => {
     const path = await addClaim('rehearsal', 'local-path');
     const command = [...migrate, '--yes', '-n', 'rehearsal'];

@@ -111,12 +111,15 @@ async function suffer(fault: Fault, cutMs: number) {
   return longest(watch!.since(startedMs));
 }
 
-test.runIf(longRun === 0).each(Object.keys(faults) as Fault[])('a holder cut off from %s lets go', async (fault) => {
-  const { bothMs, noneMs } = await suffer(fault, 500);
-  console.log(`cut off from ${fault}: two answers for ${bothMs} ms, none for ${noneMs} ms`);
-});
+test.runIf(longRun === 0).each(Object.keys(faults) as Fault[])(
+  'a holder cut off from %s releases its addresses',
+  async (fault) => {
+    const { bothMs, noneMs } = await suffer(fault, 500);
+    console.log(`cut off from ${fault}: two answers for ${bothMs} ms, none for ${noneMs} ms`);
+  },
+);
 
-test.runIf(longRun === 0)('while all masters are down the address stays where it is', async () => {
+test.runIf(longRun === 0)('the address stays with its holder while all masters are down', async () => {
   const holder = await waitFor('one holder', async () => holderNow());
   await cluster.must('kill', 'master-1');
   const killedMs = Date.now();

@@ -168,7 +168,7 @@ test.runIf(isThere)('a cordon and the exclusion label withdraw routes', async ()
   await expectWays(2, 1);
 });
 
-test.runIf(isThere)('routes stay while an agent is restarted, and go with the last endpoint', async () => {
+test.runIf(isThere)('routes survive an agent restart, and are withdrawn with the last endpoint', async () => {
   const [address] = await addressesOf('near');
   await cluster.must('kill', 'worker-1');
   expect(waysTo(address!)).toHaveLength(1);

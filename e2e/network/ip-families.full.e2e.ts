@@ -77,7 +77,7 @@ function tour(cluster: Cluster, families: readonly ('IPv4' | 'IPv6')[]): void {
   const get = async (from: Pod, host: string, port: number) =>
     (await cluster.kubectl(`exec ${from.metadata!.name} -- wget -q -O - http://${urlHost(host)}:${port}/`)).trim();
 
-  test('hosts, pods and Services have addresses of the families that were asked for', async () => {
+  test('hosts, pods and Services have addresses of the requested families', async () => {
     await cluster.kubectl('apply -f -', web);
     await cluster.kubectl('rollout status deployment/web --timeout=60s');
     for (const { status } of await pods()) expect(status!.podIPs!.map(({ ip }) => familyOf(ip!))).toEqual(families);
@@ -89,7 +89,7 @@ function tour(cluster: Cluster, families: readonly ('IPv4' | 'IPv6')[]): void {
     }
   });
 
-  test('pods reach each other across nodes, a Service by every address and by its name', async () => {
+  test('pods reach each other across nodes, and a Service by each address and by name', async () => {
     const all = await pods();
     const names = all.map(({ metadata }) => metadata!.name!).sort();
     for (const from of all)
@@ -99,7 +99,7 @@ function tour(cluster: Cluster, families: readonly ('IPv4' | 'IPv6')[]): void {
     expect(names).toContain(await get(all[0]!, 'web', 80));
   });
 
-  test('from outside, host ports, node ports and the address of the load balancer answer', async () => {
+  test('host ports, node ports and the load balancer address are reachable from outside', async () => {
     const names = (await pods()).map(({ metadata }) => metadata!.name!);
     const ingress = await waitFor('an address', async () => (await service()).status?.loadBalancer?.ingress);
     for (const { ip } of ingress)
@@ -113,26 +113,26 @@ function tour(cluster: Cluster, families: readonly ('IPv4' | 'IPv6')[]): void {
             expect(names).toContain(await ask(`http://${urlHost(address!)}:${port}/`));
   });
 
-  test('a gRPC probe finds its pod', async () => {
+  test('a gRPC probe reaches its pod', async () => {
     await cluster.kubectl('apply -f -', JSON.stringify(probed));
     await cluster.kubectl('wait --for=condition=Ready pod/probed --timeout=60s');
   });
 
-  test('net check finds nothing wrong, also from pod to pod', async () => {
+  test('net check reports no problem, including between pods', async () => {
     const matrix = await cluster.must('net', 'check');
     expect(matrix.trim().split('\n').slice(1)).toHaveLength(4);
     expect(await cluster.kubectl(`logs ${(await pods())[0]!.metadata!.name}`)).toBeDefined();
   });
 }
 
-describe('IPv6 alone, and an address of the masters that moves', () => {
+describe('IPv6 only, with a virtual address for the masters', () => {
   const cluster = new Cluster();
   beforeAll(() => cluster.up('--masters', '3', '--workers', '2', '--ip-family', 'ipv6', '--virtual-address', 'auto'));
   afterAll(() => cluster.destroy());
 
   tour(cluster, ['IPv6']);
 
-  test('links between masters are cut on purpose, and heal', async () => {
+  test('chaos run partitions the masters and heals the links', async () => {
     const report = await cluster.must('chaos', 'run', '--duration', '6s', '--every', '2s', '--faults', 'partition');
     expect(report).toMatch(/ok +every fault healed: [1-9]/);
   });
@@ -148,7 +148,7 @@ describe('IPv6 alone, and an address of the masters that moves', () => {
     expect((await cluster.leader()).name).not.toBe(name);
   });
 
-  test('another family than that of the cluster, or none, is refused', async () => {
+  test("up rejects an IP family that is invalid or differs from the cluster's", async () => {
     const other = await cluster.trimast('up', '--ip-family', 'dual');
     expect(other).toMatchObject({ code: 2, stderr: expect.stringContaining('--ip-family dual: the cluster in') });
     const wrong = await cluster.trimast('up', '--ip-family', 'ipv5');
@@ -156,7 +156,7 @@ describe('IPv6 alone, and an address of the masters that moves', () => {
   });
 });
 
-describe('both families through tunnels', () => {
+describe('dual stack with tunnels', () => {
   const cluster = new Cluster();
   beforeAll(async () => {
     const folder = mkdtempSync(join(tmpdir(), 'trimast-tunnels-'));

@@ -128,7 +128,7 @@ test('a taken port stays with its owner, and each conflict is one event', async 
   });
 }, 600_000);
 
-test('trimast config turns the feature off and on, and its routers reach the agents', async () => {
+test('trimast config disables and enables the feature, and BGP peers from it reach the agents', async () => {
   await run('m1', 'config', 'set', 'network.nodeLoadBalancers=false', '--force');
   await listed('web', []);
   await waitFor('the port to close', async () => (await ask(addresses.m2, 8000)) === '');

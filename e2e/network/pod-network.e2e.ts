@@ -211,11 +211,11 @@ afterAll(async () => {
   await cluster.destroy();
 });
 
-test('without policies everybody reaches everybody, on one node and across', async () => {
+test('without policies, every pod reaches every pod, on the same node and across nodes', async () => {
   await expectCells(table(() => true));
 });
 
-test('with policies every cell is what they say, and readiness probes go on', async () => {
+test('policies allow exactly the expected connections, and readiness probes keep working', async () => {
   await cluster.kubectl('apply -f -', policies);
   const expected = table(isAllowed);
   expect(expected).toHaveLength(128);
@@ -238,7 +238,7 @@ test('with policies every cell is what they say, and readiness probes go on', as
   expect(ready).toHaveLength(people.length);
 });
 
-test('a policy counts before the first packet of a new pod', async () => {
+test('a policy applies before the first packet of a new pod', async () => {
   const target = addresses.get('red/web')!;
   const probes = Array.from(
     { length: 5 },
@@ -271,7 +271,7 @@ spec:
   expect(said).toEqual(probes.map(() => 'blocked'));
 });
 
-test('names: Services, pods with a host name, aliases, and what is missing, also through a policy that allows only DNS', async () => {
+test('DNS handles Services, pod host names, aliases and missing names, also under a policy that allows only DNS', async () => {
   const [, , , client] = people;
   const lookUp = async (name: string) =>
     (await inPod(client, `nslookup -type=a ${name} 2>&1 | sed -n '/^Name/,$p'`)).stdout;
@@ -285,7 +285,7 @@ test('names: Services, pods with a host name, aliases, and what is missing, also
   expect(await lookUp(`${reverse}.blue.pod.cluster.local`)).toContain(addresses.get('blue/web')!);
 });
 
-test('a change of a Service is answered at once, and agents that restart lose no question', async () => {
+test('DNS reflects a Service change at once, and no query is lost during an agent restart', async () => {
   const [, , , client] = people;
   await cluster.kubectl(
     'apply -f -',
@@ -307,7 +307,7 @@ test('a change of a Service is answered at once, and agents that restart lose no
   expect((await failed()).stdout.trim()).toBe('failed=0');
 });
 
-test('whoever takes the network apart gets it back', async () => {
+test('deleted routes, rules and addresses are restored', async () => {
   await onNode('worker-1', 'ip', 'route', 'flush', 'proto', '84');
   await onNode('worker-1', 'nft', 'delete', 'table', 'inet', 'trimast-policy');
   await onNode('worker-1', 'nft', 'flush', 'table', 'inet', 'trimast-masquerade');

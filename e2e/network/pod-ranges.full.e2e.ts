@@ -25,7 +25,7 @@ const ask = async (from: string, address: string) =>
 beforeAll(() => cluster.up('--masters', '1', '--workers', '2'), timeout);
 afterAll(() => cluster.destroy());
 
-test('nodes beyond the range say what to do, and get a range once one is added', { timeout }, async () => {
+test('a node without a range gets an event with advice, and a range once one is added', { timeout }, async () => {
   await cluster.must('kill', 'worker-2');
   await cluster.kubectl('delete node worker-2');
   const absent = (index: number) => ({ apiVersion: 'v1', kind: 'Node', metadata: { name: `absent-${index}` } });

@@ -168,13 +168,13 @@ test('a pod reaches a Service by address, also itself, and gets an answer from e
   expect([...new Set(lines.map((line) => line.split(' ')[1]))].sort()).toEqual(pods);
 });
 
-test('a client stays with its pod where the Service asks for it', async () => {
+test('session affinity keeps a client on one pod', async () => {
   const { answers, failures } = await answeringFromNode('worker-2', await clusterUrl('sticky'));
   expect(failures).toEqual([]);
   expect(Object.keys(answers)).toHaveLength(1);
 });
 
-test('traffic that must stay on a node does', async () => {
+test('a Local traffic policy keeps traffic on the node', async () => {
   for (const worker of workers) {
     const own = await podsOn(worker);
     expect(own.length).toBeGreaterThan(0);
@@ -188,7 +188,7 @@ test('traffic that must stay on a node does', async () => {
   }
 });
 
-test('where nobody is behind a Service, or at another port, the connection is refused', async () => {
+test('connections to a Service without endpoints, or to an unknown port, are refused', async () => {
   const url = await clusterUrl('nobody');
   const { failures } = await answeringFromNode('worker-1', url);
   expect(failures[0]).toContain('ECONNREFUSED');
@@ -196,7 +196,7 @@ test('where nobody is behind a Service, or at another port, the connection is re
   expect(other.failures[0]).toContain('ECONNREFUSED');
 });
 
-test('a client inside of the cluster finds the API at the Service kubernetes, trusts it and is known by its token', async () => {
+test('an in-cluster client reaches the API through the Service kubernetes, verifies it and authenticates with its token', async () => {
   const folder = join(cluster.dir, 'client');
   mkdirSync(folder);
   // Some builds of kubectl need the dynamic loader.
@@ -232,7 +232,7 @@ test('a client inside of the cluster finds the API at the Service kubernetes, tr
   expect(names.trim().split('\n').sort()).toEqual((await podsOn()).map((name) => `pod/${name}`));
 });
 
-test('nobody notices a rolling update', async () => {
+test('no request fails during a rolling update', async () => {
   const beganMs = performance.now();
   const loads = [
     startLoad(await nodeUrl('web', 'worker-1'), perSecond),
@@ -256,7 +256,7 @@ test('nobody notices a rolling update', async () => {
   }
 });
 
-test('nobody notices that an agent and the leader die and come back', async () => {
+test('no request fails while an agent and the leader are killed and restarted', async () => {
   const load = startLoad(await nodeUrl('web', 'worker-1'), perSecond);
   await cluster.must('kill', 'worker-1');
   await cluster.must('kill', 'leader');
@@ -269,7 +269,7 @@ test('nobody notices that an agent and the leader die and come back', async () =
   expect(failures).toEqual([]);
 });
 
-test('rules that somebody deletes are put back', async () => {
+test('deleted rules are restored', async () => {
   await onNode('worker-2', 'nft', 'delete', 'table', 'ip', 'trimast-services');
   const url = await nodeUrl('web', 'worker-2');
   await waitFor('the rules to be back', async () => (await ask(url)) !== '');
@@ -277,20 +277,20 @@ test('rules that somebody deletes are put back', async () => {
   expect(rules).toContain((await get('sticky')).spec!.clusterIP);
 });
 
-test('connections that were there before all this are still open', async () => {
+test('connections opened before the other tests are still open', async () => {
   const reports = await Promise.all(connections.map((connection) => connection.stop()));
   expect(reports.map(({ ended }) => ended)).toEqual([undefined, undefined, undefined]);
   for (const { answers } of reports) expect(answers).toBeGreaterThan(20);
 });
 
-test('the kernel has refused no change of the rules', () => {
+test('the kernel has rejected no rule update', () => {
   for (const worker of workers) {
     const log = readFileSync(join(cluster.dir, 'logs', `${worker}.log`), 'utf8');
     expect(log.split('\n').filter((line) => line.includes('rules not applied'))).toEqual([]);
   }
 });
 
-test('a worker that dies takes with it no new connections but the first, and no address of a load balancer', async () => {
+test('after a worker dies, only the first new connections fail and its load balancer address moves', async () => {
   const address = await waitFor(
     'an address of the load balancer',
     async () => (await get('balanced')).status?.loadBalancer?.ingress?.[0]?.ip,

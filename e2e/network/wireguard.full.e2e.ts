@@ -187,7 +187,7 @@ test('no path between the nodes shows planted text', async () => {
   expect(seen).toEqual([]);
 });
 
-test('pods have room for the headers, and large transfers arrive', async () => {
+test('the pod MTU leaves space for the tunnel headers, and large transfers arrive', async () => {
   expect(await inside('client', 'ip', 'link', 'show', 'eth0')).toContain('mtu 1420');
   for (const address of await podIps('web'))
     expect(await get('client', `${url(address, 8080)}big`)).toHaveLength(bigBytes);
@@ -205,7 +205,7 @@ test("a node cannot replace another node's key", async () => {
   expect(stderr).toContain('Forbidden');
 });
 
-test('traffic and DNS go on while an agent is dead, and its restart keeps the device and the connection', async () => {
+test('traffic and DNS continue while an agent is down, and its restart keeps the device and the connection', async () => {
   const before = [
     await keyOf('worker-1'),
     await inside('worker-1', 'ip', '-o', 'link', 'show', (await deviceOf('worker-1'))!),
@@ -227,7 +227,7 @@ test('traffic and DNS go on while an agent is dead, and its restart keeps the de
   expect(after).toEqual(before);
 });
 
-test('a key is rotated on request, under an open connection', async () => {
+test('a key is rotated on request without breaking an open connection', async () => {
   const old = await keyOf('worker-2');
   const report = await withConnection(async () => {
     await cluster.kubectl('annotate node worker-2 network.trimast.io/rotate-wireguard-key=now');
@@ -292,7 +292,7 @@ test('with encryption turned off, every path shows its planted text', async () =
   expect(await deviceOf('worker-1')).toBeUndefined();
 });
 
-test('turned on in a running cluster, it covers open connections and pods with the full MTU', async () => {
+test('enabling encryption in a running cluster covers open connections and pods with the full MTU', async () => {
   const older = [pod('old-client', 'worker-1', 'exec sleep 3600'), pod('old-web', 'worker-2', serve(8080))];
   await cluster.kubectl('apply -f -', JSON.stringify({ apiVersion: 'v1', kind: 'List', items: older }));
   await cluster.kubectl('wait --for=condition=Ready pod --all --timeout=90s');

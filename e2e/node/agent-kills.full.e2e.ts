@@ -175,7 +175,7 @@ test(
 );
 
 test(
-  `${runtimeKills} SIGKILLs of containerd under load (seed ${seed}): recovered, no sandbox twice`,
+  `${runtimeKills} SIGKILLs of containerd under load (seed ${seed}): the node recovers and duplicates no sandbox`,
   async () => {
     const before = held();
     const runsBefore = runs(await pods('steady'));
@@ -208,7 +208,7 @@ spec:
   volumes: [{ name: scratch, emptyDir: {} }]
 `;
 
-test('a task that a broken start leaves behind, and that CRI knows nothing of, goes with its pod', async () => {
+test('a task left by a failed start and unknown to CRI is removed with its pod', async () => {
   const before = held();
   await cluster.kubectl('apply -f -', endsOnce);
   const id = await waitFor('the end of its first container', async () => {

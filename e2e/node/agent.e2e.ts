@@ -35,7 +35,7 @@ afterAll(async () => {
   await cluster.destroy();
 });
 
-test('a pod is resized in place: same container, other limits in the kernel', async () => {
+test('an in-place resize changes the cgroup limits and keeps the container', async () => {
   const resources = (cpu: string) =>
     `resources: { requests: { cpu: ${cpu}, memory: 20Mi }, limits: { cpu: ${cpu}, memory: 20Mi } }`;
   await cluster.kubectl('apply -f -', pod('sized', `command: [sleep, infinity], ${resources('100m')}`));
@@ -60,7 +60,7 @@ test('a pod is resized in place: same container, other limits in the kernel', as
   expect((await get('sized')).status!.containerStatuses![0]).toMatchObject({ containerID: container, restartCount: 0 });
 });
 
-test("a container's log has the link that log collectors read, until its pod is gone", async () => {
+test("a container's log has a symlink for log collectors until its pod is deleted", async () => {
   const directory = join(cluster.dir, 'data/worker-1/containers');
   const links = () => readdirSync(directory).filter((name) => name.startsWith('linked_'));
   await cluster.kubectl('apply -f -', pod('linked', 'command: [sh, -c, "echo collected; sleep infinity"]'));
@@ -72,12 +72,12 @@ test("a container's log has the link that log collectors read, until its pod is 
   await expect.poll(links).toEqual([]);
 });
 
-test('an exec may have a long command', async () => {
+test('exec accepts a very long command', async () => {
   const word = 'a'.repeat(40_000);
   expect(await cluster.kubectl(`exec sized -- echo ${word}`)).toBe(`${word}\n`);
 });
 
-test('hostnameOverride names a pod, and hostAliases apply on the host network too', async () => {
+test('hostnameOverride sets the host name, and hostAliases also apply on the host network', async () => {
   const sleeping = 'command: [sleep, infinity]';
   const aliases = '  hostNetwork: true\n  hostAliases: [{ ip: 192.0.2.9, hostnames: [x, z] }]';
   const override = '  hostnameOverride: db.example.org\n  hostname: other\n  subdomain: sub';
@@ -91,7 +91,7 @@ test('hostnameOverride names a pod, and hostAliases apply on the host network to
   await cluster.kubectl('delete pod named aliased');
 });
 
-test('an exec may ask for standard error alone', async () => {
+test('exec can request only standard error', async () => {
   const config = new KubeConfig();
   config.loadFromFile(cluster.kubeconfig);
   const stderr = new PassThrough();
@@ -103,7 +103,7 @@ test('an exec may ask for standard error alone', async () => {
   expect(String(stderr.read())).toBe('warned\n');
 });
 
-test('a Secret that a pod uses stands in no file of masters and workers, and nobody else can list their folders', async () => {
+test('a mounted Secret is in no file on the disks of masters or workers, and other users cannot list their directories', async () => {
   const text = 'correct-horse-battery-staple';
   await cluster.kubectl(`create secret generic login --from-literal=password=${text}`);
   const volume = '  volumes: [{ name: s, secret: { secretName: login } }]';
@@ -150,7 +150,7 @@ test('a debug container joins a running pod and sees its processes', async () =>
   expect(await cluster.kubectl('logs sized -c debugger')).toContain('sleep infinity');
 });
 
-test('what asks for more than the node has is rejected, and what writes more than it may is evicted', async () => {
+test('a pod that requests more than the node has is rejected, and one that exceeds its volume limit is evicted', async () => {
   await cluster.kubectl('apply -f -', pod('large', 'resources: { requests: { cpu: 1k } }', '  nodeName: worker-1'));
   const filling = pod(
     'filling',
@@ -169,7 +169,7 @@ test('what asks for more than the node has is rejected, and what writes more tha
   expect(evicted?.conditions).toContainEqual(expect.objectContaining({ type: 'DisruptionTarget', status: 'True' }));
 });
 
-test('pods are told of Services, and kubectl top of what they use', async () => {
+test('pods get Service environment variables, and kubectl top shows usage', async () => {
   await cluster.kubectl('create service clusterip my-db --tcp=5432:5432');
   await cluster.kubectl('apply -f -', pod('told', 'command: [sh, -c, "env; exec sleep infinity"]'));
   await ready('told');
@@ -180,7 +180,7 @@ test('pods are told of Services, and kubectl top of what they use', async () => 
   await waitFor('usage of the pod', async () => (await cluster.kubectl('top pod --containers')).includes('told'));
 });
 
-test('a pod has users of its own where the runtime can give them, and is told where it cannot', async () => {
+test('a pod gets a user namespace if the runtime supports it, and an error otherwise', async () => {
   const node = await cluster.json<Node>('get node worker-1');
   const handler = node.status?.runtimeHandlers?.find(({ name }) => !name);
   const container =

@@ -66,7 +66,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test('what skopeo has pushed runs as a pod of that namespace, without a pull secret, and in no other', async () => {
+test('an image pushed with skopeo runs without a pull secret in its namespace, and in no other namespace', async () => {
   const image = `${host}/team/busybox:1`;
   const to = ['--insecure-policy', '--dest-cert-dir', folder, '--dest-creds', login()];
   await skopeo('copy', ...to, `oci-archive:${cluster.busyboxArchive}`, `docker://${image}`);
@@ -95,7 +95,7 @@ test('docker pushes and pulls', async () => {
   await own('pull', image);
 });
 
-test('image push takes a folder in the OCI layout, and what a node has', async () => {
+test('image push accepts an OCI layout directory and an image from a node', async () => {
   const layout = join(folder, 'layout');
   await skopeo('copy', '--insecure-policy', `oci-archive:${cluster.busyboxArchive}`, `oci:${layout}:1`);
   await cluster.must('image', 'push', layout, 'team/pushed:1');
@@ -109,7 +109,7 @@ test('image push takes a folder in the OCI layout, and what a node has', async (
   }
 });
 
-test('a push goes on when the leading master is killed in the middle', async () => {
+test('a push completes when the leader is killed midway', async () => {
   const data = join(folder, 'data');
   writeFileSync(data, randomBytes(100_000_000));
   const image = `${host}/team/large:1`;
@@ -125,7 +125,7 @@ test('a push goes on when the leading master is killed in the middle', async () 
   await cluster.must('up');
 });
 
-test('a node is killed: the image is still there, also for new pods', async () => {
+test('an image stays available to clients and new pods when a node is killed', async () => {
   const image = `${host}/team/busybox:1`;
   await waitFor('both nodes to have all', async () => blobsOf('worker-1').length === blobsOf('worker-2').length);
   await cluster.must('kill', 'worker-1');
@@ -139,7 +139,7 @@ test('a node is killed: the image is still there, also for new pods', async () =
   await cluster.must('up');
 });
 
-test('deleted images free the disks', async () => {
+test('deleting images frees their disk space', async () => {
   const before = blobsOf('worker-2').length;
   expect(before).toBeGreaterThan(2);
   await cluster.kubectl('delete pods --all -n team');

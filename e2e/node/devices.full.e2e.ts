@@ -128,7 +128,7 @@ describe.skipIf(drivers === undefined || containerd === undefined)('devices', ()
     expect(await cdiFiles('second')).toEqual([]);
   });
 
-  test('pods wait for a plugin or driver that is away, and its devices are withdrawn', async () => {
+  test('while a plugin or driver is absent, its devices are withdrawn and pods wait for it', async () => {
     await cluster.kubectl('delete daemonset sample-device-plugin dra-test-driver --cascade=foreground');
     await allocatable(resourceName, '0');
     await apply(pod('g', { limits: { [resourceName]: 1 } }, { nodeName: 'worker-1' }));

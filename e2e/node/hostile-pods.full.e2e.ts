@@ -96,34 +96,34 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test('a link in a volume leads a subPath nowhere', async () => {
+test('a subPath cannot escape its volume through a symlink', async () => {
   expect((await waits('escape')).message).toContain('leads out of the volume');
   await waitFor('the reason', async () => (await events('escape')).includes('leads out of the volume'), limitMs);
 });
 
-test('a termination message of 1 GiB is cut, an environment of 10,000 variables is given', async () => {
+test('a 1 GiB termination message is truncated, and 10,000 environment variables are passed', async () => {
   expect(await ended('verbose')).toMatchObject({ exitCode: 0, message: '\0'.repeat(4096) });
   expect(await ended('crowded')).toMatchObject({ exitCode: 0 });
   expect(await cluster.kubectl('logs crowded')).toBe(`${variables}\n`);
 });
 
-test('a volume takes no more than its limit', async () => {
+test('a volume rejects writes beyond its size limit', async () => {
   expect(await ended('full')).toMatchObject({ exitCode: 0 });
   expect(await cluster.kubectl('logs full')).toContain('refused');
 });
 
-test('a user that the image does not have is an error that says so, one without a name is taken as it is', async () => {
+test('a user name that the image lacks gives a clear error, and a numeric user is accepted', async () => {
   expect((await waits('nobody')).message).toMatch(/user/);
   expect((await waits('perhaps-root')).message).toContain('non-numeric user (stranger)');
   await ended('number');
   expect(await cluster.kubectl('logs number')).toBe('12345\n');
 });
 
-test('a fork bomb ends at the limit of its pod, which says so', async () => {
+test("a fork bomb stops at the pod's PID limit, with an event", async () => {
   await waitFor('the event', async () => (await events('bomb')).includes('and its limit is 100'), limitMs);
 });
 
-test('a flood of output is kept within files, and can be read', async () => {
+test('a flood of output is rotated and stays readable', async () => {
   const { uid } = (await get('flood')).metadata!;
   const logs = join(cluster.dir, `data/worker-1/pod-logs/default_flood_${uid}/main`);
   const rotated = () => readdirSync(logs).filter((name) => name.startsWith('0.log.') && !name.endsWith('.tmp'));
@@ -133,7 +133,7 @@ test('a flood of output is kept within files, and can be read', async () => {
   expect(await cluster.kubectl('logs flood --tail=1')).toMatch(/^x+\n?$/);
 });
 
-test('the node is well, and others start', async () => {
+test('the node stays healthy and starts other pods', async () => {
   const node = await cluster.json<Node>('get node worker-1');
   const conditions = node.status!.conditions!.map(({ type, status }) => `${type}=${status}`);
   expect(conditions.sort()).toEqual(['DiskPressure=False', 'MemoryPressure=False', 'PIDPressure=False', 'Ready=True']);

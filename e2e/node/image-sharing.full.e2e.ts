@@ -94,7 +94,7 @@ async function runsOn(worker: string, name: string, tag = '1'): Promise<void> {
 
 const fetched = () => log.split('\n').filter((line) => /"GET \/v2\/demo\/app\/(blobs|manifests)\//.test(line));
 
-test('the first node asks the registry, the next one only what the tag stands for', async () => {
+test('the first node pulls from the registry, and the second only resolves the tag there', async () => {
   await runsOn('worker-1', 'first');
   expect(fetched().length).toBeGreaterThanOrEqual(3);
   log = '';
@@ -103,7 +103,7 @@ test('the first node asks the registry, the next one only what the tag stands fo
   expect(log).toContain('"HEAD /v2/demo/app/manifests/1');
 });
 
-test('a damaged layer is found, and another node asked', async () => {
+test('a corrupt layer is detected and fetched from another node', async () => {
   const held = join(cluster.dir, 'data/worker-1-containerd/io.containerd.content.v1.content/blobs/sha256');
   const pushed = readdirSync(join(folder, 'data/docker/registry/v2/repositories/demo/app/_layers/sha256'));
   for (const digest of pushed) {
@@ -116,7 +116,7 @@ test('a damaged layer is found, and another node asked', async () => {
   expect(readFileSync(join(cluster.dir, 'logs/worker-1.log'), 'utf8')).toContain('is damaged');
 });
 
-test('an image is fetched before it is needed, and found', async () => {
+test('image prefetch pulls an image, and image where and image list show it', async () => {
   const image = `${repository}:2`;
   await cluster.must('image', 'prefetch', image, '--nodes', 'worker-1');
   await waitFor('the node to tell', async () => {
@@ -126,7 +126,7 @@ test('an image is fetched before it is needed, and found', async () => {
   expect(await cluster.must('image', 'list')).toContain(image);
 });
 
-test('the node that gives an image is killed in the middle: the others get the rest elsewhere', async () => {
+test('when the source node is killed during a transfer, the others fetch the rest elsewhere', async () => {
   await runsOn('worker-1', 'giver', 'large');
   const { members } = JSON.parse(readFileSync(join(cluster.dir, 'cluster.json'), 'utf8')) as {
     members: { name: string; namespace: string }[];
@@ -145,7 +145,7 @@ test('the node that gives an image is killed in the middle: the others get the r
   await cluster.must('up');
 });
 
-test('a registry that the cluster caches is asked once, although all nodes start the image at the same moment', async () => {
+test('a cached registry gets each request once, even if all nodes pull the image at the same time', async () => {
   const registry = repository.slice(0, repository.indexOf('/'));
   const spec = { caches: [{ registry, server: `http://${registry}` }] };
   await cluster.kubectl(`patch imageregistry cluster --type merge -p ${JSON.stringify({ spec })}`);
@@ -157,7 +157,7 @@ test('a registry that the cluster caches is asked once, although all nodes start
   await cluster.kubectl(`patch imageregistry cluster --type merge -p {"spec":{"caches":[]}}`);
 });
 
-test('without its registry an image is what the registry last said of it, and the pod tells', async () => {
+test("when the registry is down, a pod uses the tag's last known digest and gets an event", async () => {
   const ended = once(registry!, 'exit');
   registry!.kill();
   await ended;

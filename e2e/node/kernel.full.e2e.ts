@@ -10,7 +10,7 @@ const folder = process.env.TRIMAST_GUEST ?? '/var/cache/trimast-guest';
 const MAX_MS = 2 * 60 * 60_000;
 
 test.skipIf(process.env.TRIMAST_KERNEL_TESTS !== '1')(
-  'volumes of NFS and iSCSI outlive their pods, servers that are away hold up nobody else, and limits hold',
+  'NFS and iSCSI volumes outlive their pods, an unreachable server blocks no other pod, and limits are enforced',
   async () => {
     const { code, log } = await runInGuest(folder, join(import.meta.dirname, 'kernel'));
     expect(code, log).toBe(0);

@@ -145,7 +145,7 @@ afterAll(async () => {
 });
 
 test(
-  `${podNames.length * linesPerPod} numbered lines arrive, through rotations and kills`,
+  `all ${podNames.length * linesPerPod} numbered lines arrive despite rotations and kills`,
   async () => {
     await apply({
       apiVersion: 'v1',

@@ -65,7 +65,7 @@ afterAll(async () => {
   await cluster.destroy();
 });
 
-test('a pipeline that cannot work is refused, also by a dry run', async () => {
+test('an invalid pipeline is rejected, also in a dry run', async () => {
   const wrong = pipeline({ output: { type: 'forward', servers: ['fluentd'] } });
   const answer = await cluster.tryKubectl(['apply', '--dry-run=server', '-f', '-'], wrong);
   expect(answer.stderr).toContain('spec.output.servers[0]: Invalid value: "fluentd": must be HOST:PORT');
@@ -75,7 +75,7 @@ test('a pipeline that cannot work is refused, also by a dry run', async () => {
   expect(refusal.stderr).toContain('spec.sources[1]: Forbidden: only pipelines in namespace kube-system have "audit"');
 });
 
-test('Events, audit log, files of nodes and what others send arrive', async () => {
+test('Events, the audit log, node files and received records are delivered', async () => {
   const sources = ['node', 'audit', 'events', 'received'];
   const output = { type: 'forward', servers: [server] };
   await cluster.kubectl('apply -f -', pipeline({ sources, nodeFiles: [nodeFile], output }));
@@ -107,7 +107,7 @@ test('Events, audit log, files of nodes and what others send arrive', async () =
   expect(new Set(ids).size).toBe(ids.length);
 }, 240_000);
 
-test('logs of pods that are gone can be read by name, and in order with others', async () => {
+test('logs of deleted pods can be read by name, and merged in order with other logs', async () => {
   await cluster.kubectl('create -f -', pod('first', 'echo one; sleep 2; echo three'));
   await cluster.kubectl('create -f -', pod('second', 'sleep 1; echo two'));
   const over = '--for=jsonpath={.status.phase}=Succeeded';

@@ -36,7 +36,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.destroy());
 
-test('it reaches no node, and a pod only as NetworkPolicies allow', async () => {
+test("a namespace's pipeline cannot reach a node, and reaches a pod only if NetworkPolicies allow it", async () => {
   const listen = `sleep 3600 | nc -l -p ${port} >/received`;
   const receivedBy = (name: string) => cluster.kubectl(`exec -n b ${name} -- cat /received`);
   const policy = (ingress: object[]) =>
@@ -62,7 +62,7 @@ test('it reaches no node, and a pod only as NetworkPolicies allow', async () => 
   expect(await receivedBy('on-node')).toBe('');
 }, 300_000);
 
-test('its drops add up over a restart of the agent, and its status does not quote the receiver', async () => {
+test("a pipeline's drop count survives an agent restart, and its status does not quote the receiver", async () => {
   const receiver = createServer((request, response) =>
     request.resume().on('end', () => response.writeHead(413).end('PLANTED')),
   );

@@ -113,7 +113,7 @@ describe('a node in trouble', () => {
     await cluster.destroy();
   });
 
-  test('a disk that runs full: first who uses more than it asked for, the least important of them, until there is room', async () => {
+  test('disk pressure evicts pods that exceed their request, lowest priority first, until enough space is free', async () => {
     await apply(pod('within', 90, 120), pod('important', 70, 10, 'important'), pod('over', 60, 10));
     await Promise.all(['within', 'important', 'over'].map(ready));
     const ballast = join(data, 'ballast');
@@ -150,20 +150,20 @@ describe('a node in trouble', () => {
     rmSync(ballast);
   });
 
-  test('memory that runs out: who took it goes', async () => {
+  test('memory pressure evicts the pod that caused it', async () => {
     const greedy = pod('hungry', (spare.memoryBytes + gibibyte) / 2 ** 20, 1);
     Object.assign(greedy.spec.volumes[0]!, { emptyDir: { medium: 'Memory' } });
     await expectEviction(greedy, 'hungry', { type: 'MemoryPressure', taint: 'memory-pressure', resource: 'memory' });
   });
 
-  test('process ids that run out: who took them goes', async () => {
+  test('PID pressure evicts the pod that caused it', async () => {
     const greedy = pod('fertile', 1, 1);
     const command = `i=0; while [ $i -lt ${spare.processes + 500} ]; do sleep 1000 & i=$((i+1)); done; wait`;
     greedy.spec.containers[0]!.command = ['sh', '-c', command];
     await expectEviction(greedy, 'fertile', { type: 'PIDPressure', taint: 'pid-pressure', resource: 'pids' });
   });
 
-  test('folders that somebody removes: what runs runs on, what starts finds volumes and an address as they should be', async () => {
+  test('after the data directories are deleted, running pods continue and new pods get volumes and a unique address', async () => {
     const before = await get('within');
     // rm fails on mount points and removes everything else.
     spawnSync('rm', ['-rf', ...readdirSync(data).map((name) => join(data, name))]);
@@ -181,7 +181,7 @@ describe('a node in trouble', () => {
     expect(await cluster.kubectl('logs within')).toBe('blue\n');
   });
 
-  test('a disk that takes nothing: what runs runs on, what starts waits and says why', async () => {
+  test('on a read-only disk, running pods continue and new pods wait with the reason', async () => {
     // Uses a second mount on top, because the first one has open log files and cannot become read-only.
     execFileSync('mount', ['--bind', data, data]);
     try {
@@ -196,7 +196,7 @@ describe('a node in trouble', () => {
     await ready('stuck');
   });
 
-  test('a containerd that hangs: the node says so, and goes on where it was', async () => {
+  test('a hung containerd makes the node NotReady, and the node recovers when containerd resumes', async () => {
     const { members } = await cluster.status();
     const { pid } = members.find(({ kind }) => kind === 'containerd')!;
     process.kill(pid!, 'SIGSTOP');

@@ -24,25 +24,28 @@ afterAll(async () => {
   if (folder !== undefined) await cluster.destroy();
 });
 
-test.skipIf(folder === undefined)('a pod runs, answers, is logged, outlives its agent, and goes', async () => {
-  const printed = execFileSync(join(folder!, 'containerd'), ['--version'], { encoding: 'utf8' });
-  const version = printed.trim().split(/\s+/)[2]!.replace(/^v/, '');
-  const node = await cluster.json<Node>('get node worker-1');
-  expect(node.status!.nodeInfo!.containerRuntimeVersion).toContain(`containerd://${version}`);
+test.skipIf(folder === undefined)(
+  'a pod runs, serves requests, has logs, survives an agent restart and is deleted',
+  async () => {
+    const printed = execFileSync(join(folder!, 'containerd'), ['--version'], { encoding: 'utf8' });
+    const version = printed.trim().split(/\s+/)[2]!.replace(/^v/, '');
+    const node = await cluster.json<Node>('get node worker-1');
+    expect(node.status!.nodeInfo!.containerRuntimeVersion).toContain(`containerd://${version}`);
 
-  await cluster.kubectl('apply -f -', webPod);
-  await cluster.kubectl('wait pod/web --for=condition=Ready --timeout=120s');
-  const { status } = await cluster.json<Pod>('get pod web');
-  expect(await cluster.kubectl('exec web -- wget -qO- http://127.0.0.1:8080/etc/hostname')).toBe('web\n');
-  expect(await cluster.kubectl('logs web')).toBe('begins\n');
+    await cluster.kubectl('apply -f -', webPod);
+    await cluster.kubectl('wait pod/web --for=condition=Ready --timeout=120s');
+    const { status } = await cluster.json<Pod>('get pod web');
+    expect(await cluster.kubectl('exec web -- wget -qO- http://127.0.0.1:8080/etc/hostname')).toBe('web\n');
+    expect(await cluster.kubectl('logs web')).toBe('begins\n');
 
-  await cluster.must('restart', 'worker-1');
-  await cluster.kubectl('wait pod/web --for=condition=Ready --timeout=120s');
-  const after = await cluster.json<Pod>('get pod web');
-  expect(after.status!.containerStatuses![0]!.containerID).toBe(status!.containerStatuses![0]!.containerID);
-  await cluster.kubectl('delete pod web --timeout=60s');
-  expect(existsSync(nriSocket)).toBe(hadNriSocket);
-});
+    await cluster.must('restart', 'worker-1');
+    await cluster.kubectl('wait pod/web --for=condition=Ready --timeout=120s');
+    const after = await cluster.json<Pod>('get pod web');
+    expect(after.status!.containerStatuses![0]!.containerID).toBe(status!.containerStatuses![0]!.containerID);
+    await cluster.kubectl('delete pod web --timeout=60s');
+    expect(existsSync(nriSocket)).toBe(hadNriSocket);
+  },
+);
 
 const webPod = `
 apiVersion: v1

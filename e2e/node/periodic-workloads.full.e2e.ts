@@ -9,7 +9,7 @@ const kubectl = (args: string, input?: string) => cluster.kubectl(args, input);
 beforeAll(() => cluster.up('--masters', '1', '--workers', '2'));
 afterAll(() => cluster.destroy());
 
-test('a CronJob makes a Job each minute, and one by hand', async () => {
+test('a CronJob creates Jobs on schedule and on manual request', async () => {
   const args = ['create', 'cronjob', 'tick', '--image=trimast.local/busybox', '--schedule=* * * * *', '--', 'true'];
   expect(await cluster.tryKubectl(args)).toMatchObject({ code: 0 });
   await kubectl('create job now --from=cronjob/tick');

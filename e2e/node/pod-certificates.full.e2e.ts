@@ -78,7 +78,7 @@ test('a denial is an event of the pod, which does not start', async () => {
   await cluster.kubectl('delete pod denied');
 });
 
-test('a restarted agent keeps container and certificate, and follows the bundles', async () => {
+test('after an agent restart, the container and certificate are kept and trust bundle changes are applied', async () => {
   const before = [(await container('web'))?.containerID, await read('key')];
   await cluster.must('stop', 'worker-1');
   const next = await createCa('next');

@@ -95,7 +95,7 @@ const blobs = () => join(cluster.dir, 'data/worker-1/registry/blobs');
 const manifestCopies = () => pathsBelow(blobs()).filter((name) => name.endsWith('.manifest')).length;
 const check = async () => JSON.parse((await cluster.trimast('image', 'check', '-o', 'json')).stdout) as RegistryReport;
 
-test('an image that was pushed after a backup outlives the restore, is adopted, and runs under the virtual address', async () => {
+test('an image pushed after a backup survives the restore, is adopted, and is pulled by the virtual address', async () => {
   await push('before', 'default/before:1');
   const backups = mkdtempSync(join(folder, 'backups-'));
   await cluster.must('backup', 'create', '--to', backups);
@@ -135,7 +135,7 @@ test('prune deletes an overwritten image, but not the one that a pod runs', asyn
   ).rejects.toThrow();
 }, 300_000);
 
-test('records say so while their disk is away, and the images are back with it', async () => {
+test('missing blobs are reported while their disk is gone, and the images work again when it returns', async () => {
   renameSync(join(blobs(), 'sha256'), join(folder, 'away'));
   await expect(pull('default/before:1')).rejects.toThrow();
   expect((await cluster.trimast('image', 'check')).code).toBe(1);

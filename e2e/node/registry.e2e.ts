@@ -102,7 +102,7 @@ test('an image that only the registry has is pulled and runs', async () => {
   expect(await cluster.kubectl('logs pulled')).toBe('pulled\n');
 });
 
-test('a private image: for who has its secret, also late or by its account, and lent to nobody else', async () => {
+test('a private image needs a pull secret, which may be created late or come from the service account', async () => {
   const image = `${privateAddress}/demo/busybox:1`;
   copyBusybox(image, '--dest-creds=robot:sesame');
   const imagePullSecrets = [{ name: 'login' }];
@@ -119,7 +119,7 @@ test('a private image: for who has its secret, also late or by its account, and 
   await hasEnded('by-account');
 });
 
-test('a private image for which the node has credentials of its own, also as a volume', async () => {
+test("the node's credential provider authorizes a private image, also for an image volume", async () => {
   const image = `${privateAddress}/node/busybox:1`;
   copyBusybox(image, '--dest-creds=robot:sesame');
   const files = {
@@ -140,7 +140,7 @@ test('a private image for which the node has credentials of its own, also as a v
   await hasEnded('by-node');
 });
 
-test('an image that nobody has: ErrImagePull or ImagePullBackOff with the reason, and the pod waits', async () => {
+test('a pod with a nonexistent image waits in ErrImagePull or ImagePullBackOff, with the reason', async () => {
   await cluster.kubectl('apply -f -', pod('absent', `${address}/demo/none:1`));
   const reason = 'get pod absent -o jsonpath={.status.containerStatuses[0].state.waiting.reason}';
   await waitFor('the reason', async () => /ErrImagePull|ImagePullBackOff/.test(await cluster.kubectl(reason)));
@@ -165,7 +165,7 @@ test('image load puts an archive onto every worker', async () => {
   );
 });
 
-test('image load of something that is no archive says so and changes nothing', async () => {
+test('image load rejects a file that is not an archive, and names it', async () => {
   const file = join(folder, 'no-archive.tar');
   writeFileSync(file, 'hello');
   const output = await cluster.trimast('image', 'load', file);

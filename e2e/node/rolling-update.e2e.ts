@@ -98,7 +98,7 @@ async function lowestReadyDuring(change: () => Promise<void>): Promise<{ lowest:
   return { lowest, answers };
 }
 
-test('rolling update: never fewer ready pods than asked, and every ready pod answers', async () => {
+test('a rolling update keeps the desired number of pods ready, and every ready pod responds', async () => {
   const { lowest, answers } = await lowestReadyDuring(async () => {
     await cluster.kubectl('apply -f -', deployment('two'));
     await cluster.kubectl('rollout status deployment/web --timeout=120s');

@@ -74,7 +74,7 @@ test('a static pod runs, and the API shows it as a mirror that the node owns', a
   );
 });
 
-test('who deletes the mirror gets another one, and the pod runs on', async () => {
+test('a deleted mirror pod is recreated while the container keeps running', async () => {
   const before = (await running())!;
   await cluster.kubectl(`delete pod ${name} --wait=false`);
   const after = await until('another mirror', ({ metadata }) => metadata!.uid !== before.metadata!.uid);
@@ -84,7 +84,7 @@ test('who deletes the mirror gets another one, and the pod runs on', async () =>
   expect(containerOf(last)).toBe(containerOf(before));
 });
 
-test('a changed file is another pod, also when no master and no agent was there to see it; a wrong one changes nothing', async () => {
+test('a changed file replaces the pod, even without masters, and an invalid file changes nothing', async () => {
   write('two');
   await waitFor('the changed pod', async () => (await cluster.kubectl(`logs ${name}`).catch(() => '')) === 'two\n');
   writeFileSync(file(), 'kind: Nonsense');
@@ -100,7 +100,7 @@ test('a changed file is another pod, also when no master and no agent was there 
   expect(await cluster.kubectl(`logs ${name}`)).toBe('three\n');
 });
 
-test('an agent with an open exec ends at once, and so does the command', async () => {
+test('an agent with an open exec stops promptly, and the command is terminated', async () => {
   const command = cluster.spawnKubectl(['exec', '-i', name, '--', 'sleep', '1234']);
   await waitFor('the command runs', async () => (await cluster.kubectl(`exec ${name} -- ps`)).includes('sleep 1234'));
   await cluster.must('stop', 'worker-1');
@@ -112,7 +112,7 @@ test('an agent with an open exec ends at once, and so does the command', async (
   await waitFor('the command is gone', async () => !(await processes()).includes('sleep 1234'));
 });
 
-test('without its file it stops and leaves nothing', async () => {
+test('removing the file stops the pod and cleans up', async () => {
   rmSync(file());
   await waitFor('the mirror is gone', async () => (await pods()).length === 0);
   await waitFor('its folder is gone', async () => readdirSync(join(cluster.dir, 'data/worker-1/pods')).length === 0);

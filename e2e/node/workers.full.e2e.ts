@@ -82,7 +82,7 @@ test('SIGKILL of an agent, then up: its pods are adopted, none restarted', async
   expect(containers(await pods())).toEqual(before);
 });
 
-test('a worker cut off longer than the grace period: its pods run on the other; back again, the surplus is stopped', async () => {
+test('pods of a worker partitioned beyond the grace period are replaced, and the old ones stop when it returns', async () => {
   const member = (await cluster.status()).members.find((item) => item.name === 'worker-1')!;
   const nft = (rules: string) =>
     execFileSync('nsenter', [`--net=/proc/${member.pid}/ns/net`, 'nft', '-f', '-'], { input: rules });
@@ -111,7 +111,7 @@ test('a worker cut off longer than the grace period: its pods run on the other; 
   });
 });
 
-test('an agent paused longer than the grace period, then resumed: its node is ready again by itself, no pod restarted', async () => {
+test('a node becomes ready again without pod restarts after its agent was paused beyond the grace period', async () => {
   await cluster.kubectl('delete deployment spread');
   await cluster.kubectl('apply -f -', patient);
   await cluster.kubectl('rollout status deployment/patient --timeout=60s');

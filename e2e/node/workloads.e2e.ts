@@ -29,7 +29,7 @@ test.each([
   expect(await kubectl(`rollout history ${name}`)).toMatch(/\n2 .*\n3 .*\n4 /);
 });
 
-test('DaemonSet pods stay where a node is drained, all others move', async () => {
+test('a drain leaves DaemonSet pods and moves all others', async () => {
   const node = (await kubectl('get pod db-0 -o jsonpath={.spec.nodeName}')).trim();
   await kubectl(`drain ${node} --ignore-daemonsets --delete-emptydir-data --timeout=120s`);
   expect(await kubectl(`get pods --field-selector spec.nodeName=${node} -o name`)).toMatch(/^pod\/agent-\w+\s*$/);
@@ -37,7 +37,7 @@ test('DaemonSet pods stay where a node is drained, all others move', async () =>
   await kubectl(`uncordon ${node}`);
 });
 
-test('Jobs made by kubectl run to their end, and each index has its turn', async () => {
+test('Jobs complete, and an indexed Job runs each index', async () => {
   await kubectl('create job once --image=trimast.local/busybox -- true');
   await kubectl('wait --for=condition=Complete job/once --timeout=120s');
   const container = {

@@ -73,7 +73,7 @@ spec:
   routes: [{match: 'Host(\`traefik.test\`)', middlewares: [{name: strip}], services: [{name: web, port: 80}]}]
 `;
 
-test('ingress says why its image cannot be pulled, serves three kinds of route, and leaves them when disabled', async () => {
+test('ingress reports an image pull failure, serves three kinds of route, and keeps the routes when disabled', async () => {
   const image = '127.0.0.1:1/traefik:v3';
   const refused = await cluster.trimast('addon', 'enable', 'ingress', '--set', `image=${image}`);
   expect(refused.stderr).toContain(`cannot pull ${image}`);

@@ -29,7 +29,7 @@ afterAll(async () => {
   await stock.cluster.destroy();
 });
 
-test.skipIf(!found)(`nodes have certificates that the cluster gave them${why}`, async () => {
+test.skipIf(!found)(`nodes get client and serving certificates from the cluster${why}`, async () => {
   const { items } = await stock.cluster.json<{ items: Node[] }>('get nodes');
   expect(items.map(({ status }) => status?.nodeInfo?.kubeletVersion)).toEqual([
     expect.stringMatching(/^v1/),
@@ -40,7 +40,7 @@ test.skipIf(!found)(`nodes have certificates that the cluster gave them${why}`, 
   expect(signers).toEqual(new Set(['kubernetes.io/kube-apiserver-client-kubelet', 'kubernetes.io/kubelet-serving']));
 });
 
-test.skipIf(!found)(`a Service is reached by its name, and its pods say so in their logs${why}`, async () => {
+test.skipIf(!found)(`a Service is reachable by name, and its pods log the request${why}`, async () => {
   const { cluster } = stock;
   await cluster.kubectl(`create deployment web --replicas=2 --image=${image} -- /agnhost netexec --http-port=8080`);
   await cluster.kubectl('rollout status deployment/web --timeout=180s');
@@ -55,7 +55,7 @@ test.skipIf(!found)(`a Service is reached by its name, and its pods say so in th
   expect(await cluster.kubectl(`logs ${names[0]}`)).toContain('8080');
 });
 
-test.skipIf(!found)(`none of them was refused anything${why}`, () => {
+test.skipIf(!found)(`no component logged a denied or unsupported request${why}`, () => {
   const refused = stock.complaints(/forbidden|could not find the requested resource|no kind .* is registered|panic/i);
   // A kubelet is anonymous until it has its first certificate.
   expect(refused.filter((line) => !line.includes('system:anonymous'))).toEqual([]);

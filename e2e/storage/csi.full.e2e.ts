@@ -89,7 +89,7 @@ afterAll(async () => {
   await cluster.destroy();
 });
 
-test('the cluster knows on which nodes a driver is, and from where its volumes are reached', async () => {
+test('nodes register the driver and get its topology labels', async () => {
   await waitFor('both nodes have the driver', async () => {
     const { items } = await cluster.json<{ items: CSINode[] }>('get csinodes');
     return items.flatMap(({ spec }) => spec.drivers).filter((driver) => driver.name === name).length === 2;
@@ -97,7 +97,7 @@ test('the cluster knows on which nodes a driver is, and from where its volumes a
   expect((await kubectl('get nodes -l disks.example.com/rack=r1 -o name')).trim().split('\n')).toHaveLength(2);
 });
 
-test('a claim gets a volume where its pod runs, pods find its data again, and it goes with the claim', async () => {
+test('a volume is provisioned for its first pod, keeps its data across pods, and is deleted with the claim', async () => {
   await apply(claim('data'), pod('first', 'data'));
   await kubectl('wait --for=condition=Ready pod/first --timeout=120s');
   const volume = await handleOf('data');
@@ -113,7 +113,7 @@ test('a claim gets a volume where its pod runs, pods find its data again, and it
   expect(callsAbout(volume)).toEqual(['createVolume', ...use, ...use, 'deleteVolume']);
 });
 
-test('a claim of a class that does not wait gets its volume at once, and it grows below its pod', async () => {
+test('a claim with immediate binding gets a volume at once, and it expands while in use', async () => {
   await apply(claim('early', 'at-once'));
   await kubectl('wait --for=jsonpath={.status.phase}=Bound pvc/early --timeout=60s');
   await apply(pod('user', 'early'));
@@ -127,7 +127,7 @@ test('a claim of a class that does not wait gets its volume at once, and it grow
   await waitFor('the volume is deleted', async () => (await kubectl('get pv -o name')).trim() === '');
 });
 
-test('a driver takes a snapshot, makes a volume of it, and deletes it', async () => {
+test('a driver takes a snapshot, restores a volume from it, and deletes it', async () => {
   const group = 'snapshot.storage.k8s.io';
   await apply(
     {
@@ -157,7 +157,7 @@ test('a driver takes a snapshot, makes a volume of it, and deletes it', async ()
   await kubectl('delete pod/writer pvc/source pvc/copy --timeout=60s');
 });
 
-test('a driver that has its volumes attached is asked to, before and after', async () => {
+test('with attachRequired, the volume is attached before use and detached afterwards', async () => {
   await kubectl(`delete csidriver ${name}`);
   await apply({
     apiVersion: 'storage.k8s.io/v1',
@@ -183,7 +183,7 @@ test('a driver that has its volumes attached is asked to, before and after', asy
   ]);
 });
 
-test('a volume goes to another node only when the first one has let go, however its pod was deleted', async () => {
+test('a volume moves to another node only after the first has released it, even after a forced pod deletion', async () => {
   const on = (nodeName: string) => {
     const one = pod(`on-${nodeName}`, 'moving');
     return { ...one, spec: { ...one.spec, nodeName } };
@@ -208,7 +208,7 @@ test('a volume goes to another node only when the first one has let go, however 
   await kubectl('delete pod/on-worker-2 pvc/moving --timeout=60s');
 });
 
-test('a driver that is away is told by the pod, which runs once it is back', async () => {
+test("a driver failure appears in the pod's events, and the pod runs once the driver recovers", async () => {
   await apply(claim('late', 'at-once'));
   await kubectl('wait --for=jsonpath={.status.phase}=Bound pvc/late --timeout=60s');
   const failure = { code: 13, details: 'the disk is on fire' };

@@ -55,7 +55,7 @@ const loopDevices = () =>
 beforeAll(() => cluster.up('--masters', '1', '--workers', '2'));
 afterAll(() => cluster.destroy());
 
-test('the scheduler knows how much room each node has', async () => {
+test("the scheduler takes each node's free storage into account", async () => {
   const known = async () =>
     (await cluster.json<{ items: CSIStorageCapacity[] }>('get csistoragecapacities -n kube-system')).items;
   await waitFor('the room of both nodes', async () => (await known()).length === 2, 120_000);
@@ -66,7 +66,7 @@ test('the scheduler knows how much room each node has', async () => {
   await kubectl('delete pod/huge pvc/huge');
 });
 
-test('a full volume is full for its own pod only, keeps its data, and leaves nothing behind', async () => {
+test('a full volume affects only its own pod, keeps its data, and leaves nothing behind', async () => {
   await apply(claim('small', '64Mi'), claim('other', '64Mi'), pod('writer', 'small'), pod('neighbour', 'other'));
   await kubectl('wait --for=condition=Ready pod/writer pod/neighbour --timeout=180s');
   const write = (name: string, mib: number) =>

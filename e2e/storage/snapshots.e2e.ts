@@ -50,7 +50,7 @@ const write = (name: string, text: string) => kubectl(`exec -i ${name} -- dd of=
 beforeAll(() => cluster.up('--masters', '1', '--workers', '2'));
 afterAll(() => cluster.destroy());
 
-test('what was written before a snapshot is read from a volume that is made of it, and from a copy', async () => {
+test("a volume restored from a snapshot has the snapshot's data, and a clone has the current data", async () => {
   await apply(claim('first'), pod('first'));
   await isRunning('first');
   await write('first', 'old');
@@ -72,7 +72,7 @@ test('a snapshot outlives its claim', async () => {
   expect(await read('again')).toBe('old\n');
 });
 
-test('a class that does not exist is told, and the snapshot is taken once there is one', async () => {
+test('a missing snapshot class is reported, and the snapshot is taken once the class exists', async () => {
   await apply(snapshot('tuesday', 'copy', 'nowhere'));
   const found = () => cluster.json<VolumeSnapshot>('get vs tuesday');
   await waitFor('the reason', async () => (await found()).status?.error !== undefined);
@@ -99,7 +99,7 @@ test('a volume is backed up to a directory and restored into a new claim', async
   expect([await read('back'), await read('copy')]).toEqual(['new\n', 'newer\n']);
 });
 
-test('nothing is left of snapshots that are deleted', async () => {
+test('deleting snapshots also deletes their contents', async () => {
   await kubectl('delete vs --all --timeout=120s');
   expect((await cluster.json<{ items: VolumeSnapshotContent[] }>('get vsc')).items).toEqual([]);
 });

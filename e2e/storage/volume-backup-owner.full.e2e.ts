@@ -33,7 +33,7 @@ beforeAll(async () => {
 }, 400_000);
 afterAll(() => cluster.destroy());
 
-test('a trial restore shows in status, and a new place gets a backup at once', async () => {
+test('a trial restore shows in status, and a new destination gets a backup at once', async () => {
   expect(await backup('list', '-o', 'wide')).toMatch(/DATA +CONSISTENCY +CLUSTER\n.* snapshot/);
   expect(await backup('verify')).toContain('into a temporary volume');
   expect(await cluster.must('status')).toMatch(/last good trial restore: \d{4}-/);
@@ -60,7 +60,7 @@ test('a restored cluster only reads until it takes over', async () => {
   expect(await cluster.must('status')).not.toContain('only reads');
 }, 500_000);
 
-test('a deleted claim returns from another, damaged repository, with its labels and its request', async () => {
+test('a deleted claim is restored from another, damaged repository, with its labels and requested size', async () => {
   const [pack] = filesIn(first)
     .filter((file) => file.includes('/data/'))
     .sort((a, b) => statSync(b).size - statSync(a).size);

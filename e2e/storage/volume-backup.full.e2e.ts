@@ -121,7 +121,7 @@ test('old backups expire, and an unmounted directory is not written to', async (
   renameSync(`${place}.away`, place);
 }, 300_000);
 
-test('a day later, the data of expired backups is pruned, and the rest is sound', async () => {
+test('a day later, the data of expired backups is pruned and the rest is intact', async () => {
   const restic = async (args: string) =>
     String(execFileSync('sh', ['-ec', `${await backup('env')}\nrestic --no-cache --no-lock ${args}`]));
   const blobs = async () => (await restic('list blobs')).trim().split('\n').length;
@@ -154,7 +154,7 @@ test('a restore never overwrites, and brings back a deleted namespace and a bloc
   expect(await readDevice()).toBe('raw\n');
 }, 400_000);
 
-test('what restic 0.14 cannot keep is refused', async () => {
+test('data that restic 0.14 cannot preserve is refused', async () => {
   const isOld = /^restic 0\.14\./.test(String(execFileSync('restic', ['version'])));
   await inVolume(files, String.raw`ln -s "$(printf 'caf\351')" odd; truncate -s 100M sparse`);
   if (isOld) {

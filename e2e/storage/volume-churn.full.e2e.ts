@@ -140,7 +140,7 @@ afterAll(async () => {
 });
 
 test(
-  `${count} claims are made and deleted while leaders and agents are killed (seed ${seed}): nothing is left`,
+  `${count} claims are created and deleted while leaders and agents are killed (seed ${seed}): nothing leaks`,
   async () => {
     const before = await left();
     const stop = new AbortController();

@@ -41,7 +41,7 @@ const isRunning = (name: string) => kubectl(`wait --for=condition=Ready pod/${na
 beforeAll(() => cluster.up('--masters', '1', '--workers', '2', '--node-grace-seconds', '5'));
 afterAll(() => cluster.destroy());
 
-test('a volume is listed, explained, kept as a snapshot, and made again', async () => {
+test('a volume is listed, explained, snapshotted and restored', async () => {
   await apply(set);
   await waitFor('the pod', async () => (await kubectl('get pods')).includes('db-0'));
   await isRunning('db-0');
@@ -68,7 +68,7 @@ test('a volume is listed, explained, kept as a snapshot, and made again', async 
   await kubectl('delete pod/reader pvc/again --grace-period=1 --timeout=120s');
 });
 
-test('a pod gets a volume as the device that it is', async () => {
+test('a pod gets a block volume as a raw device', async () => {
   const device = {
     apiVersion: 'v1',
     kind: 'Pod',
@@ -95,7 +95,7 @@ test('a pod gets a volume as the device that it is', async () => {
   await kubectl('delete pod/device pvc/device --timeout=120s');
 });
 
-test('the volumes of a lost node are given up, and a StatefulSet goes on elsewhere', async () => {
+test('give-up abandons the volumes of a lost node, and the StatefulSet continues on another node', async () => {
   const lost = (await pod('db-0')).spec!.nodeName!;
   const early = await cluster.trimast('volume', 'give-up', lost, '--yes');
   expect([early.code, early.stderr]).toEqual([1, expect.stringContaining(`node "${lost}" answers`)]);

@@ -122,11 +122,11 @@ test('two commands switch on both kinds of backup, and a database is backed up w
   keysFile = await trimast('m1', 'backup', 'keys', '-');
 }, 600_000);
 
-test('on a new machine with the old name, two commands bring back every row of the backup', async () => {
+test('two commands restore every row of the backup on a new machine with the old name', async () => {
   await recover('m1');
 }, 600_000);
 
-test('on two machines with other names and addresses, three commands do, and backups go on', async () => {
+test('three commands restore the cluster on two machines with new names and addresses, and backups continue', async () => {
   await recover('n1', 'n2');
   await trimast('n1', 'volume', 'backup', 'create', '-A');
   resticEnv = await trimast('n1', 'volume', 'backup', 'env');

@@ -111,7 +111,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.destroy());
 
-test('each pod of a StatefulSet finds its data again, after a deletion and after the cluster was down', async () => {
+test('each StatefulSet pod keeps its data across a pod deletion and a cluster restart', async () => {
   await apply(database);
   await ready();
   const { items } = await cluster.json<{ items: PersistentVolumeClaim[] }>('get pvc -l app=db');
@@ -138,7 +138,7 @@ test('each pod of a StatefulSet finds its data again, after a deletion and after
   expect(await kubectl('get pv -o jsonpath={.items[*].spec.claimRef.name}')).toContain('data-db-0');
 });
 
-test('claims and pods say in a sentence what is missing', async () => {
+test('events of claims and pods explain what is missing', async () => {
   const elsewhere = {
     ...volume('worker-1', '/no/such/folder', 'gone'),
     metadata: { name: 'gone', labels: { a: 'b' } },
@@ -157,7 +157,7 @@ test('claims and pods say in a sentence what is missing', async () => {
   await kubectl('delete pvc none unknown folder --timeout=60s');
 });
 
-test('a claim in use stays until its pod has gone; an ephemeral one goes with it', async () => {
+test('a claim in use is kept until its pod is deleted, and an ephemeral claim is deleted with its pod', async () => {
   const hostPath: PersistentVolume = {
     ...volume('worker-1', '', 'shared'),
     spec: {

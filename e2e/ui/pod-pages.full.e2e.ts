@@ -55,7 +55,7 @@ async function outcomeAt(origin: string): Promise<unknown> {
   return JSON.parse((await tab.locator('output').textContent())!);
 }
 
-test("at the dashboard's address, the page runs, but gets neither the session nor the origin", async () => {
+test("at the dashboard's address, a pod's page runs but gets neither the session nor the origin", async () => {
   expect(await outcomeAt(new URL(page.url()).origin)).toMatchObject({
     user: 'refused',
     session: 'refused',
@@ -66,7 +66,7 @@ test("at the dashboard's address, the page runs, but gets neither the session no
   await page.getByRole('heading', { name: 'Masters' }).waitFor();
 });
 
-test('behind kubectl proxy, the page works as in Kubernetes, and without the session', async () => {
+test("behind kubectl proxy, a pod's page works as in Kubernetes and gets no session", async () => {
   const proxy = cluster.spawnKubectl(['proxy', '--port=0']);
   onTestFinished(() => void proxy.kill());
   const [line] = await once(proxy.stdout, 'data');

@@ -72,7 +72,7 @@ async function latest(log: Locator): Promise<number> {
 
 const numberOf = (line: string | null | undefined) => Number(/^line (\d+)$/.exec(line ?? '')?.[1]);
 
-test('the log of before a crash is three steps away', async () => {
+test('the log from before a crash is three steps away', async () => {
   const page = await signedIn();
   await page.getByRole('link', { name: 'crashing' }).first().click({ timeout: 120_000 });
   await page.getByText('Container main keeps crashing, most recently with exit code 3.').waitFor({ timeout: 120_000 });
@@ -83,7 +83,7 @@ test('the log of before a crash is three steps away', async () => {
   await page.context().close();
 });
 
-test('a shell is three steps away; what it prints stays text', async () => {
+test('a shell is three steps away, and its output is rendered as text', async () => {
   const page = await signedIn();
   await page.getByRole('link', { name: 'Pods', exact: true }).click();
   await page.getByRole('link', { name: 'counter' }).click();
@@ -103,7 +103,7 @@ test('a shell is three steps away; what it prints stays text', async () => {
   await page.context().close();
 });
 
-test('files go into a container and come back', async () => {
+test('uploads files to a container and downloads them', async () => {
   const page = await signedIn();
   await page.goto(`${ui}object/pods/default/counter?tab=terminal`);
   const buffer = Buffer.alloc(300_000, 'trimast ');
@@ -119,7 +119,7 @@ test('files go into a container and come back', async () => {
   await page.context().close();
 });
 
-test('with the leader killed, list and log go on without a gap or a double line, and a terminal says how it is', async () => {
+test('when the leader is killed, lists and logs continue without gaps or duplicates, and a terminal shows its state', async () => {
   const page = await signedIn();
   const [list, terminal] = [await page.context().newPage(), await page.context().newPage()];
   await page.goto(`${ui}object/pods/default/counter?tab=logs`);
@@ -163,7 +163,7 @@ test('with the leader killed, list and log go on without a gap or a double line,
   await page.context().close();
 });
 
-test('logs of a workload are in order of time, with the pods that come later', async () => {
+test("a workload's logs are merged in time order and include pods that start later", async () => {
   const template = (name: string) => ({
     metadata: { labels: { app: name } },
     spec: { containers: [{ name: 'main', image, imagePullPolicy: 'IfNotPresent', command: ['sh', '-c', counting] }] },
@@ -187,7 +187,7 @@ test('logs of a workload are in order of time, with the pods that come later', a
   await page.context().close();
 });
 
-test('logs of deleted pods are found from the list, in their workload, and under their address', async () => {
+test('logs of deleted pods are available from the list, from their workload and at their URL', async () => {
   await start('short', 'echo the last words; sleep 1000');
   const page = await signedIn();
   await page.goto(`${ui}object/pods/default/short?tab=logs`);
@@ -220,7 +220,7 @@ test('logs of deleted pods are found from the list, in their workload, and under
   await page.context().close();
 });
 
-test('logs, terminals and ports stand in the way of nobody, light, dark and small', async () => {
+test('logs and terminals pass the accessibility checks in light mode, dark mode and on a small screen', async () => {
   const page = await signedIn();
   for (const [name, landmark] of [
     ['logs', /^line \d+$/],

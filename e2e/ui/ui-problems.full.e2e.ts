@@ -82,7 +82,7 @@ test.each([
   ['deployments.apps/default/probe', 'running but not ready', /Readiness probe failed: cache is cold/],
   ['deployments.apps/default/rejected', 'Pods cannot be created', /absent/],
   ['statefulsets.apps/default/rejected-set', 'Pods cannot be created', /absent/],
-])('%s begins with its cause', async (path, text, detail) => {
+])('the page of %s shows the cause of its problem first', async (path, text, detail) => {
   await page.goto(`${ui}object/${path}`);
   await problems().getByText(detail).waitFor(patience);
   await expect.poll(() => problems().getByRole('listitem').allTextContents()).toEqual([expect.stringContaining(text)]);

@@ -58,7 +58,7 @@ const dialog = (from = page) => from.getByRole('dialog');
 
 const look = async (name: string) => expect(await barriersEverywhere(page, name)).toEqual([]);
 
-test('scale', async () => {
+test('scales a Deployment', async () => {
   await open('deployments.apps/default/web');
   await task(
     () => button('Scale').click(),
@@ -68,7 +68,7 @@ test('scale', async () => {
   await expect.poll(() => read('deployment/web', '.spec.replicas')).toBe('3');
 });
 
-test('roll back, seeing what that changes', async () => {
+test('previews and performs a rollback', async () => {
   await cluster.kubectl('set image deployment/web main=shop:2');
   await cluster.kubectl('rollout status deployment/web');
   await open('deployments.apps/default/web');
@@ -80,7 +80,7 @@ test('roll back, seeing what that changes', async () => {
   await expect.poll(images).toBe('shop:1 log:1');
 });
 
-test('undo the last change, and nothing else', async () => {
+test('undoes only the last change', async () => {
   await cluster.kubectl('set image deployment/web main=shop:3');
   await cluster.kubectl('rollout status deployment/web');
   await open('deployments.apps/default/web');
@@ -93,7 +93,7 @@ test('undo the last change, and nothing else', async () => {
   expect(await read('deployment/web', '.spec.replicas')).toBe('3');
 });
 
-test('two people save the same object: both changes are there, or the second sees the difference', async () => {
+test('when two users save the same object, both changes are kept or the second user sees the conflict', async () => {
   const second = await signedIn();
   const pages = [page, second];
   const text = (one: Page) => one.getByRole('textbox', { name: 'YAML' });
@@ -123,7 +123,7 @@ test('two people save the same object: both changes are there, or the second see
   await second.context().close();
 });
 
-test('what the server refuses is shown at its line', async () => {
+test('shows a validation error at its YAML line', async () => {
   await open('deployments.apps/default/web?tab=yaml');
   const text = page.getByRole('textbox', { name: 'YAML' });
   await expect.poll(() => text.inputValue()).toContain('IfNotPresent');
@@ -137,7 +137,7 @@ test('what the server refuses is shown at its line', async () => {
   await button(`Line ${line}`).waitFor();
 });
 
-test('change a Secret without seeing it; other values stay byte for byte', async () => {
+test('changes a Secret value without revealing it, and preserves the other values exactly', async () => {
   const bytes = Buffer.from([0, 255, 13, 10]).toString('base64');
   const password = Buffer.from('tiger').toString('base64');
   await apply({ apiVersion: 'v1', kind: 'Secret', metadata: { name: 'keys' }, data: { password, bytes } });
@@ -154,7 +154,7 @@ test('change a Secret without seeing it; other values stay byte for byte', async
   for (const secret of ['tiger', password, bytes]) expect(shown).not.toContain(secret);
 });
 
-test('make a Deployment, which others reach by its name', async () => {
+test('creates a Deployment with a Service of the same name', async () => {
   await task(
     () => button('Create').click(),
     async () => {
@@ -169,7 +169,7 @@ test('make a Deployment, which others reach by its name', async () => {
   await cluster.kubectl('rollout status deployment/shop');
 });
 
-test('restart: new pods take the place of the old ones', async () => {
+test('restart replaces all pods of a Deployment', async () => {
   const pods = () => cluster.kubectl('get pods -l app=web -o name --field-selector status.phase=Running');
   const before = (await pods()).trim().split('\n');
   await open('deployments.apps/default/web');
@@ -183,7 +183,7 @@ test('restart: new pods take the place of the old ones', async () => {
   expect(after.filter((pod) => before.includes(pod))).toEqual([]);
 });
 
-test('a rollout that is paused waits until it is resumed', async () => {
+test('pauses and resumes a rollout', async () => {
   const paused = () => read('deployment/web', '.spec.paused');
   await open('deployments.apps/default/web');
   await task(
@@ -200,7 +200,7 @@ test('a rollout that is paused waits until it is resumed', async () => {
   await button('Pause rollout').waitFor();
 });
 
-test('who scales what an autoscaler scales is told so', async () => {
+test('the scale dialog warns when an autoscaler manages the replicas', async () => {
   await cluster.kubectl('autoscale deployment/web --min=2 --max=5 --cpu-percent=80');
   await open('deployments.apps/default/web');
   await button('Scale').click();
@@ -210,7 +210,7 @@ test('who scales what an autoscaler scales is told so', async () => {
   await cluster.kubectl('delete hpa/web');
 });
 
-test('a CronJob is suspended, resumed, and run now', async () => {
+test('suspends, resumes and triggers a CronJob', async () => {
   const suspended = () => read('cronjob/backup', '.spec.suspend');
   const template = { spec: { restartPolicy: 'Never', containers: [{ name: 'main', image: 'busybox' }] } };
   const spec = { schedule: '0 0 1 1 *', suspend: false, jobTemplate: { spec: { template } } };
@@ -234,7 +234,7 @@ test('a CronJob is suspended, resumed, and run now', async () => {
   expect(await read('jobs', '.items[*].metadata.ownerReferences[*].name')).toBe('backup');
 });
 
-test('a node that is cordoned takes no new pods until it is uncordoned', async () => {
+test('cordons and uncordons a node', async () => {
   const cordoned = () => read('node/hollow-2', '.spec.unschedulable');
   await open('nodes/hollow-2');
   await task(
@@ -249,7 +249,7 @@ test('a node that is cordoned takes no new pods until it is uncordoned', async (
   await expect.poll(cordoned).toBe('');
 });
 
-test('what was deleted comes back: from its own page, and from the list', async () => {
+test('restores a deleted object from its page and from the list', async () => {
   const greeting = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'greeting' }, data: { text: 'hello' } };
   const text = () => read('configmap/greeting', '.data.text').catch(() => 'gone');
   await apply(greeting);
@@ -275,7 +275,7 @@ test('what was deleted comes back: from its own page, and from the list', async 
   await expect.poll(text).toBe('hello');
 });
 
-test('drain a node: who leaves, who stays and why', async () => {
+test('drains a node, and shows which pods are evicted, which stay and why', async () => {
   const container = { name: 'main', image: 'busybox' };
   const spec = { nodeName: 'hollow-1', containers: [container] };
   await apply({ apiVersion: 'v1', kind: 'Pod', metadata: { name: 'bare' }, spec });
@@ -290,7 +290,7 @@ test('drain a node: who leaves, who stays and why', async () => {
   await button('Uncordon').waitFor();
 });
 
-test('dialogs stand in nobody’s way, and texts of objects stay texts in them', async () => {
+test('dialogs are accessible and render object content as plain text', async () => {
   const hostile = '<img src=x onerror="globalThis.hurt=1">';
   await cluster.tryKubectl(['annotate', 'deployment/web', `note=${hostile}`]);
   await open('deployments.apps/default/web');
@@ -310,7 +310,7 @@ test('dialogs stand in nobody’s way, and texts of objects stay texts in them',
   expect(await page.evaluate(() => 'hurt' in globalThis)).toBe(false);
 });
 
-test('who may only look is offered nothing else', async () => {
+test('a read-only user is offered no write actions', async () => {
   await cluster.kubectl('create serviceaccount visitor');
   await cluster.kubectl('create rolebinding visitor --clusterrole=view --serviceaccount=default:visitor');
   const token = (await cluster.kubectl('create token visitor')).trim();

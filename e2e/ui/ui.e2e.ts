@@ -39,7 +39,7 @@ const web = {
   },
 };
 
-test('"trimast ui" signs in once; the first page is small and shows who leads', async () => {
+test('a "trimast ui" link signs in once, and the first page is small and shows the leader', async () => {
   const link = await linkOf();
   const page = await (await browser.newContext()).newPage();
   let bytes = 0;
@@ -64,7 +64,7 @@ test('"trimast ui" signs in once; the first page is small and shows who leads', 
   await Promise.all([page, second].map((one) => one.context().close()));
 });
 
-test('the page of the masters tells of a failover, and how far each of them is', async () => {
+test("the masters page reports a failover and each master's progress", async () => {
   const page = await signedIn();
   await page.getByRole('link', { name: 'Masters and nodes' }).click();
   const before = (await cluster.leader()).name;
@@ -79,7 +79,7 @@ test('the page of the masters tells of a failover, and how far each of them is',
   await page.context().close();
 });
 
-test('a connection that breaks while the page starts costs neither the page nor the code', async () => {
+test('a connection reset during page load breaks neither the page nor the sign-in code', async () => {
   const page = await (await browser.newContext()).newPage();
   const rights = '/apis/authorization.k8s.io/v1/selfsubjectrulesreviews';
   const script = '/ui/assets/main-*.js';
@@ -101,7 +101,7 @@ test('a connection that breaks while the page starts costs neither the page nor 
   await page.context().close();
 });
 
-test('who is signed in sees the cluster before any script runs', async () => {
+test('a signed-in user sees the cluster before any script runs', async () => {
   const page = await signedIn();
   const scripts = '**/ui/assets/*';
   await page.route(scripts, (route) => route.abort());
@@ -112,7 +112,7 @@ test('who is signed in sees the cluster before any script runs', async () => {
   await page.context().close();
 });
 
-test('a list goes on by itself when the master that serves it is killed', async () => {
+test('a list keeps updating when the master that serves it is killed', async () => {
   const page = await signedIn();
   await apply(web);
   await page.getByRole('link', { name: 'Pods', exact: true }).click();
@@ -129,7 +129,7 @@ test('a list goes on by itself when the master that serves it is killed', async 
   await page.context().close();
 });
 
-test('filters are in the address, and a link shows the same', async () => {
+test('filters are stored in the URL and survive a reload', async () => {
   const page = await signedIn();
   await page.goto(`${ui}list/pods?labels=app%3Dweb`);
   const rows = page.getByRole('grid').getByRole('row').filter({ hasText: 'web-' });
@@ -147,7 +147,7 @@ test('filters are in the address, and a link shows the same', async () => {
   await page.context().close();
 });
 
-test('nothing on a page stands in the way of anybody, light, dark and small', async () => {
+test('pages pass the accessibility checks in light mode, dark mode and on a small screen', async () => {
   const spec = { selector: { app: 'web' }, ports: [{ port: 80 }] };
   await apply({ apiVersion: 'v1', kind: 'Service', metadata: { name: 'web' }, spec });
   const page = await signedIn();
@@ -169,7 +169,7 @@ test('nothing on a page stands in the way of anybody, light, dark and small', as
   await page.context().close();
 });
 
-test('the keyboard alone finds an object by a part of its name, and asks who reaches it', async () => {
+test('a keyboard-only user can find an object by part of its name and check its connectivity', async () => {
   const page = await signedIn();
   await page.keyboard.press('Control+k');
   await page.keyboard.type('we');
@@ -191,7 +191,7 @@ test('the keyboard alone finds an object by a part of its name, and asks who rea
   await page.context().close();
 });
 
-test('texts of objects stay texts', async () => {
+test('object content is rendered as text, never as HTML', async () => {
   const hostile = '<img src=x onerror="globalThis.hurt=1"><script>globalThis.hurt=1</script>';
   const column = { name: 'Text', type: 'string', jsonPath: '.spec.text' };
   const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };
@@ -227,7 +227,7 @@ test('texts of objects stay texts', async () => {
   await page.context().close();
 });
 
-test('who may read one namespace sees that one, and no error about the others', async () => {
+test('a user with access to one namespace sees it, and no errors about other namespaces', async () => {
   await cluster.kubectl('create namespace shop');
   await cluster.kubectl('create serviceaccount visitor -n shop');
   await cluster.kubectl('create rolebinding visitor --clusterrole=view --serviceaccount=shop:visitor -n shop');
@@ -257,7 +257,7 @@ test('who may read one namespace sees that one, and no error about the others', 
   await page.context().close();
 });
 
-test('a page of another origin can neither frame it nor act in its name', async () => {
+test('a page of another origin can neither frame the dashboard nor forge requests', async () => {
   const page = await signedIn();
   const server = createServer((_, response) => {
     response.setHeader('content-type', 'text/html');
