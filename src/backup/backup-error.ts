@@ -1,9 +1,9 @@
-/** A backup that cannot be made, found or used; the message says what to do. */
+/** The reasons why a backup cannot be created, found or used. The error's message says what to do. */
 export type BackupErrorCode =
-  /** The file is not what was written: cut short, changed, or no backup at all. */
+  /** The file is truncated, modified or not a backup. */
   | 'damaged'
   | 'not-found'
-  /** The place where backups are kept refuses or does not answer. */
+  /** The backup target refuses the request or does not respond. */
   | 'unavailable'
   | 'invalid';
 

@@ -137,7 +137,7 @@ describe('schedule', () => {
     expect(next('0 0 29 2 *', undefined, now)).toBe('2028-02-29T00:00:00.000Z');
     expect(next('0 4 * * 0', undefined, now)).toBe('2026-01-04T04:00:00.000Z');
     expect(next('0 4 * * 7', undefined, now)).toBe('2026-01-04T04:00:00.000Z');
-    // Both days given: either is enough.
+    // If day of month and day of week are both set, either may match.
     expect(next('0 0 15 * 5', undefined, now)).toBe('2026-01-02T00:00:00.000Z');
     expect(next('0 3 * * *', '2026-01-01T03:00:00Z', '2026-01-05T12:00:00Z')).toBe('2026-01-02T03:00:00.000Z');
   });

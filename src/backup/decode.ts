@@ -14,7 +14,7 @@ const decompressors: Record<Compression, Decompress> = {
 
 export interface OpenBackup {
   readonly manifest: Manifest;
-  /** To be read once, to the end: only then is it certain that nothing is missing. @throws BackupError damaged */
+  /** Read this once and to the end: only the trailer proves that nothing is missing. @throws BackupError damaged */
   chunks(): AsyncGenerator<Uint8Array, Trailer>;
 }
 
@@ -31,7 +31,7 @@ export async function openBackup(name: string, source: AsyncIterable<Uint8Array>
   return { manifest, chunks: () => readChunks(input, name, manifest.compression) };
 }
 
-/** Reads all of it. @throws BackupError damaged, invalid */
+/** Reads the whole backup and verifies its checksums. @throws BackupError damaged, invalid */
 export async function verifyBackup(
   name: string,
   source: AsyncIterable<Uint8Array>,
@@ -93,7 +93,7 @@ async function readHead(input: ByteReader, name: string, what: 'manifest' | 'tra
   return JSON.parse(json.toString('utf8'));
 }
 
-/** Pieces of any size out of pieces of any size; holds at most one chunk and one piece of the source. */
+/** Reads exact byte counts from a stream. It buffers at most one chunk plus one buffer of the source. */
 class ByteReader {
   readonly #name: string;
   readonly #source: AsyncIterator<Uint8Array>;

@@ -1,4 +1,7 @@
-/** Backups in a folder: written as `NAME.tmp`, synced, then renamed. Only their owner may read them: they hold every Secret. */
+/**
+ * Stores backups in a directory. Each is written to a temporary file, synced and renamed. Only the owner may read the
+ * files, because they hold every Secret.
+ */
 import { createReadStream } from 'node:fs';
 import { open, readdir, rm, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -6,7 +9,7 @@ import { makeDirectory, renameDurably } from '../lib/fs/durable-file.ts';
 import { BackupError } from './backup-error.ts';
 import type { BackupTarget, StoredBackup } from './target.ts';
 
-/** A temporary file that has not been written to for this long is of a process that was killed. */
+/** A temporary file that is unmodified for this long was left by a killed process. */
 const abandonedMs = 3_600_000;
 
 export class FolderTarget implements BackupTarget {
@@ -69,7 +72,7 @@ export class FolderTarget implements BackupTarget {
   async #removeAbandoned(): Promise<void> {
     for (const name of await readdir(this.#dir)) {
       if (!/^trimast-.*\.backup\.\d+\.tmp$/.test(name)) continue;
-      // Its writer may rename it just now.
+      // The writer may have renamed the file since the listing.
       const status = await stat(join(this.#dir, name)).catch(() => undefined);
       if (status && Date.now() - status.mtimeMs > abandonedMs) await rm(join(this.#dir, name), { force: true });
     }

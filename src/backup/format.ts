@@ -13,7 +13,7 @@
  * itself, so that a damaged one is named and memory stays bounded.
  */
 export const magic = Buffer.from('TRIBKUP1');
-/** Snapshots come in chunks of 1 MiB; more is damage. */
+/** Snapshots come in chunks of 1 MiB, so a length above this limit means corruption. */
 export const maxChunkBytes = 16 << 20;
 export const maxHeadBytes = 1 << 20;
 
@@ -27,7 +27,7 @@ export interface Manifest {
   readonly appliedIndex: number;
   /** ISO 8601, UTC. */
   readonly takenAt: string;
-  /** Of the program that made it. */
+  /** The Trimast version that wrote the backup. */
   readonly version: string;
   readonly compression: Compression;
 }
@@ -36,13 +36,16 @@ export interface Trailer {
   readonly chunks: number;
   readonly rawBytes: number;
   readonly storedBytes: number;
-  /** Over the raw bytes, hexadecimal. */
+  /** The hexadecimal SHA-256 of the uncompressed bytes. */
   readonly sha256: string;
 }
 
 const extension = '.backup';
 
-/** `trimast-<cluster>-r<revision>-<time>.backup`: sorts by nothing in particular, but says what a list must know. */
+/**
+ * Returns `trimast-<cluster>-r<revision>-<time>.backup`. The name holds all that a listing needs, but does not sort by
+ * age.
+ */
 export function backupName({ clusterId, revision, takenAt }: Manifest): string {
   const time = takenAt.replace(/[-:]/g, '').replace(/\.\d+/, '');
   return `trimast-${clusterId}-r${revision}-${time}${extension}`;
@@ -62,7 +65,7 @@ export interface NamedBackup {
   readonly scheduled?: true;
 }
 
-/** Undefined: the file is not one of ours. */
+/** Returns undefined if the name is not that of a Trimast backup. */
 export function parseBackupName(name: string): NamedBackup | undefined {
   const match = /^trimast-([A-Za-z0-9._-]+)-r(\d+)-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z(-scheduled)?\.backup$/.exec(
     name,

@@ -1,6 +1,6 @@
 /** Whether scheduled backups work, as `trimast status` and the metrics report it. Pure. */
 
-/** Time for a backup that is due to be written. */
+/** The time allowed for writing a due backup before it counts as overdue. */
 export const backupGraceMs = 15 * 60_000;
 
 export interface ScheduleState {
@@ -8,7 +8,7 @@ export interface ScheduleState {
   /** Stays in the past until that backup succeeds. */
   readonly nextAt?: string | undefined;
   readonly problem?: string | undefined;
-  /** About other backups in the place. */
+  /** A warning about other backups in the target. */
   readonly warning?: string | undefined;
 }
 

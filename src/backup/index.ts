@@ -1,4 +1,4 @@
-/** Backups as files: the format, the places, the schedule. Knows nothing of what a backup holds. */
+/** The backup file format, targets and schedules. This module does not interpret a backup's content. */
 export { BackupError } from './backup-error.ts';
 export { type OpenBackup, openBackup, verifyBackup } from './decode.ts';
 export { encodeBackup } from './encode.ts';

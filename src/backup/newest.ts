@@ -3,8 +3,8 @@ import { parseBackupName } from './format.ts';
 import type { StoredBackup } from './target.ts';
 
 /**
- * Names of one cluster's backups, the newest first. Revisions decide, because they never go backwards and clocks do.
- * Without `clusterId`, all backups must be of one cluster. Pure.
+ * Returns the names of one cluster's backups, newest first. They are ordered by revision, because clocks can go
+ * backwards. Without `clusterId`, all backups must belong to one cluster. Pure.
  *
  * @throws BackupError invalid when there are backups, but no cluster can be chosen
  */

@@ -1,4 +1,4 @@
-/** `FOLDER` or `s3://bucket/prefix` → the place. */
+/** Opens a backup target from a directory path or `s3://bucket/prefix`. */
 import { basename, dirname, resolve } from 'node:path';
 import { BackupError } from './backup-error.ts';
 import { FolderTarget, readBackupFile } from './folder-target.ts';
@@ -20,7 +20,7 @@ export function openTarget(place: string, options: S3Access = {}): BackupTarget 
   return new S3Target(new S3Client(settings, bucket!), bucket!, prefix);
 }
 
-/** One backup, by its path or `s3://bucket/prefix/NAME`. @throws BackupError */
+/** Opens one backup by its path or `s3://bucket/prefix/NAME`. @throws BackupError */
 export async function openBackupSource(place: string, options: S3Access = {}): Promise<AsyncIterable<Uint8Array>> {
   if (!place.startsWith('s3://')) return readBackupFile(resolve(place));
   return openTarget(dirname(place), options).read(basename(place));

@@ -1,7 +1,7 @@
 import { type NamedBackup, parseBackupName } from './format.ts';
 import type { StoredBackup } from './target.ts';
 
-/** Names of the backups of this cluster that are more than `keep`, the oldest first. Others' files are left alone. Pure. */
+/** Returns the names of this cluster's backups beyond the newest `keep`, oldest first. Ignores other files. Pure. */
 export function surplusBackups(
   stored: readonly (StoredBackup | NamedBackup)[],
   clusterId: string,

@@ -1,6 +1,7 @@
 /**
- * When the next backup is due: `every 6h` / `30m` (from one to the next) or five cron fields in UTC (`30 3 * * *`: minute, hour, day of the
- * month, month, day of the week; lists, ranges and steps). As in cron, when both days are given either is enough. Pure.
+ * Computes when the next backup is due. A schedule is an interval between backups (`every 6h`, `30m`) or five cron
+ * fields in UTC (`30 3 * * *`) with lists, ranges and steps. As in cron, if day of month and day of week are both set,
+ * either may match. Pure.
  */
 import { readSchedule } from '../api/kinds/cron-job/schedule.ts';
 import { parseDurationMs } from '../lib/duration.ts';
@@ -35,10 +36,10 @@ export function parseSchedule(text: string): Schedule {
   return { type: 'cron', fields: schedule.fields.map(({ values, isAny }) => ({ values, any: isAny })) };
 }
 
-/** Milliseconds since 1970; of an interval counted from `lastMs` (undefined: never yet, so now). */
+/** Returns the due time in Unix milliseconds. An interval counts from `lastMs`, and is due now if that is undefined. */
 export function nextDueMs(schedule: Schedule, lastMs: number | undefined, nowMs: number): number {
   if (schedule.type === 'interval') return lastMs === undefined ? nowMs : Math.max(nowMs, lastMs + schedule.intervalMs);
-  // A time that passed while nobody led is made up for.
+  // A backup that was missed while there was no leader is still due.
   return nextCronMs(schedule.fields, lastMs === undefined ? nowMs : lastMs);
 }
 

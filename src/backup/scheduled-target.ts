@@ -1,12 +1,12 @@
-/** A target as a schedule sees it: without the backups that people took, and without the disk's last free space. */
+/** Wraps a target for scheduled backups. It can hide manual backups and reserve free disk space. */
 import { BackupError } from './backup-error.ts';
 import { parseBackupName, scheduledName } from './format.ts';
 import type { BackupTarget } from './target.ts';
 
 export interface ScheduledTargetOptions {
-  /** Marks what is written as scheduled, and lists nothing else. */
+  /** Marks new backups as scheduled, and lists only marked backups. */
   readonly keepManual?: boolean | undefined;
-  /** A write to a directory fails instead of leaving less than this. */
+  /** A write to a directory fails rather than leave less free space than this. */
   readonly minFreeBytes?: number | undefined;
 }
 

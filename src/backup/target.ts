@@ -1,20 +1,23 @@
-/** Where backups are kept: a folder or a bucket. */
+/** A backup target is a directory or a bucket that stores backups. */
 export interface StoredBackup {
   readonly name: string;
   readonly bytes: number;
 }
 
 export interface BackupTarget {
-  /** For people: where it is. */
+  /** The target's location, for messages. */
   readonly description: string;
-  /** The name appears only when all of the content is there. An error of `content` leaves nothing behind. @throws BackupError */
+  /**
+   * Writes atomically: the name appears only when the content is complete. If `content` throws, nothing is left behind.
+   * @throws BackupError
+   */
   write(name: string, content: AsyncIterable<Uint8Array>): Promise<void>;
-  /** Of this place only what ends in `.backup`; in order of name. @throws BackupError */
+  /** Lists the entries that end in `.backup`, sorted by name. @throws BackupError */
   list(): Promise<StoredBackup[]>;
   /** @throws BackupError not-found, unavailable */
   read(name: string): Promise<AsyncIterable<Uint8Array>>;
-  /** What is gone already is fine. */
+  /** Succeeds also if the backup does not exist. */
   remove(name: string): Promise<void>;
-  /** Of a directory that exists. Buckets have no such limit. */
+  /** The free space of an existing directory. Bucket targets do not implement this. */
   freeBytes?(): Promise<number>;
 }

@@ -1,7 +1,7 @@
 /**
- * Whom S3 requests are signed by: `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` (and `AWS_SESSION_TOKEN`), else a file with the same names, one
- * `NAME=value` a line, else the profile of an AWS credentials file. `AWS_ENDPOINT_URL` and `AWS_REGION` say where, `AWS_CA_BUNDLE` whom to believe there
- * besides the authorities of the machine.
+ * Resolves S3 settings. The keys are `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and optionally `AWS_SESSION_TOKEN`.
+ * They come from the environment, a file of `NAME=value` lines, or an AWS credentials file. `AWS_ENDPOINT_URL` and
+ * `AWS_REGION` locate the service, and `AWS_CA_BUNDLE` names CAs to trust in addition to the system's.
  */
 import { readFileSync } from 'node:fs';
 import { decodeText } from '../../lib/config/decode-text.ts';
@@ -9,11 +9,11 @@ import type { S3Credentials } from '../../lib/s3/sign.ts';
 import { BackupError } from '../backup-error.ts';
 
 export interface S3Settings {
-  /** `https://host[:port]`; buckets are the first part of the path. */
+  /** `https://host[:port]`. The bucket is the first path segment. */
   readonly endpoint: string;
   readonly region: string;
   readonly credentials: S3Credentials;
-  /** PEM; believed besides the machine's. */
+  /** PEM certificates to trust in addition to the system CAs. */
   readonly extraCa?: Buffer | undefined;
 }
 
@@ -22,7 +22,7 @@ export interface S3Options {
   readonly region?: string | undefined;
   /** A file of `NAME=value` lines, or in the form of ~/.aws/credentials (profile "default"). */
   readonly credentialsFile?: string | undefined;
-  /** PEM file of authorities that are believed besides those of the machine. */
+  /** A PEM file of CAs to trust in addition to the system CAs. */
   readonly caFile?: string | undefined;
 }
 

@@ -1,6 +1,7 @@
 /**
- * The few requests of S3 that backups need, path-style, so that every S3-compatible storage understands them. What is idempotent is tried again
- * a few times; every body is at most one part, held in memory. There is no limit for how long a request takes, only for silence.
+ * The S3 requests that backups need. They are path-style, which every S3-compatible service supports. Idempotent
+ * requests are retried a few times. A request body is at most one part and is held in memory. Requests have an idle
+ * timeout, but no overall timeout.
  */
 import { createHash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
@@ -11,11 +12,11 @@ import type { S3Settings } from './credentials.ts';
 import { elements, escapeXml, text } from './xml.ts';
 
 const retries = { attempts: 4, firstPauseMs: 200, factor: 2 } as const;
-/** Putting the parts of a large object together takes minutes, in which not every storage sends whitespace. */
+/** Completing a large multipart upload takes minutes, and not every service sends keep-alive whitespace meanwhile. */
 const completionSilenceMs = 10 * 60_000;
 const maxAnswerBytes = 16 << 20;
 const maxListedObjects = 100_000;
-/** Codes within an answer whose status is a success. */
+/** Transient error codes that S3 may send in a response with a success status. */
 const passingCodes = ['InternalError', 'SlowDown', 'ServiceUnavailable', 'RequestTimeout', 'OperationAborted'];
 
 export interface S3Object {
@@ -33,7 +34,7 @@ interface Call {
 }
 
 class S3Failure extends BackupError {
-  /** The same may go better in a moment. */
+  /** Whether the failure is transient, so that a retry may succeed. */
   readonly isPassing: boolean;
 
   constructor(isPassing: boolean, ...rest: ConstructorParameters<typeof BackupError>) {
@@ -44,7 +45,7 @@ class S3Failure extends BackupError {
 
 class S3Denial extends S3Failure {}
 
-/** Whether the storage refused the keys, or refused them this request. */
+/** Whether S3 rejected the credentials or denied the request (401 or 403). */
 export const isDenied = (error: unknown): boolean => error instanceof S3Denial;
 
 const isPassing = (error: unknown) => error instanceof S3Failure && error.isPassing;
@@ -64,7 +65,7 @@ export class S3Client {
     await this.#ask({ method: 'PUT', key, body, headers: checksum(body) });
   }
 
-  /** When the connection breaks on the way, the rest is asked for. */
+  /** Streams an object. If the connection breaks, the download resumes with a range request. */
   async get(key: string): Promise<AsyncIterable<Uint8Array>> {
     const first = await this.#send({ method: 'GET', key });
     return this.#readOn(key, first);
@@ -118,7 +119,10 @@ export class S3Client {
     return found;
   }
 
-  /** The object appears when all parts are there; a failure aborts the upload. Parts are at least 5 MiB, and of one size, but for the last. */
+  /**
+   * Runs a multipart upload, and aborts it on failure. The object appears only when all parts are uploaded. All parts
+   * but the last must have the same size of at least 5 MiB.
+   */
   async putParts(key: string, parts: AsyncIterable<Uint8Array>): Promise<void> {
     const uploadId = text((await this.#ask({ method: 'POST', key, query: { uploads: '' } })).text, 'UploadId');
     if (!uploadId) throw new BackupError('unavailable', `S3 did not begin the upload of ${key}`);
@@ -146,14 +150,14 @@ export class S3Client {
     try {
       await this.#ask(call);
     } catch (error) {
-      // Asked again after an answer that was lost: the upload is over because the object is there.
+      // A retry after a lost response finds no upload. That is a success if the object exists with the right size.
       const isGone = error instanceof BackupError && error.code === 'not-found';
       if (!isGone || !(await this.list(key)).some((object) => object.key === key && object.bytes === bytes))
         throw error;
     }
   }
 
-  /** For a short answer. A failure may come in one that begins as a success. */
+  /** Sends a request with a small response. S3 may report an error in the body of a response with a success status. */
   #ask(call: Call): Promise<{ readonly text: string; readonly tag: string | undefined }> {
     return retrying({ ...retries, isPassing }, async () => {
       const answer = await this.#once(call);
@@ -210,7 +214,7 @@ export class S3Client {
   }
 }
 
-/** Buckets that keep objects for a time (Object Lock) take none without; the hash that is signed does not count there. */
+/** Buckets with Object Lock require Content-MD5 on uploads. The signed SHA-256 does not satisfy them. */
 function checksum(body: Uint8Array): Record<string, string> {
   return { 'content-md5': createHash('md5').update(body).digest('base64') };
 }

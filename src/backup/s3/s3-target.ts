@@ -1,8 +1,8 @@
-/** Backups in a bucket of S3-compatible storage. Small ones in one request, others in parts. */
+/** Stores backups in an S3-compatible bucket. Small backups take one request, larger ones a multipart upload. */
 import type { BackupTarget, StoredBackup } from '../target.ts';
 import type { S3Client } from './s3-client.ts';
 
-/** S3 wants at least 5 MiB per part and takes 10,000 of them: enough for 78 GiB. */
+/** S3 requires at least 5 MiB per part and allows 10,000 parts, so this size is enough for 78 GiB. */
 const partBytes = 8 << 20;
 
 export class S3Target implements BackupTarget {
@@ -26,7 +26,7 @@ export class S3Target implements BackupTarget {
   }
 
   async list(): Promise<StoredBackup[]> {
-    // Without what lies deeper, such as the many objects of volume backups.
+    // The delimiter excludes nested keys, such as the many objects of volume backups.
     const objects = await this.#client.list(this.#prefix, '/');
     return objects
       .map(({ key, bytes }) => ({ name: key.slice(this.#prefix.length), bytes }))
@@ -43,7 +43,7 @@ export class S3Target implements BackupTarget {
   }
 }
 
-/** All but the last of exactly one size, as some storages (Cloudflare R2) demand it. */
+/** Splits the content into parts. All but the last have the same size, as some services (Cloudflare R2) require. */
 async function* inParts(content: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer> {
   let part = Buffer.allocUnsafe(partBytes);
   let length = 0;

@@ -52,7 +52,7 @@ describe('S3Target', () => {
   });
 
   test('a large one goes in parts and appears as a whole', async () => {
-    // Of sizes that fit no part, which must all have the same one.
+    // These sizes do not align with the part size, and the parts must still be equal.
     const content = Array.from({ length: 20 }, (_, index) => randomBytes((1 << 20) + index * 1_001));
     await target.write('large.backup', pieces(...content));
     expect(server.objects.get('bucket/some where/large.backup')?.equals(Buffer.concat(content))).toBe(true);

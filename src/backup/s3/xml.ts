@@ -1,4 +1,4 @@
-/** As much XML as S3's answers need: elements without attributes that matter. */
+/** Minimal XML parsing for S3 responses. Attributes are ignored. */
 const entities: Record<string, string> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" };
 
 export function elements(xml: string, name: string): string[] {

@@ -1,4 +1,4 @@
-/** For tests: an S3 of one process, in memory, that checks signatures and can be told to fail. */
+/** An in-memory S3 server for tests. It checks signatures and can inject failures. */
 import { createHash } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -9,12 +9,15 @@ export class TestS3Server {
   readonly uploads = new Map<string, { readonly key: string; readonly parts: Map<number, Buffer> }>();
   readonly credentials = { accessKeyId: 'test-key', secretAccessKey: 'test/secret' };
   readonly region = 'test-1';
-  /** Answers this many requests with 503 before it works. */
+  /** The number of requests that fail with 503. */
   failures = 0;
-  /** Answers this many completions with a success that turns out to be a passing error, and loses the answer of as many more. */
+  /**
+   * The number of upload completions that get a transient error with status 200, and (next field) that lose their
+   * response.
+   */
   failedCompletions = 0;
   lostCompletions = 0;
-  /** Breaks off this many answers to reading in the middle. */
+  /** The number of downloads that are cut off halfway. */
   brokenReads = 0;
   requests = 0;
   pageSize = 1000;
@@ -70,7 +73,7 @@ export class TestS3Server {
     const prefix = url.searchParams.has('prefix') ? `/${url.searchParams.get('prefix')}` : '';
     if (allows?.(request.method!, url.pathname.slice(1) + prefix) === false) return fail(403, 'AccessDenied');
     const md5 = createHash('md5').update(body).digest('base64');
-    // As of a bucket with Object Lock.
+    // Requires Content-MD5, like a bucket with Object Lock.
     if (request.method === 'PUT' && request.headers['content-md5'] !== md5) return fail(400, 'InvalidRequest');
     const key = decodeURIComponent(url.pathname).slice(1);
     const query = url.searchParams;
@@ -93,7 +96,7 @@ export class TestS3Server {
       }
       const parts = [...upload.parts].sort(([a], [b]) => a - b);
       if (parts.slice(0, -1).some(([, part]) => part.length < 5 << 20)) return fail(400, 'EntityTooSmall');
-      // As Cloudflare R2.
+      // Requires equal part sizes, like Cloudflare R2.
       if (parts.slice(0, -1).some(([, part]) => part.length !== parts[0]![1].length)) return fail(400, 'InvalidPart');
       this.objects.set(key, Buffer.concat(parts.map(([, part]) => part)));
       this.uploads.delete(uploadId!);

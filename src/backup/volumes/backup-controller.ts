@@ -98,9 +98,9 @@ export async function runBackupController(context: VolumeBackupContext): Promise
         isMaintaining = false;
       });
     }
-    // A restored cluster shows that it only reads even before it has a node.
+    // Records the identity early, so that a restored cluster reports read-only access even before it has a node.
     if (policy && policy.status?.cluster !== cluster) await patchStatus('policies', policy, { cluster });
-    // A write that changes nothing wakes nobody.
+    // A write that changes nothing triggers no watch event.
     if (policy && plan.problem !== undefined)
       await patchStatus('policies', policy, { problem: plan.problem, observedGeneration: policy.metadata?.generation });
     const writes = [

@@ -1,4 +1,4 @@
-/** The hooks and the way of reading that a backup job gets. Pure. */
+/** Derives the hooks and source options of a backup job. Pure. */
 import type { PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
 import type { VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
 import { type SourceOptions, sourceAnnotations, sourceOptionsOf } from './consistency.ts';

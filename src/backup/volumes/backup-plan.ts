@@ -38,14 +38,14 @@ export interface Start {
 }
 
 export interface BackupPlan {
-  /** Claims that need a VolumeBackup, and VolumeBackups that are not needed. */
+  /** The claims that need a VolumeBackup, and (next field) the VolumeBackups that are no longer needed. */
   readonly create: PersistentVolumeClaim[];
   readonly remove: VolumeBackup[];
   readonly staleAt: { readonly backup: VolumeBackup; readonly at: string }[];
   readonly start: Start[];
   verify?: Start[];
   maintain?: Maintenance;
-  /** What keeps the policy from working. */
+  /** The reason why the policy cannot work. */
   problem?: string;
   wakeAtMs: number;
 }
@@ -101,7 +101,7 @@ export function planBackups(world: BackupWorld): BackupPlan {
   return plan;
 }
 
-/** Or what is wrong with it. */
+/** Returns the parsed schedule, or an error message. */
 export function readSchedule(text: string): Schedule | string {
   try {
     const schedule = parseSchedule(text);
@@ -115,7 +115,7 @@ export function readSchedule(text: string): Schedule | string {
 const after = (schedule: Schedule, ms: number) => (Number.isFinite(ms) ? nextDueMs(schedule, ms, 0) : ms);
 const isReady = ({ metadata, status }: VolumeBackupPolicy) => status?.readyGeneration === metadata?.generation;
 
-/** Ephemeral claims end with their pod. */
+/** Whether the claim is backed up. Skipped claims and ephemeral claims, which are deleted with their pod, are not. */
 export function isProtected({ metadata }: PersistentVolumeClaim): boolean {
   const isEphemeral = metadata?.ownerReferences?.some(({ kind, controller }) => kind === 'Pod' && controller);
   return !isEphemeral && metadata?.annotations?.[skipAnnotation] !== 'true';
@@ -149,7 +149,7 @@ function dueAtMs(schedule: Schedule, scheduledMs: number, backup: VolumeBackup, 
   );
 }
 
-/** What an earlier leader began comes first, then whatever was tried longest ago. */
+/** Backups that an earlier leader started come first, then those whose last attempt is oldest. */
 function rankOf({ status }: VolumeBackup): number {
   return status?.phase === 'Running' ? -1 : Date.parse(status?.startedAt ?? '') || 0;
 }

@@ -1,4 +1,7 @@
-/** One backup, trial restore or maintenance, from the leader's side: start the job, follow it, record its end. */
+/**
+ * The leader's side of one backup, trial restore or maintenance run: it starts the job, polls it and records the
+ * result.
+ */
 import type { PersistentVolume, Pod } from '../../api/generated/types/core-v1.ts';
 import { resources, type TypedObject } from '../../api/types.ts';
 import { backupResources, type VolumeBackup, type VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
@@ -77,7 +80,7 @@ export async function runBackup(
       ...{ phase: 'Succeeded', consistency: null, ...result, lastSuccessAt: startedAt, problem: null, failures: null },
       repository: policy?.status?.repository,
       successTerm: policy?.status?.term ?? null,
-      // The trial restores were of another repository.
+      // The recorded trial restores apply to another repository.
       ...(policy && !isInRepository(backup, policy) && { verifiedAt: null, verifyProblem: null }),
     }),
     ({ message }: Error) => ({ phase: 'Failed', problem: message, failures: (backup.status?.failures ?? 0) + 1 }),
@@ -118,7 +121,7 @@ export async function runMaintenance(
   const order = maintenanceOrder(policy, maintenance, backups, cluster);
   const job = async () => {
     const repository = await readRepository(context.client);
-    // An agent that knows no records would expire good backups, so it only gets to open the repository.
+    // An older agent that predates records would expire good backups, so these fields let it only open the repository.
     return { type: 'maintain' as const, repository, mayCreate, keep: undefined, prune: false, order };
   };
   const report = await follow(context, node, `maintain-${policy.metadata!.generation}`, job).catch(

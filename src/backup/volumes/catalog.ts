@@ -20,7 +20,7 @@ const ownTag = 'trimast';
 const maxWarnings = 10;
 export const recordTags = { completion: 'trimast-record', failure: 'trimast-failure', owner: 'trimast-owner' } as const;
 
-/** Enough to create the claim again. */
+/** The facts that are needed to recreate the claim. */
 export interface ClaimFacts {
   readonly namespace: string;
   readonly name: string;
@@ -28,7 +28,7 @@ export interface ClaimFacts {
   readonly storageClass: string;
   readonly accessMode: string;
   readonly node: string;
-  /** The capacity. */
+  /** The claim's capacity. */
   readonly bytes: number;
   readonly isBlock: boolean;
 }
@@ -36,24 +36,27 @@ export interface ClaimFacts {
 export interface CompletionRecord {
   /** The ID of the record's own snapshot. */
   readonly id: string;
-  /** The writer's identity, with its ID and epoch: see `ownership.ts`. Empty if its leader did not say. */
+  /** The identity of the cluster that wrote the backup (see `ownership.ts`). Empty if its leader sent none. */
   readonly cluster: string;
-  /** Higher than that of every backup that was complete when this one began. Clocks order nothing. */
+  /**
+   * Orders backups without relying on clocks. It is higher than that of every backup that was complete when this one
+   * began.
+   */
   readonly counter: number;
   readonly dataBytes: number;
-  /** How many inodes the file system had, used or not. Zero for a block volume. */
+  /** The file system's total number of inodes. Zero for a block volume. */
   readonly inodes: number;
   readonly consistency: Consistency;
-  /** A `live` backup holds only this directory of the volume. Absent: it holds the whole volume. */
+  /** The only directory of the volume that a `live` backup holds. Absent if it holds the whole volume. */
   readonly directory?: string | undefined;
 }
 
 export interface StoredVolume extends ClaimFacts {
   readonly id: string;
-  /** Its first ID, if `restic tag` or `restic copy` has given it another. */
+  /** The snapshot's original ID, if `restic tag` or `restic copy` has changed it. */
   readonly originalId?: string | undefined;
   readonly takenMs: number;
-  /** Absent: the backup is unverified, and may be incomplete. */
+  /** Absent for an unverified backup, which may be incomplete. */
   readonly record?: CompletionRecord | undefined;
 }
 
@@ -66,7 +69,10 @@ export interface Orphan extends Pick<StoredVolume, 'namespace' | 'name' | 'uid' 
 export interface Owner {
   readonly cluster: string;
   readonly term: number;
-  /** It became the owner by its higher epoch, and no administrator has confirmed that by a take-over. */
+  /**
+   * Whether the cluster became the owner through its higher epoch, and no administrator has confirmed that with a
+   * take-over.
+   */
   readonly isInherited: boolean;
 }
 
@@ -88,7 +94,7 @@ export interface Catalog {
   readonly lastCounter: number;
 }
 
-/** Arguments of `restic backup`. */
+/** Returns the `restic backup` arguments that describe the claim. */
 export function labelArguments(claim: ClaimFacts): string[] {
   const { uid, storageClass, accessMode, node, bytes, isBlock } = claim;
   const tags = { uid, class: storageClass, access: accessMode, node, bytes, mode: isBlock ? 'Block' : 'Filesystem' };
@@ -159,7 +165,7 @@ type Ordered = Pick<StoredVolume, 'record' | 'takenMs'>;
 const newestFirst = (a: Ordered, b: Ordered) =>
   (b.record?.counter ?? -1) - (a.record?.counter ?? -1) || b.takenMs - a.takenMs;
 
-/** Snapshots that others made are left out. Pure. */
+/** Builds the catalog, and ignores snapshots that Trimast did not create. Pure. */
 export function catalogOf(snapshots: readonly ResticSnapshot[]): Catalog {
   const tagged = (tag: string) => snapshots.filter(({ tags }) => tags?.includes(tag));
   const byAttempt = (tag: string) => new Map(tagged(tag).map((one) => [tagOf(one, 'attempt'), one]));
@@ -203,13 +209,13 @@ export function parseCatalog(json: string): StoredVolume[] {
   return catalogOf(JSON.parse(json) ?? []).backups;
 }
 
-/** Writes nothing, not even a lock. */
+/** Lists the snapshots without writing to the repository, not even a lock. */
 export async function readSnapshots(options: ResticOptions): Promise<ResticSnapshot[]> {
   const json = await runRestic(['snapshots', '--json', '--no-lock'], { ...options, timeoutMs: shortTimeoutMs });
   return JSON.parse(json) ?? [];
 }
 
-/** What a restore can choose from, with what restic said about snapshots that it could not read. */
+/** The backups that a restore can choose from, and restic's warnings about unreadable snapshots. */
 export interface Restorable {
   readonly backups: StoredVolume[];
   /** Data without a readable record, newest first. It may be incomplete, so a restore needs `allowDamaged`. */

@@ -1,4 +1,7 @@
-/** What a completion record keeps of a claim and its PersistentVolume, so that their manifests still apply. Pure. */
+/**
+ * The parts of a claim and its PersistentVolume that a completion record stores, so that their manifests still apply
+ * after a restore. Pure.
+ */
 import type { PersistentVolume, PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
 import type { TypedObject } from '../../api/types.ts';
 import { transferAnnotation } from '../../api/volume-backups/types.ts';
@@ -8,7 +11,7 @@ export interface ClaimObjects {
   readonly volume?: PersistentVolume | undefined;
 }
 
-/** The cluster sets these while it binds and provisions. They would describe the lost volume. */
+/** The cluster sets these annotations during binding and provisioning. They would describe the lost volume. */
 const ofBinding = /^(pv\.kubernetes\.io|volume(\.beta)?\.kubernetes\.io|volume\.trimast\.io)\//;
 
 function metadataOf({ metadata }: TypedObject) {

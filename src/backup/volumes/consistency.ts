@@ -19,17 +19,20 @@ export const sourceAnnotations = {
 } as const;
 
 export const defaultMaxPauseMs = 5_000;
-/** For a policy without `limitPause`. */
+/** The status note for a policy without `limitPause`. */
 export const longPauseNote: string =
   `a backup pauses a volume's writes for longer if ${defaultMaxPauseMs / 1000} s are not enough. ` +
   'To have such a backup fail instead, run "trimast volume backup enable --limit-pause"';
 const maxPauseRangeMs = { least: 1_000, most: 3_600_000 };
 
 export interface SourceOptions {
-  /** Absent: `snapshot`, or `unused` if a snapshot does not fit and no pod uses the volume. Never `live`. */
+  /**
+   * If absent, the backup uses `snapshot`, or `unused` if a snapshot does not fit and no pod uses the volume. It never
+   * falls back to `live`.
+   */
   readonly consistency?: Consistency | undefined;
   readonly maxPauseMs?: number | undefined;
-  /** If `maxPauseMs` is not enough, the snapshot is taken again with the long limit of a CSI snapshot. */
+  /** Whether to retry the snapshot with the longer limit of a CSI snapshot if `maxPauseMs` is not enough. */
   readonly mayPauseLonger?: boolean | undefined;
   /** With `live`: the only top-level directory that is backed up. */
   readonly directory?: string | undefined;
@@ -53,10 +56,12 @@ export function sourceOptionsOf({ metadata }: PersistentVolumeClaim): SourceOpti
   return { consistency, maxPauseMs, directory };
 }
 
-/** Begins the problem of a backup that needs a longer pause than its claim allows. */
+/** The prefix of the error for a backup that needs a longer pause than its claim allows. */
 export const pauseProblem = 'a snapshot would pause writes for too long';
 
-/** The least time between such a failure and its retry, which may pause writes again. */
+/**
+ * Returns the minimum delay before a retry. It is long after a pause failure, because the retry may pause writes again.
+ */
 export function leastRetryMs(problem: string | undefined): number {
   return problem?.includes(pauseProblem) ? 6 * 3_600_000 : 0;
 }

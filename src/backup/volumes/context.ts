@@ -1,4 +1,4 @@
-/** What the leader's volume backup and transfer controllers are given. */
+/** The dependencies of the leader's volume backup and transfer controllers. */
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
 import type { InformerSet } from '../../client/informer-set.ts';
@@ -12,7 +12,7 @@ export interface VolumeBackupContext {
   readonly client: ApiClient;
   readonly informers: InformerSet;
   readonly call: CallJob;
-  /** Where other agents reach the node's agent. */
+  /** Returns the address at which other agents reach the node's agent. */
   readonly endpointOf: (node: Node) => JobRequests['pull']['source'];
   /** This cluster's identity: see `ownership.ts`. */
   readonly cluster?: string | undefined;
@@ -21,7 +21,7 @@ export interface VolumeBackupContext {
   readonly logger: Logger;
 }
 
-/** Undefined if the object does not exist. */
+/** Resolves to undefined if the object does not exist. */
 export function orMissing<T>(request: Promise<T>): Promise<T | undefined> {
   return request.catch((error: unknown) => (isReason(error, 'NotFound') ? undefined : Promise.reject(error)));
 }

@@ -1,4 +1,7 @@
 import { backupGroup } from '../../api/volume-backups/types.ts';
 
-/** On the policy: why volume backups could not take a change of the state backups' S3 settings. The leader sets it. */
+/**
+ * The leader sets this annotation on the policy when volume backups could not adopt changed S3 settings of the state
+ * backups. Its value is the reason.
+ */
 export const followProblemAnnotation = `${backupGroup}/state-settings-problem`;

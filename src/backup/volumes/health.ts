@@ -23,7 +23,7 @@ const outdatedLeaderNote =
 export interface BackupObjects {
   readonly policy: VolumeBackupPolicy | undefined;
   readonly backups: readonly VolumeBackup[];
-  /** A claim whose backups a restore holds has no VolumeBackup. */
+  /** Needed to report held claims (see `hold.ts`), which have no VolumeBackup. */
   readonly claims?: readonly PersistentVolumeClaim[] | undefined;
 }
 
@@ -34,7 +34,7 @@ export interface VolumeBackupHealth {
   /** Claims that have at least one backup. */
   readonly backedUp: number;
   readonly problems: readonly string[];
-  /** Worth knowing, but no failure. */
+  /** Informational messages that are not failures. */
   readonly notes?: readonly string[];
   /** When a part of the repository's data was last read without an error. */
   readonly checkedAt?: string | undefined;
@@ -42,7 +42,7 @@ export interface VolumeBackupHealth {
   readonly verifiedAt?: string | undefined;
 }
 
-/** Undefined: volume backups are off. Pure. */
+/** Returns undefined if volume backups are off. Pure. */
 export function healthOf({ policy, backups }: BackupObjects, nowMs: number): VolumeBackupHealth | undefined {
   if (!policy || policy.spec.suspend) return undefined;
   const problems = backups.flatMap((backup) => {
@@ -72,7 +72,7 @@ export function healthOf({ policy, backups }: BackupObjects, nowMs: number): Vol
   };
 }
 
-/** A leader that knows records writes its cluster's identity before a maintenance ends. */
+/** A leader that supports records writes its cluster's identity before a maintenance run ends. */
 const hasOutdatedLeader = ({ status }: VolumeBackupPolicy) =>
   status?.observedGeneration !== undefined && status.cluster === undefined;
 

@@ -6,7 +6,7 @@ import type { PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts
 import { backupGroup, skipAnnotation } from '../../api/volume-backups/types.ts';
 import { parseKey } from '../../client/object-cache.ts';
 
-/** Tells a hold from a claim that the user skips. */
+/** Distinguishes a hold from a skip that the user has set. */
 const heldAnnotation = `${backupGroup}/held`;
 
 export const holdAnnotations = { [skipAnnotation]: 'true', [heldAnnotation]: 'true' } as const;

@@ -1,7 +1,7 @@
 /**
- * Commands that run in a container before and after the snapshot. They are literal environment variables of that
- * container, not annotations: `env` is immutable, so only whoever defines the container's command can set them, and
- * the right to patch a pod does not become the right to exec. Pure.
+ * Hooks are commands that run in a container before and after the snapshot. They are literal environment variables, not
+ * annotations: `env` is immutable, so only the author of the pod spec can set them, and permission to patch a pod does
+ * not grant exec. Pure.
  */
 import type { Container, Pod } from '../../api/generated/types/core-v1.ts';
 import { parseDurationMs } from '../../lib/duration.ts';
@@ -26,14 +26,17 @@ export interface Hook {
   readonly timeoutMs: number;
 }
 
-/** Of the running containers of the pods that use a claim. @throws Error for a hook that cannot be understood */
+/** Returns the hooks of the pods' running containers. @throws Error for an invalid hook */
 export function hooksOf(pods: readonly Pod[]): Hook[] {
   const hooks = pods.flatMap((pod) => declaredHooks(pod, (container) => isRunning(pod, container)));
   if (hooks.length > maxHooks) throw new Error(`${hooks.length} containers have backup hooks: at most ${maxHooks} may`);
   return hooks;
 }
 
-/** Of the containers that should be running and are not. An init container that is no sidecar is meant to end. */
+/**
+ * Returns the hooks of containers that should be running but are not. Init containers other than sidecars are expected
+ * to exit.
+ */
 export function stoppedHooksOf(pods: readonly Pod[]): Hook[] {
   return pods.flatMap((pod) => {
     const lasts = (container: Container) =>

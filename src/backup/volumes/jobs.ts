@@ -1,7 +1,7 @@
 /**
- * What the leader asks of a node: `POST /volumeJobs/ID` with a {@link Job} as JSON. The first request for an ID starts
- * the job, and each one waits a few seconds for its end. A new leader finds the running job by its ID, and a restarted
- * agent begins it again, so every job can be repeated.
+ * The jobs that the leader runs on a node, through `POST /volumeJobs/ID` with a {@link Job} as JSON. The first request
+ * for an ID starts the job, and every request waits a few seconds for the result. A new leader finds a running job by
+ * its ID, and a restarted agent starts it again, so every job must be repeatable.
  */
 import type { Retention } from '../../api/volume-backups/types.ts';
 import type { ClaimFacts } from './catalog.ts';
@@ -13,7 +13,7 @@ import type { Repository } from './repository.ts';
 
 export interface NewVolume {
   readonly volumeId: string;
-  /** Of its PersistentVolume. */
+  /** The name of the PersistentVolume. */
   readonly name: string;
   readonly namespace: string;
   readonly claim: string;
@@ -23,14 +23,14 @@ export interface JobRequests {
   inspect: { readonly volumeId: string; readonly checksSnapshot?: boolean };
   seal: { readonly volumeId: string; readonly reader: string };
   unseal: { readonly volumeId: string };
-  /** First aborts the job with the volume's ID, which is creating it. */
+  /** Deletes a volume. It first aborts any job that is still creating the volume, which has the volume's ID. */
   remove: { readonly volumeId: string };
   backup: {
     readonly repository: Repository;
     readonly volumeId: string;
     readonly claim: Omit<ClaimFacts, 'bytes' | 'isBlock'>;
     readonly hooks: readonly Hook[];
-    /** The cluster's identity. A leader that knows no records sends none of these three fields. */
+    /** The cluster's identity. A leader that predates records sends neither this nor the next two fields. */
     readonly cluster?: string | undefined;
     readonly objects?: ClaimObjects | undefined;
     /** Reads unchanged files too, so that data which a repair has dropped is uploaded again. */
@@ -49,7 +49,7 @@ export interface JobRequests {
     readonly source: { readonly nodeName: string; readonly host: string; readonly port: number };
     readonly sourceId: string;
   };
-  /** Without `order` nothing is removed. Only agents that know no records read `keep` and `prune`. */
+  /** Without `order`, nothing is removed. Only agents that predate records read `keep` and `prune`. */
   maintain: {
     readonly repository: Repository;
     readonly mayCreate: boolean;
@@ -80,7 +80,7 @@ export type JobAnswer<R = object> =
   | { readonly state: 'failed'; readonly message: string }
   | { readonly state: 'done'; readonly result: R };
 
-/** @throws Error if the node does not answer; the job may be running all the same */
+/** @throws Error if the node does not respond; the job may still be running */
 export type CallJob = <T extends JobType>(
   node: string,
   id: string,

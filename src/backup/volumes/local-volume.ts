@@ -14,7 +14,10 @@ export interface LocalVolume {
   readonly bytes: number;
 }
 
-/** Undefined unless it is local and names the claim. A claim alone can name anybody's volume. */
+/**
+ * Returns undefined unless the volume is local and its claimRef names the claim. The claim's own reference proves
+ * nothing, since it can name any volume.
+ */
 export function localVolumeOf(
   claim: PersistentVolumeClaim,
   volume: PersistentVolume | undefined,
@@ -26,12 +29,12 @@ export function localVolumeOf(
   return node === undefined ? undefined : { node, volumeId: csi.volumeHandle, bytes: unitValue(volumeSize(volume)) };
 }
 
-/** It is ready and runs the driver. */
+/** Whether the node is ready and runs the local driver. */
 export function canHoldVolumes(node: Node | undefined): node is Node {
   return node !== undefined && isAnswering(node) && node.metadata?.labels?.[nodeLabel] !== undefined;
 }
 
-/** Those of `pods` that use the claim and have not finished. */
+/** Returns the unfinished pods that use the claim. */
 export function podsUsing({ metadata }: PersistentVolumeClaim, pods: readonly Pod[]): Pod[] {
   return pods.filter(
     (pod) =>

@@ -1,4 +1,7 @@
-/** When the repository is maintained, what the node is told, and what its report changes in the status. Pure. */
+/**
+ * Decides when the repository is maintained, builds the order for the node, and derives the status from the node's
+ * report. Pure.
+ */
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import type { PolicyStatus, Retention, VolumeBackup, VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
 import { canHoldVolumes } from './local-volume.ts';
@@ -8,7 +11,7 @@ import type { ExpiryRules } from './retention.ts';
 import { hourMs, pastMs, retryMs } from './times.ts';
 
 const checkEveryMs = 24 * hourMs;
-/** Keeps a job below the agent's limit for a request. */
+/** Keeps a job below the agent's request size limit. */
 export const maxClaimsInOrder = 10_000;
 const masterLabel = 'node-role.kubernetes.io/control-plane';
 
@@ -17,34 +20,34 @@ export interface Maintenance {
   readonly mayCreate: boolean;
   readonly expire: boolean;
   readonly prune: boolean;
-  /** Reads a part of the data. */
+  /** Whether to verify a part of the stored data. */
   readonly check?: true | undefined;
 }
 
 export interface MaintenanceOrder extends OwnershipRequest, ExpiryRules {
   readonly prune: boolean;
-  /** The number of earlier checks, which selects the part to read, or `all`. Absent: no check. */
+  /** The number of earlier checks, which selects the part to read, or `all`. Absent if no check is due. */
   readonly check?: number | 'all' | undefined;
   /** The short IDs of backups that the repository must have. */
   readonly expected?: readonly string[] | undefined;
 }
 
-/** An agent that knows no records reports nothing. */
+/** The result of a maintenance job. An agent that predates records sets none of the fields. */
 export interface MaintenanceReport {
   /** restic's ID of the repository. */
   readonly repositoryId?: string | undefined;
-  /** Empty: it has none. */
+  /** The identity of the repository's owner; empty if it has none. */
   readonly owner?: string | undefined;
-  /** Of the owner: see `catalog.ts`. */
+  /** The owner's term: see `catalog.ts`. */
   readonly term?: number | undefined;
   readonly isInherited?: boolean | undefined;
-  /** What is damaged. Empty: a check ran and found no error. */
+  /** Describes the damage. Empty if a check ran and found none. */
   readonly damage?: string | undefined;
   /** The short IDs of the newest backups whose data has vanished. */
   readonly lostSnapshots?: readonly string[] | undefined;
-  /** Those of them that have no record either, so that only the cluster knows of them. */
+  /** The lost snapshots whose records are gone too, so that only the cluster knows of them. */
   readonly missingSnapshots?: readonly string[] | undefined;
-  /** Names the backups of other claims than the order's whose data is gone. Empty: there are none. */
+  /** Lists the backups whose data is gone and whose claims are not in the order. Empty if there are none. */
   readonly removed?: string | undefined;
   readonly isPruned?: boolean | undefined;
   readonly problem?: string | undefined;
@@ -72,7 +75,10 @@ function endedSince({ status }: VolumeBackupPolicy, { backups, nowMs }: World): 
   return backups.filter((one) => one.status?.phase !== 'Running' && pastMs(one.status?.finishedAt, nowMs) > lastMs);
 }
 
-/** `holders` are the nodes with volumes to back up. `isFirst`: it goes before backups that are due. */
+/**
+ * Returns when maintenance is due. `holders` are the nodes with volumes to back up. `isFirst` means that maintenance
+ * runs before due backups.
+ */
 export function maintenanceDue(policy: VolumeBackupPolicy, world: World, holders: ReadonlySet<string>) {
   const { metadata, status = {} } = policy;
   const { isRestoring, nowMs, cluster } = world;
@@ -87,12 +93,12 @@ export function maintenanceDue(policy: VolumeBackupPolicy, world: World, holders
   const atMs = canCheck ? checkAtMs(policy, nowMs) : lastMs + hourMs;
   if (atMs <= nowMs) return first(atMs);
   const ended = endedSince(policy, world);
-  // Until then, the other backups would fail for the same reason.
+  // Maintenance goes first after these failures, because the other backups would fail for the same reason.
   const isFirst = ended.some(({ status: { problem = '' } = {} }) => saysFull(problem) || saysNotOwner(problem));
   return { isFirst, atMs: ended.length > 0 ? 0 : atMs };
 }
 
-/** Undefined: no node can do it. */
+/** Returns undefined if no node can run the maintenance. */
 export function planMaintenance(
   policy: VolumeBackupPolicy,
   world: World,
@@ -102,7 +108,7 @@ export function planMaintenance(
   if (node === undefined) return undefined;
   const expire = isReady(policy) && !world.isRestoring;
   const isCheckDue = expire && checkAtMs(policy, world.nowMs) <= world.nowMs;
-  // A backup that ran out of room leaves data that no snapshot uses.
+  // A backup that ran out of space leaves data that no snapshot uses.
   const isFull = endedSince(policy, world).some(({ status }) => saysFull(status?.problem ?? ''));
   const prune = isCheckDue || (expire && isFull);
   return { node, mayCreate: !isReady(policy), expire, prune, check: isCheckDue || undefined };
@@ -128,10 +134,10 @@ export function maintenanceOrder(
 ): MaintenanceOrder {
   const { spec, status = {} } = policy;
   const uidOf = ({ metadata }: VolumeBackup) => metadata?.ownerReferences?.[0]?.uid ?? '';
-  // Lowering the retention is how an administrator makes room when backups fail in a full repository.
+  // An administrator lowers the retention to free space when backups fail in a full repository.
   const isNewKeep = (status.appliedKeep ?? keepText(spec.keep)) !== keepText(spec.keep);
   const spared = backups.filter(({ status: of }) => of?.verifyProblem || (of?.problem && !isNewKeep)).map(uidOf);
-  // Of a damaged repository, only an old backup may be whole.
+  // In a damaged repository, an old backup may be the only intact one.
   const mayRemove = expire && (check === true || !status.damage);
   const mayExpire = mayRemove && spared.length <= maxClaimsInOrder;
   return {
@@ -147,7 +153,10 @@ export function maintenanceOrder(
   };
 }
 
-/** Each claim's newest backup, and those found missing until an administrator runs `enable` again. */
+/**
+ * Returns each claim's newest backup, plus backups that were found missing. Those stay expected until an administrator
+ * runs `enable` again.
+ */
 function expectedSnapshots(policy: VolumeBackupPolicy, backups: readonly VolumeBackup[]): string[] {
   const { term, checkedRequest, missingSnapshots = [] } = policy.status ?? {};
   // Another owner may have expired a backup of an earlier term.
@@ -159,7 +168,7 @@ function expectedSnapshots(policy: VolumeBackupPolicy, backups: readonly VolumeB
 
 type StatusPatch = { readonly [K in keyof PolicyStatus]?: PolicyStatus[K] | null };
 
-/** A merge patch: null and undefined remove a field. */
+/** Returns a merge patch, in which null and undefined remove a field. */
 export function statusAfterMaintenance(
   policy: VolumeBackupPolicy,
   node: string,
@@ -172,7 +181,7 @@ export function statusAfterMaintenance(
   const end = {
     ...{ observedGeneration: metadata?.generation, node: null, finishedAt: now },
     ...{ problem: problem ?? null, failures: problem ? (status.failures ?? 0) + 1 : null },
-    // A request is tried once. Otherwise it could later seize a repository that it was not meant for.
+    // A take-over request is tried only once. Otherwise it could later seize a repository that it was not meant for.
     observedTakeOver: spec.takeOver?.requestedAt,
   };
   if (problem && report.owner === undefined) return end;
@@ -183,7 +192,7 @@ export function statusAfterMaintenance(
     ...{ ...end, ...opened, readyGeneration: metadata?.generation },
     appliedKeep: (!isExpired && status.appliedKeep) || keepText(spec.keep),
     checkedGeneration: (damage === undefined ? status.checkedGeneration : undefined) ?? metadata?.generation,
-    // It times the daily check, which a prune for room must not put off.
+    // This field schedules the daily check, which a prune that only frees space must not postpone.
     prunedAt: isPruned && damage === '' ? now : (status.prunedAt ?? now),
     ...(isOther && { damage: null, damageSeenAt: null, checkedAt: null, lostSnapshots: null }),
     ...((isOther || damage !== undefined) && {
@@ -191,14 +200,14 @@ export function statusAfterMaintenance(
       checkedRequest: spec.requestedAt ?? null,
     }),
     ...((isOther || removed !== undefined) && { removed: removed || null }),
-    // They outlast the report of damage, because a claim has no backup until it gets a new one.
+    // Lost snapshots outlast the damage report, because their claims have no backup until the next one succeeds.
     ...(lostSnapshots && { lostSnapshots }),
     ...(damage === '' && { damage: null, damageSeenAt: null, checkedAt: now, checks: (status.checks ?? 0) + 1 }),
     ...(damage && { damage, damageSeenAt: now }),
   };
 }
 
-/** Which repository was opened, and whose it is. */
+/** Returns the status fields that identify the opened repository and its owner. */
 function openedStatus(
   { spec, status = {} }: VolumeBackupPolicy,
   node: string,
@@ -210,7 +219,7 @@ function openedStatus(
   const repository = repositoryId === undefined ? unnamed : `${repositoryId.slice(0, 16)}@${spec.to}`;
   const opened = { openedBy: cluster, to: spec.to, repository, firstRepository: status.firstRepository ?? repository };
   if (owner !== undefined) return { ...opened, owner, term, isInherited: isInherited || null, outdatedNode: null };
-  // An outdated agent cannot read the owner. Backups go on during an upgrade, but a restored cluster begins none.
+  // An outdated agent cannot read the owner. Backups continue during an upgrade, but a restored cluster starts none.
   const assumed = isRestored(cluster) ? '' : cluster;
   return {
     ...{ ...opened, owner: isSamePlace && status.openedBy === cluster ? status.owner : assumed },

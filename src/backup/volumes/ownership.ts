@@ -1,10 +1,10 @@
 /**
  * A repository has one owner, and every other cluster only reads it. Pure.
  *
- * A cluster's identity is `ID#EPOCH`, followed by `/RESTORE` if its state comes from a state backup. Each restore of
- * a state backup draws a new RESTORE, because the original cluster may still run. A recovery from a lost quorum
- * changes only the epoch, and inherits the repository. It may have run on a copy of a disk, so the heir expires only
- * its own backups until a take-over.
+ * A cluster's identity is `ID#EPOCH`, followed by `/RESTORE` if its state comes from a state backup. Each restore of a
+ * state backup generates a new RESTORE, because the original cluster may still run. A recovery from a lost quorum
+ * changes only the epoch, and inherits the repository. It may have run on a copy of a disk, so the recovered cluster
+ * expires only its own backups until a take-over.
  */
 import type { VolumeBackup, VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
 import type { Catalog } from './catalog.ts';
@@ -33,20 +33,21 @@ export function describeCluster(identity: string): string {
 
 export interface OwnershipRequest {
   readonly cluster: string;
-  /** An administrator has told this cluster to take the repository over. */
+  /** Whether an administrator has requested a take-over. */
   readonly takeOver: boolean;
   /** The cluster wrote to this repository under a version that recorded no owner. */
   readonly wasWriting: boolean;
-  /** The UIDs of some of its claims. */
+  /** The UIDs of some of the cluster's claims. */
   readonly claims: readonly string[];
 }
 
-/** Whether the cluster writes an owner record. `isNew`: it has just created the repository. */
+/** Whether the cluster writes an owner record. `isNew` means that it has just created the repository. */
 export function becomesOwner(catalog: Catalog, request: OwnershipRequest, isNew: boolean): boolean {
   const { owner, formerOwners, backups } = catalog;
   if (owner?.cluster === request.cluster) return owner.isInherited && request.takeOver;
   if (request.takeOver) return true;
-  // An heir that has lost the repository by a take-over still has the higher epoch.
+  // A recovered cluster that lost the repository to a take-over still has the higher epoch, but must not inherit it
+  // again.
   if (owner)
     return (
       isEarlierEpoch(owner.cluster, request.cluster) && formerOwners.every((one) => one.cluster !== request.cluster)
@@ -57,7 +58,7 @@ export function becomesOwner(catalog: Catalog, request: OwnershipRequest, isNew:
   return request.wasWriting || backups.length === 0 || backups.some(({ uid }) => claims.has(uid));
 }
 
-/** @throws Error if another cluster owns the repository. A leader that knows no owners gives no `cluster`. */
+/** @throws Error if another cluster owns the repository. A leader that predates ownership passes no `cluster`. */
 export function requireOwner({ owner }: Catalog, cluster: string | undefined): void {
   if (owner && cluster !== undefined && owner.cluster !== cluster) throw new Error(readsOnly(owner.cluster));
 }
@@ -66,11 +67,11 @@ export function mayWrite({ status }: VolumeBackupPolicy, cluster: string | undef
   return status?.owner === cluster;
 }
 
-/** Why the cluster takes no backups, and what to do. */
+/** Returns why the cluster takes no backups and what to do, or undefined. */
 export function ownershipProblem({ status = {} }: VolumeBackupPolicy): string | undefined {
   const { cluster, owner, openedBy } = status;
   if (cluster === undefined || owner === cluster) return undefined;
-  // The first maintenance settles it, or reports its own problem.
+  // The first maintenance run settles the ownership, or reports its own problem.
   if (openedBy !== cluster && !isRestored(cluster)) return undefined;
   return readsOnly(owner);
 }

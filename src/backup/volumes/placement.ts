@@ -8,7 +8,7 @@ export interface ClusterVolumes {
   readonly volumes: readonly PersistentVolume[];
   readonly nodes: readonly Node[];
   readonly pods: readonly Pod[];
-  /** Absent: only the nodes' readiness, taints and numbers of volumes count. */
+  /** If absent, placement considers only the nodes' readiness, taints and volume counts. */
   readonly fit?: Fit | undefined;
 }
 
@@ -18,12 +18,12 @@ export interface WantedVolume {
   readonly bytes: number;
 }
 
-/** The scheduler's view of a plan that is being made. */
+/** Applies the scheduler's rules to a plan while it is being built. */
 export interface Fit {
   hasPods(volumes: readonly WantedVolume[]): boolean;
-  /** Why the node has no room for the volumes, or their pods could not run there. */
+  /** Returns why the volumes or their pods do not fit on the node, or undefined if they do. */
   refusal(volumes: readonly WantedVolume[], node: string): string | undefined;
-  /** Later questions find the volumes and their pods on the node. */
+  /** Counts the volumes and their pods against the node in later calls. */
   reserve(volumes: readonly WantedVolume[], node: string): void;
 }
 
@@ -32,7 +32,7 @@ export class NoFitError extends Error {}
 
 const maxNamedRefusals = 5;
 
-/** By `namespace/name` of the claim. */
+/** Returns the local volumes, keyed by the claim's `namespace/name`. */
 export function localVolumes({ claims, volumes }: ClusterVolumes): Map<string, LocalVolume> {
   const byName = new Map(volumes.map((volume) => [volume.metadata?.name, volume]));
   return new Map(
@@ -43,7 +43,10 @@ export function localVolumes({ claims, volumes }: ClusterVolumes): Map<string, L
   );
 }
 
-/** The function returns the node with the fewest volumes that `wanted` fits on, and counts `count` more on it. */
+/**
+ * Returns a function that picks the node with the fewest volumes on which `wanted` fits, and adds `count` to that
+ * node's volume count.
+ */
 export function nodeChooser(
   cluster: ClusterVolumes,
 ): (count: number, except?: string, wanted?: readonly WantedVolume[]) => string {
@@ -57,7 +60,7 @@ export function nodeChooser(
     load: held.filter(({ node }) => node === one.metadata?.name).length,
   }));
   return (count, except, wanted = []) => {
-    // Only a pod can say which taints it tolerates.
+    // With pods, `fit` checks taints against their tolerations. Without pods, tainted nodes are excluded.
     const hasPods = fit?.hasPods(wanted);
     const candidates = loads.filter((one) => one.name !== except && (hasPods || one.isOpen));
     if (candidates.length === 0)

@@ -3,14 +3,14 @@ import { type Catalog, type CompletionRecord, recordTags, type StoredVolume } fr
 import type { ClaimObjects } from './claim-objects.ts';
 import { type ResticOptions, runLocking, runRestic, shortTimeoutMs } from './restic.ts';
 
-/** It has no slash, so it is no claim's host. */
+/** This host name has no slash, so it cannot collide with a claim's. */
 const recordHost = 'trimast-records';
 const recordFile = 'record.json';
 /** restic loads the repository's whole index first. */
 const writeTimeoutMs = 10 * shortTimeoutMs;
 
 type Data = Pick<Catalog['unrecorded'][number], 'id' | 'attempt' | 'tree'>;
-/** Describes the data after it has vanished. Without this, that always counts as a loss. */
+/** Identifies the backup if its data vanishes. Without these fields, vanished data always counts as a loss. */
 type Origin = Partial<Pick<StoredVolume, 'namespace' | 'name' | 'uid' | 'takenMs'>>;
 
 const tagsOf = (kind: string, values: Readonly<Record<string, string | number>>) => [
@@ -42,7 +42,8 @@ export async function writeRecord(
 ): Promise<void> {
   const labels = [`--host=${recordHost}`, ...tags.map((tag) => `--tag=${tag}`)];
   const args = ['backup', '--quiet', '--force', '--stdin', `--stdin-filename=${recordFile}`, ...labels];
-  // The tags make the content unique. Otherwise all records would share one blob, and its damage.
+  // The tags make the content unique. Otherwise all records would share one blob, and damage to it would affect them
+  // all.
   await runLocking(args, { ...options, input: JSON.stringify({ ...content, tags }), timeoutMs: writeTimeoutMs });
 }
 

@@ -1,4 +1,4 @@
-/** From the policy and its Secret to what restic needs. */
+/** Derives restic's repository URL and credentials from the policy and its Secret. */
 import type { Secret } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
@@ -24,7 +24,7 @@ const accessKeys = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'];
 const tokenKey = 'AWS_SESSION_TOKEN';
 export const secretKeys: readonly string[] = [passwordKey, ...accessKeys, tokenKey];
 
-/** Pure. @throws Error for what is missing */
+/** Pure. @throws Error if a required key or setting is missing */
 export function repositoryOf({ to, s3 }: VolumeBackupPolicy['spec'], { data = {} }: Secret): Repository {
   const read = (key: string) => Buffer.from(data[key] ?? '', 'base64').toString();
   const isBucket = to.startsWith('s3://');

@@ -13,7 +13,9 @@ const maxErrorLines = 4;
 const maxLineLength = 300;
 /** After SIGINT, restic has this long to remove its lock. */
 const killAfterMs = 10_000;
-/** For commands that move no volume data. Newer versions retry an unreachable server for a quarter of an hour. */
+/**
+ * The timeout for commands that move no volume data. Newer restic versions retry an unreachable server for 15 minutes.
+ */
 export const shortTimeoutMs = 3 * 60_000;
 const damagedIndex = /<index\/.*invalid data/;
 const indexAdvice = 'an index file is damaged: run "restic repair index", or "restic rebuild-index" before restic 0.16';
@@ -21,15 +23,15 @@ const inherited = /^(PATH|TMPDIR|SSL_CERT_(FILE|DIR)|(HTTPS?|NO)_PROXY)$/i;
 
 export interface ResticOptions {
   readonly repository: Repository;
-  /** A private directory: the working directory, which also gets the cache. */
+  /** A private working directory, which also holds the cache. */
   readonly folder: string;
   readonly signal?: AbortSignal | undefined;
   readonly timeoutMs?: number | undefined;
-  /** A command that prepares something and then runs its remaining arguments. */
+  /** A wrapper command that prepares the environment and then runs its remaining arguments. */
   readonly within?: readonly string[] | undefined;
-  /** Gets the standard output, which is then not returned. */
+  /** Receives each line of standard output, which is then not returned. */
   readonly onLine?: ((line: string) => void) | undefined;
-  /** Gets every line of the standard error, without credentials. A thrown error has only the last ones. */
+  /** Receives each line of standard error, with credentials removed. A thrown error has only the last lines. */
   readonly onError?: ((text: string) => void) | undefined;
   /** Reads everything from the repository. The cache would hide damage to indexes, snapshots and directories. */
   readonly bypassesCache?: boolean | undefined;
@@ -37,7 +39,7 @@ export interface ResticOptions {
   readonly input?: string | undefined;
 }
 
-/** Returns the standard output. @throws Error with restic's last words */
+/** Returns the standard output. @throws Error with restic's last error lines */
 export async function runRestic(args: readonly string[], options: ResticOptions): Promise<string> {
   const { repository, folder, within = [], timeoutMs, onLine } = options;
   await mkdir(folder, { recursive: true, mode: 0o700 });
@@ -50,7 +52,7 @@ export async function runRestic(args: readonly string[], options: ResticOptions)
   const child = spawn(program!, rest, {
     cwd: folder,
     stdio: 'pipe',
-    // Its own process group, so that a signal reaches restic through `within`.
+    // A separate process group lets a signal reach restic through the `within` wrapper.
     detached: true,
     env: {
       ...Object.fromEntries(Object.entries(process.env).filter(([name]) => inherited.test(name))),
@@ -60,7 +62,7 @@ export async function runRestic(args: readonly string[], options: ResticOptions)
       RESTIC_PROGRESS_FPS: '0.5',
     },
   });
-  // If restic ends without reading its input, its exit status says why.
+  // If restic exits without reading its input, its exit status says why.
   child.stdin.on('error', () => undefined).end(options.input);
   let killing: NodeJS.Timeout | undefined;
   const stop = () => {
@@ -99,7 +101,10 @@ export async function runRestic(args: readonly string[], options: ResticOptions)
   return Buffer.concat(output).toString();
 }
 
-/** A killed process leaves its lock. `restic unlock` removes only locks whose owner is known to be gone. */
+/**
+ * Runs a command that locks the repository, and retries once after `restic unlock`. That removes only stale locks, such
+ * as one left by a killed process.
+ */
 export async function runLocking(args: readonly string[], options: ResticOptions): Promise<string> {
   try {
     return await runRestic(args, options);
@@ -134,7 +139,7 @@ function signalGroup(pid: number | undefined, name: NodeJS.Signals): void {
   try {
     if (pid !== undefined) process.kill(-pid, name);
   } catch {
-    // It has ended already.
+    // The process has already exited.
   }
 }
 
@@ -145,7 +150,10 @@ async function writeCa(folder: string, pem: string): Promise<string> {
   return file;
 }
 
-/** Undefined for blank lines, stack traces and the details of locks. Pure. */
+/**
+ * Returns the message of a stderr line without credentials, or undefined for blank lines, stack traces and lock
+ * details. Pure.
+ */
 export function errorText(line: string, { env }: Pick<Repository, 'env'>): string | undefined {
   if (/^(\s|$|github\.com\/|main\.|runtime\.|lock was created|storage ID|the `unlock`)/.test(line)) return undefined;
   const secrets = secretKeys.map((key) => env[key]).filter((secret) => secret !== undefined);

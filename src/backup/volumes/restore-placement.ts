@@ -10,7 +10,7 @@ export interface RestoredVolume extends WantedVolume {
 }
 
 export interface RestorePlacement {
-  /** By the claim's key. A claim whose pod fits nowhere is missing. */
+  /** The target node for each claim key. A claim that fits nowhere is omitted. */
   readonly nodes: ReadonlyMap<string, string>;
   readonly notes: readonly string[];
 }
@@ -30,7 +30,7 @@ export function placeRestores(
     fit?.reserve(group, node);
   };
   const isBack = (home: string) => canHoldVolumes(cluster.nodes.find(({ metadata }) => metadata?.name === home));
-  /** Returns why no node fits. */
+  /** Assigns the group to a node, or returns why no node fits. */
   const place = (group: readonly RestoredVolume[]): string | undefined => {
     const { home } = group[0]!;
     try {
@@ -43,7 +43,7 @@ export function placeRestores(
     }
   };
 
-  // A claim whose node is there most likely has its data, and its transfer is skipped.
+  // If a claim's node is available, the claim most likely still has its data, and its transfer will be skipped.
   const present = wanted.filter(({ hasVolume, home }) => hasVolume && isBack(home));
   for (const { key, home } of present) nodes.set(key, named ?? home);
   // Volumes that shared a node share one again if they fit, because a pod that does not exist yet may use several.
@@ -63,7 +63,7 @@ export function placeRestores(
   return { nodes, notes };
 }
 
-/** Volumes that share a pod stay together, and so do all that have no pod. */
+/** Splits a group so that volumes that share a pod stay together. Volumes without a pod form one more part. */
 function splitByPod(group: readonly RestoredVolume[], { pods }: ClusterVolumes): RestoredVolume[][] {
   let parts: RestoredVolume[][] = [];
   for (const pod of pods) {

@@ -1,4 +1,4 @@
-/** Which backups go into which claims, and on which nodes. Pure. */
+/** Decides which backups are restored into which claims, and on which nodes. Pure. */
 import type { PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
 import { keyOf } from '../../client/object-cache.ts';
 import type { StoredVolume } from './catalog.ts';
@@ -7,12 +7,12 @@ import { type ClusterVolumes, localVolumes } from './placement.ts';
 import { placeRestores } from './restore-placement.ts';
 
 export interface RestoreRequest {
-  /** Undefined: all claims that exist in the cluster. */
+  /** Undefined selects all claims that exist in the cluster. */
   readonly namespace: string | undefined;
-  /** Empty: all of the namespace. */
+  /** Empty selects all claims of the namespace. */
   readonly claims: readonly string[];
   readonly snapshot?: string | undefined;
-  /** `namespace/name`. */
+  /** The `namespace/name` of another claim to restore into. */
   readonly as?: string | undefined;
   readonly node?: string | undefined;
 }
@@ -22,7 +22,7 @@ export interface PlannedRestore {
   /** `namespace/name` of the claim that gets the data, and that claim if it exists. */
   readonly key: string;
   readonly claim: PersistentVolumeClaim | undefined;
-  /** Where the claim's present volume is. */
+  /** The node of the claim's current volume. */
   readonly from: string | undefined;
   readonly node: string;
   /** The newest backups of other claims that had this name, if the request did not choose between them. */
@@ -31,7 +31,7 @@ export interface PlannedRestore {
 
 export interface RestorePlan {
   readonly restores: readonly PlannedRestore[];
-  /** What is left out, and why. */
+  /** Messages about omitted claims, with the reasons. */
   readonly notes: readonly string[];
   /** The claims that are left out because they fit on no node. */
   readonly unplaced?: readonly string[];
@@ -55,7 +55,8 @@ export function planRestores(
   const notes: string[] = [];
   const chosen = [...keys].sort().flatMap((key) => {
     const all = (series.get(key) ?? []).filter(({ id }) => id.startsWith(snapshot));
-    // Nobody has named these claims, and a name may have passed to another tenant.
+    // Without a namespace the user has not named the claims, and a name may have passed to another tenant, so the UID
+    // must match.
     const backup = namespace === undefined ? all.find(({ uid }) => uid === claims.get(key)?.metadata?.uid) : all[0];
     const isOpen = namespace !== undefined && snapshot === '';
     const newestOfEach = [...Map.groupBy(isOpen ? all : [], ({ uid }) => uid).values()].map(([newest]) => newest!);
@@ -82,8 +83,9 @@ export function planRestores(
 }
 
 /**
- * A claim that was created again after a loss is soon backed up with next to nothing in it. `sizes` has the size of the
- * data in unverified backups, by ID. A rival of unknown size may be the larger one.
+ * Whether the backup has less than half the data of a backup of an earlier claim with that name. A claim that is
+ * recreated after a loss is soon backed up nearly empty. `sizes` holds the data sizes of unverified backups, by ID. A
+ * rival of unknown size counts as larger.
  */
 export function looksEmptied(
   { backup, rivals = [] }: Pick<PlannedRestore, 'backup' | 'rivals'>,
@@ -94,17 +96,17 @@ export function looksEmptied(
   return rivals.some(({ id, record }) => dataBytes < (record?.dataBytes ?? sizes?.get(id) ?? Infinity) / 2);
 }
 
-/** The data of one claim also shrinks in normal use, so it counts as emptied only after a large fall. */
+/** A claim's data also shrinks in normal use, so the claim counts as emptied only after a large drop. */
 const emptied = { factor: 10, leastBytes: 2 ** 20, emptyBytes: 4096, recentBackups: 2 };
 
-/** A backup of the same claim which suggests that the claim was emptied before `backup`. */
+/** Returns a much larger backup of the same claim, which suggests that the claim was emptied. */
 export function fullerBackup({ uid, record }: StoredVolume, stored: readonly StoredVolume[]): StoredVolume | undefined {
   if (!record) return undefined;
   const leastBytes = Math.max(record.dataBytes * emptied.factor, emptied.leastBytes);
   return stored.find(({ uid: otherUid, record: other }) => {
     if (otherUid !== uid || !other) return false;
     if (record.dataBytes === 0) return other.dataBytes > 0;
-    // One directory is always smaller than its volume.
+    // Compares only backups of the same scope, because one directory is always smaller than its volume.
     return other.directory === record.directory && other.dataBytes >= leastBytes;
   });
 }

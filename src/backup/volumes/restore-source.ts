@@ -11,7 +11,7 @@ export function foreignRepository({ to, s3 }: Place, secret: Secret): Repository
   return repositoryOf({ to, s3, schedule: '', keep: { last: 1 } }, secret);
 }
 
-/** The fields of the restore job. */
+/** Returns the fields of a restore job that describe its source. */
 export async function restoreSource(client: Pick<ApiClient, 'get'>, { from, allowDamaged }: RestoreSpec) {
   if (!from) return { repository: await readRepository(client), allowDamaged };
   const secret = await client.get<Secret>(resources.secrets, { ...repositorySecret, name: from.secret });

@@ -18,8 +18,9 @@ const periods: Readonly<Record<keyof Retention, (backup: Dated) => unknown>> = {
 };
 
 /**
- * `stored` is newest first. Claims are told apart by UID, so an empty claim that took the name of a deleted one never
- * pushes out its backups. Backups dated in the future stay and do not count, because this clock may be the wrong one.
+ * Returns the expired backups. `stored` is newest first. Claims are identified by UID, so an empty claim that reuses a
+ * deleted claim's name never displaces its backups. Backups dated in the future are kept and not counted, because the
+ * local clock may be wrong.
  */
 export function expiredBackups<T extends Dated = StoredVolume>(
   stored: readonly T[],
@@ -40,20 +41,23 @@ export function expiredBackups<T extends Dated = StoredVolume>(
 export interface ExpiryRules {
   /** The identity of the repository's owner. */
   readonly cluster: string;
-  /** Absent: no backup expires. */
+  /** If absent, no backup expires. */
   readonly keep?: Retention | undefined;
   /** The UIDs of claims whose backups all stay, because their backups or trial restores are failing. */
   readonly spared: readonly string[];
 }
 
-/** Snapshot IDs. */
+/** The IDs of the snapshots to remove. */
 export interface Expiry {
   readonly completions: readonly string[];
   readonly data: readonly string[];
   readonly failures: readonly string[];
 }
 
-/** A completion record without data is damage, so it goes first. Data that an interruption leaves expires later. */
+/**
+ * Returns the IDs in removal order. Completion records go first, because a record without data counts as damage. Data
+ * left by an interruption expires later.
+ */
 export function removalSteps({ completions, data, failures }: Expiry): (readonly string[])[] {
   return [completions, data, failures];
 }
@@ -61,7 +65,7 @@ export function removalSteps({ completions, data, failures }: Expiry): (readonly
 const byClaim = <T extends Dated>(all: readonly T[]) => Map.groupBy(all, (one) => one.uid);
 const isLive = ({ record }: Pick<StoredVolume, 'record'>) => record?.consistency === 'live';
 
-/** What maintenance removes. Only backups with a completion record make others expire. */
+/** Returns the snapshots that maintenance removes. Only backups with a completion record cause others to expire. */
 export function planExpiry(catalog: Catalog, { cluster, keep, spared }: ExpiryRules): Expiry {
   const [backups, unrecorded, isSpared] = [byClaim(catalog.backups), byClaim(catalog.unrecorded), new Set(spared)];
   const expired = [...backups].flatMap(([uid, series]) => {
@@ -71,13 +75,13 @@ export function planExpiry(catalog: Catalog, { cluster, keep, spared }: ExpiryRu
     const own = complete.filter(({ record }) => record!.cluster === cluster);
     const kept = keptOf(own, keep);
     if (catalog.owner?.isInherited) return own.filter((one) => !kept.has(one));
-    // The backups of other clusters push out neither this cluster's nor those of its earlier epochs.
+    // Backups of other clusters displace neither this cluster's backups nor those of its earlier epochs.
     const line = complete.filter(
       ({ record }) => record!.cluster === cluster || isEarlierEpoch(record!.cluster, cluster),
     );
     for (const one of [...keptOf(line, keep), ...keptOf(complete, keep)]) kept.add(one);
     const doubtful = [...series.filter(({ record }) => !record), ...(unrecorded.get(uid) ?? [])];
-    // An unverified backup is from a snapshot too.
+    // An unverified backup was also taken from a snapshot, so it counts as not live.
     const newestWhole = series.find((one) => !isLive(one));
     const laterThan = (one: Dated) => complete.filter(({ takenMs }) => takenMs > one.takenMs);
     return [
@@ -100,8 +104,8 @@ export function planExpiry(catalog: Catalog, { cluster, keep, spared }: ExpiryRu
 }
 
 /**
- * The backups whose data has vanished although the retention keeps them, newest first. The others are no loss: a
- * version without records expires data and leaves its records.
+ * Returns the backups whose data has vanished although the retention keeps them, newest first. Other orphans are
+ * expected: a version that predates records expires data and leaves the records behind.
  */
 export function lostBackups({ orphans, backups }: Catalog, keep: Retention | undefined): Orphan[] {
   const series = byClaim(backups);
@@ -118,8 +122,9 @@ export function lostBackups({ orphans, backups }: Catalog, keep: Retention | und
 }
 
 /**
- * A `live` backup may be torn or hold one directory, so the newest backup of another kind stays beside them. It may
- * also be of an emptied volume, so the newest backup with far more data stays too.
+ * Returns the backups to keep. A `live` backup may be inconsistent or hold one directory, so the newest backup of
+ * another kind is kept too. It may also show an emptied volume, so the newest backup with far more data is kept as
+ * well.
  */
 function keptOf(series: readonly StoredVolume[], keep: Retention): Set<StoredVolume> {
   const expired = new Set(expiredInOrder(series, keep));
@@ -128,7 +133,7 @@ function keptOf(series: readonly StoredVolume[], keep: Retention): Set<StoredVol
   return new Set(series.filter((one) => one === newestWhole || !expired.has(one)));
 }
 
-/** The newest backup, followed by the next one with far more data for as long as they are `live`. */
+/** Returns the newest backup and, while the last one found is `live`, the next backup with far more data. */
 function withFuller(series: readonly StoredVolume[]): StoredVolume[] {
   const chain: StoredVolume[] = [];
   for (let one = series[0]; one; one = isLive(one) ? fullerBackup(one, series) : undefined) chain.push(one);

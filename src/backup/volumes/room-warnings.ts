@@ -1,7 +1,7 @@
 /**
- * Warns with an Event when a claim's snapshot may not fit, before a backup fails for it. A new or grown claim takes room
- * from its neighbors, so all claims of its node are checked. Failed backups show in the status, so a node that does not
- * respond is not asked again.
+ * Records a warning Event when a claim's snapshot may not fit, before a backup fails for that reason. A new or expanded
+ * claim takes space from its neighbors, so all claims on its node are checked. An unresponsive node is not retried,
+ * since failed backups show in the status anyway.
  */
 import type { PersistentVolume, PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';

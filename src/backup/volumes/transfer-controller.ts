@@ -1,4 +1,6 @@
-/** Takes each VolumeTransfer through `transfer-steps.ts`. Steps delete things, so they read the API and not caches. */
+/**
+ * Runs each VolumeTransfer through `transfer-steps.ts`. Steps delete data, so they read from the API, not from caches.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
 import type { StorageClass } from '../../api/generated/types/storage-v1.ts';
@@ -22,10 +24,10 @@ import { transferSteps } from './transfer-steps.ts';
 const workers = 16;
 /** Keeps a deleted transfer until it is undone or complete. */
 const finalizer = `${backupGroup}/transfer`;
-/** Nodes report neither unmounts nor their own return to this controller. */
+/** The polling interval. Nodes do not notify this controller when they unmount a volume or come back. */
 const lookAgainMs = 500;
 const afterErrorMs = 2_000;
-/** Between attempts to copy: long enough for an agent to restart. */
+/** The delay between copy attempts, long enough for an agent to restart. */
 const afterFailureMs = 10_000;
 const keepFinishedMs = 24 * 3_600_000;
 
@@ -96,7 +98,7 @@ export async function runTransferController(context: VolumeBackupContext): Promi
     const source = transfer.status?.source ?? (claim && localVolumeOf(claim, volume));
     const [storageClass, pods, ...nodes] = await Promise.all([
       get<StorageClass>(resources.storageClasses, claim && claimClass(claim)),
-      // A long copy looks at no pods.
+      // The Copying phase is long and needs no pods, so it skips the list.
       claim && transfer.status?.phase !== 'Copying'
         ? client.list<Pod>(resources.pods, { namespace }).then(({ items }) => podsUsing(claim, items))
         : [],

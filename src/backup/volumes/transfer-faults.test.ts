@@ -25,7 +25,7 @@ const events: Record<string, Event> = {
 interface Scenario {
   readonly create: (fault?: Fault) => FakeTransfer;
   readonly event: Event;
-  /** Holds after every pass. */
+  /** An invariant that must hold after every pass. */
   readonly always: (world: FakeTransfer) => boolean;
   readonly atEnd: (world: FakeTransfer) => boolean;
 }

@@ -6,22 +6,24 @@ import type { VolumeTransfer } from '../../api/volume-backups/types.ts';
 import { claimClass, claimSize, volumeAnnotations } from '../../api/volume-binding/facts.ts';
 import { canHoldVolumes, hasController, localDriver, localVolumeOf, nodeLabel } from './local-volume.ts';
 
-/** The provisioner removes it after it has deleted the data. */
+/** The provisioner removes this finalizer after it has deleted the data. */
 const provisionerFinalizer = 'external-provisioner.volume.kubernetes.io/finalizer';
 const blockBytes = 4096;
 
 export interface TransferFacts {
   readonly transfer: VolumeTransfer;
   readonly claim: PersistentVolumeClaim | undefined;
-  /** The one that the claim names. */
+  /** The volume that the claim names. */
   readonly volume: PersistentVolume | undefined;
   readonly storageClass: StorageClass | undefined;
-  /** Those that use the claim and have a node. */
+  /** The scheduled pods that use the claim. */
   readonly pods: readonly Pod[];
   readonly node: (name: string) => Node | undefined;
 }
 
-/** Why the transfer cannot begin, or must be undone. It is asked before every step until the claim is rebound. */
+/**
+ * Returns why the transfer cannot start or must be undone. It is checked before every step until the claim is rebound.
+ */
 export function obstacleOf(facts: TransferFacts): string | undefined {
   const { transfer, claim, volume, storageClass } = facts;
   const { spec, status = {} } = transfer;
@@ -59,7 +61,7 @@ export function capacityOf({ transfer, claim, volume }: TransferFacts): number {
  */
 export function replacementOf({ transfer, claim, volume, storageClass }: TransferFacts): PersistentVolume {
   const { namespace, name, uid } = claim!.metadata!;
-  // Without a class, nobody has said that the data may be deleted.
+  // Without a storage class, nothing permits deleting the data.
   const reclaimPolicy = storageClass ? (storageClass.reclaimPolicy ?? 'Delete') : 'Retain';
   const { metadata, spec }: PersistentVolume = volume ?? {
     metadata: {

@@ -23,7 +23,7 @@ test('undoing a move deletes the copy while the source exists', async () => {
   expect((await undo(['old', 'new'])).left).toEqual(['old']);
 });
 
-// A state backup from the middle of a transfer brings the transfer back after it has long finished.
+// Restoring a state backup that was taken during a transfer revives the transfer long after it has finished.
 test.each([
   ['move', undefined],
   ['restore', { snapshot: 'abc' }],

@@ -22,7 +22,7 @@ import { capacityOf, obstacleOf, replacementOf, type TransferFacts } from './tra
 
 const maxCopyAttempts = 3;
 
-/** Returns the fields of the status that change. @throws Error for what it waits for; it is tried again */
+/** Returns the status fields that change. @throws Error while the step has to wait; it is then retried */
 type Step = (context: VolumeBackupContext, facts: TransferFacts) => Promise<TransferStatus>;
 
 const undo = (cause: string): TransferStatus => ({ phase: 'Undoing', cause, message: cause });
@@ -86,7 +86,7 @@ const copy: Step = async (context, facts) => {
         ...{ ...volume, sourceId: source!.volumeId, source: context.endpointOf(facts.node(source!.node)!) },
       }));
   if (answer.state === 'running') return { message: answer.progress };
-  // The facts are as old as the call. The next pass gets the same answer at once, with fresh facts.
+  // The facts were read before the long call. The next pass gets the same response at once, with fresh facts.
   if (answer.state === 'done' && status?.message !== 'copied') return { message: 'copied' };
   if (answer.state === 'done') return { phase: 'Rebinding', message: 'rebinding', volume: replacementOf(facts) };
   const message = `on node "${spec.node}": ${answer.message}`;
@@ -102,7 +102,7 @@ const rebind: Step = async (context, facts) => {
   const handle = present?.spec?.csi?.volumeHandle;
   if (handle === transfer.metadata!.uid) return { phase: 'Cleaning', message: 'waiting for the claim to be bound' };
   if (transfer.spec.restore?.holdBackups) await annotateClaim(context, facts, holdAnnotations);
-  // These pods were placed for the old volume. Their successors wait in the scheduler.
+  // These pods were scheduled for the old volume. Their replacements wait in the scheduler.
   for (const { metadata } of claim?.metadata?.uid === claimUid ? pods.filter(hasController) : []) {
     const { namespace, name = '', uid } = metadata!;
     await orMissing(client.delete(resources.pods, { namespace, name }, { preconditions: { uid } }));
@@ -110,7 +110,7 @@ const rebind: Step = async (context, facts) => {
   if (present) {
     if (handle !== source?.volumeId) throw new Error(`somebody else has replaced PersistentVolume "${key.name}"`);
     const { uid } = present.metadata!;
-    // With Retain and without finalizers, only the object goes.
+    // With Retain and without finalizers, the deletion removes only the object and keeps the data.
     const released = { metadata: { uid, finalizers: null }, spec: { persistentVolumeReclaimPolicy: 'Retain' } };
     await client.patch(resources.persistentVolumes, key, 'merge', released);
     await orMissing(client.delete(resources.persistentVolumes, key, { preconditions: { uid } }));
@@ -149,7 +149,7 @@ const rollBack: Step = async (context, facts) => {
     await ask(context, source!.node, { type: 'unseal', volumeId: source!.volumeId });
   await annotateClaim(context, facts, { [transferAnnotation]: null });
   const failed: TransferStatus = { phase: 'Failed', message: `${cause}. The claim is unchanged` };
-  // What an unreachable node keeps is an orphaned volume, and no reason to block the claim.
+  // A copy on an unreachable node becomes an orphaned volume, which is no reason to block the claim.
   if (!canHoldVolumes(facts.node(spec.node))) return failed;
   const exists = async (node: string, volumeId: string): Promise<boolean> =>
     facts.node(node) !== undefined && (await ask(context, node, { type: 'inspect', volumeId })).exists;
@@ -172,7 +172,7 @@ export const transferSteps: Readonly<Record<string, Step>> = {
   Undoing: rollBack,
 };
 
-/** For jobs that take a moment. */
+/** Runs a short job and waits for its result. */
 async function ask<T extends JobType>(
   { call, signal }: VolumeBackupContext,
   node: string,

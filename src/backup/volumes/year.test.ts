@@ -12,7 +12,7 @@ import { ModelCluster, ModelRepository, type Outcome, type Truth } from './testi
 const dayMs = 86_400_000;
 const names = ['a', 'b'];
 const faults: Outcome[] = ['failed', 'partial', 'interrupted', 'unverified', 'unverified partial'];
-/** A plan that asks for more at one moment is in a loop. */
+/** A plan that needs more steps at one instant is looping. */
 const maxStepsAtOnce = 12;
 
 function generator(seed: number) {
@@ -39,9 +39,9 @@ function runYear(seed: number) {
   const clusters = [production];
   let [owner, skewMs, made] = [production, 0, 0];
   for (const cluster of [production, staging]) for (const name of names) cluster.createClaim(name, `uid-${++made}`);
-  /** The owner has the repository by a recovery, without a take-over. */
+  /** Whether the owner inherited the repository through a recovery, without a take-over. */
   let isHeir = false;
-  /** The faults that last, by the claim's name. */
+  /** The persistent faults, by the claim's name. */
   const broken = new Map<string, Outcome>();
   const outcomeOf = (name: string) => broken.get(name) ?? (oneIn(8) ? pick(faults) : 'complete');
 
@@ -123,7 +123,7 @@ function runYear(seed: number) {
 
 test.each([1, 2, 3, 4])("seed %i: a claim's newest complete backup stays, and is what a restore returns", (seed) => {
   const { truths, snapshots } = runYear(seed * 7919);
-  // Backups went on all year, and most of them expired.
+  // Backups ran all year, and most of them expired.
   const complete = truths.filter(({ outcome }) => outcome === 'complete').length;
   expect(complete).toBeGreaterThan(300);
   expect(catalogOf(snapshots).backups.length).toBeLessThan(complete / 2);

@@ -32,7 +32,7 @@ interface ApiState {
 
 export class FakeTransfer {
   api: ApiState;
-  /** By `node/volume ID`. */
+  /** The content of each volume, keyed by `node/volume ID`. */
   readonly disks = new Map([['n1/id-a', 0]]);
   readonly seals = new Set<string>();
   lastWrite = 0;
@@ -128,7 +128,7 @@ export class FakeTransfer {
       api.podNode = undefined;
     };
     const deleteVolume = () => {
-      // The provisioner deletes the data of a volume that goes with this policy.
+      // The provisioner deletes the data when a volume with this reclaim policy is deleted.
       if (present().spec?.persistentVolumeReclaimPolicy === 'Delete') this.disks.delete(this.bound!);
       api.volume = undefined;
     };

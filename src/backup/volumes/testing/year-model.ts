@@ -1,6 +1,6 @@
 /**
- * Clusters that share one repository, which is a list of snapshots in memory. Every decision is made by the real
- * plans. The model itself knows which data is whole and who wrote it.
+ * Models clusters that share one repository, which is a list of snapshots in memory. The real plans make every
+ * decision. The model tracks which data is complete and which cluster wrote it.
  */
 import type { PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import type { BackupStatus, VolumeBackup, VolumeBackupPolicy } from '../../../api/volume-backups/types.ts';
@@ -41,7 +41,7 @@ export class ModelRepository {
   }
 }
 
-/** As the leader's merge patch does it. It is not serialized, so undefined removes a field as null does. */
+/** Applies a merge patch like the leader's. The patch is not serialized, so undefined removes a field as null does. */
 function merged<T extends object>(old: T | undefined, patch: object): T {
   const fields = Object.entries({ ...old, ...patch });
   return Object.fromEntries(fields.filter(([, value]) => value !== null && value !== undefined)) as T;
@@ -53,7 +53,7 @@ export class ModelCluster {
     metadata: { generation: 1 },
     spec: { to: '/backups', schedule: '12h', keep: { last: 3, monthly: 2 } },
   };
-  /** By the claim's name. */
+  /** Keyed by the claim's name. */
   readonly backups = new Map<string, VolumeBackup>();
   /** The names of the claims that ask for `live` backups. */
   readonly live = new Set<string>();
@@ -84,7 +84,7 @@ export class ModelCluster {
     this.policy = { ...this.policy, metadata: { generation }, spec: { ...this.policy.spec, ...spec } };
   }
 
-  /** Does the next thing that the plan asks for. False: nothing is due. */
+  /** Performs the next planned action. Returns false if nothing is due. */
   step(nowMs: number, outcomeOf: (name: string) => Outcome): boolean {
     const claims = this.claims();
     const volumeOf = (volumeName: string) => {
