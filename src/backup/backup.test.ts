@@ -34,7 +34,7 @@ const chunks = [randomBytes(1000), Buffer.alloc(100_000, 7), randomBytes(1)];
 
 describe('format', () => {
   for (const compression of ['none', 'gzip', 'zstd'] as const) {
-    test(`what was written is read, ${compression}, in pieces of any size`, async () => {
+    test(`decodes what it encoded with compression ${compression}, however the input is split`, async () => {
       let trailer: Trailer | undefined;
       const file = await bytesOf(encodeBackup(manifest(compression), pieces(...chunks), (end) => (trailer = end)));
       for (const size of [1, 999, file.length]) {
@@ -49,7 +49,7 @@ describe('format', () => {
     });
   }
 
-  test('one flipped bit anywhere, a missing end and an appended byte are found', async () => {
+  test('detects any flipped bit, truncation and an appended byte', async () => {
     const file = await bytesOf(encodeBackup(manifest(), pieces(...chunks)));
     const isRefused = async (bytes: Buffer) =>
       verifyBackup('file', pieces(bytes)).then(
@@ -68,7 +68,7 @@ describe('format', () => {
     expect(await isRefused(Buffer.concat([file, Buffer.alloc(1)]))).toBe(true);
   });
 
-  test('a name says cluster, revision and time', () => {
+  test('a backup name holds the cluster, revision and time', () => {
     const name = backupName(manifest());
     expect(name).toBe('trimast-c1-r42-20260102T030405Z.backup');
     expect(parseBackupName(name)).toEqual({ name, clusterId: 'c1', revision: 42, takenAt: '2026-01-02T03:04:05Z' });
@@ -76,14 +76,14 @@ describe('format', () => {
   });
 });
 
-describe('a folder', () => {
+describe('directory target', () => {
   let dir: string;
   beforeEach(() => {
     dir = mkdtempSync(join(tmpdir(), 'trimast-backup-'));
   });
   afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
-  test('writes files for the owner only, lists and reads them; a source that fails leaves nothing', async () => {
+  test('writes owner-only files, lists and reads them, and leaves no file if the source fails', async () => {
     const target = openTarget(join(dir, 'deep/er'));
     expect(await target.list()).toEqual([]);
     await target.write('a.backup', pieces(...chunks));
@@ -100,7 +100,7 @@ describe('a folder', () => {
     await expect(target.read('a.backup')).rejects.toMatchObject({ code: 'not-found' });
   });
 
-  test('a folder that is a file is told', async () => {
+  test('reports a target that is a file, and a missing backup', async () => {
     writeFileSync(join(dir, 'file'), '');
     await expect(openTarget(join(dir, 'file')).write('a.backup', pieces())).rejects.toMatchObject({
       code: 'unavailable',
@@ -124,13 +124,13 @@ describe('schedule', () => {
   const next = (text: string, last: string | undefined, now: string) =>
     new Date(nextDueMs(parseSchedule(text), last === undefined ? undefined : at(last), at(now))).toISOString();
 
-  test('an interval counts from the last one; the first is due at once, a missed one too', () => {
+  test('an interval counts from the last backup; the first backup and a missed one are due at once', () => {
     expect(next('every 6h', undefined, '2026-01-01T00:00:00Z')).toBe('2026-01-01T00:00:00.000Z');
     expect(next('6h', '2026-01-01T00:00:00Z', '2026-01-01T01:00:00Z')).toBe('2026-01-01T06:00:00.000Z');
     expect(next('6h', '2026-01-01T00:00:00Z', '2026-01-02T00:00:00Z')).toBe('2026-01-02T00:00:00.000Z');
   });
 
-  test('cron fields in UTC', () => {
+  test('evaluates cron fields in UTC', () => {
     const now = '2026-01-01T00:00:00Z';
     expect(next('30 3 * * *', undefined, now)).toBe('2026-01-01T03:30:00.000Z');
     expect(next('*/15 * * * *', undefined, '2026-01-01T00:15:00Z')).toBe('2026-01-01T00:30:00.000Z');
@@ -148,7 +148,7 @@ describe('schedule', () => {
     expect(() => parseSchedule('TZ=Europe/Berlin 0 3 * * *')).toThrow('in UTC');
   });
 
-  test('nonsense is refused with the reason', () => {
+  test('rejects invalid schedules', () => {
     for (const text of ['', '1s', '* * * *', '60 * * * *', '5-1 * * * *', '*/0 * * * *', 'x * * * *'])
       expect(() => parseSchedule(text), text).toThrow('backup schedule');
   });

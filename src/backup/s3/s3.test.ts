@@ -51,7 +51,7 @@ describe('S3Target', () => {
     await expect(target.read('c.backup')).rejects.toMatchObject({ code: 'not-found' });
   });
 
-  test('a large one goes in parts and appears as a whole', async () => {
+  test('uploads a large backup in parts', async () => {
     // These sizes do not align with the part size, and the parts must still be equal.
     const content = Array.from({ length: 20 }, (_, index) => randomBytes((1 << 20) + index * 1_001));
     await target.write('large.backup', pieces(...content));
@@ -59,7 +59,7 @@ describe('S3Target', () => {
     expect(server.uploads.size).toBe(0);
   });
 
-  test('what fails while the parts are put together, or whose answer is lost, is asked again', async () => {
+  test('retries the completion of an upload after a failure or a lost response', async () => {
     const content = Array.from({ length: 9 }, () => randomBytes(1 << 20));
     server.failedCompletions = 1;
     server.lostCompletions = 1;
@@ -67,14 +67,14 @@ describe('S3Target', () => {
     expect(server.objects.get('bucket/some where/large.backup')?.equals(Buffer.concat(content))).toBe(true);
   });
 
-  test('reading goes on where the connection broke', async () => {
+  test('resumes a download after the connection breaks', async () => {
     const content = randomBytes(3 << 20);
     await target.write('a.backup', pieces(content));
     server.brokenReads = 2;
     expect(Buffer.concat(await Array.fromAsync(await target.read('a.backup'))).equals(content)).toBe(true);
   });
 
-  test('a source that breaks leaves neither object nor upload', async () => {
+  test('leaves no object or upload behind if the source fails', async () => {
     async function* broken() {
       for (let i = 0; i < 20; i++) yield randomBytes(1 << 20);
       throw new Error('the stream broke');
@@ -83,7 +83,7 @@ describe('S3Target', () => {
     expect([server.objects.size, server.uploads.size]).toEqual([0, 0]);
   });
 
-  test('a storage that is busy is asked again; one that refuses is named with its reason', async () => {
+  test('retries when S3 is busy, and reports the reason when it refuses', async () => {
     server.failures = 2;
     await target.write('a.backup', pieces(Buffer.from('a')));
     const wrong = resolveS3Settings({}, { ...server.environment, AWS_SECRET_ACCESS_KEY: 'wrong' });

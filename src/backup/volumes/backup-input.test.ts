@@ -47,7 +47,7 @@ test('without a pod the whole volume is backed up, and never live, even if it is
   expect(backupInputOf(dumped, []).source).toMatchObject({ consistency: undefined, directory: undefined });
 });
 
-test('only a policy without limitPause allows a longer pause, which status notes and a claim can forbid', () => {
+test('only a policy without limitPause allows a longer pause; status notes this, and a claim can forbid it', () => {
   const released = { spec: { to: '/backups', schedule: '24h', keep: { last: 7 } } };
   const strict = { spec: { ...released.spec, limitPause: true } };
   const limited = claimWith({ [sourceAnnotations.maxPause]: '2s' });

@@ -45,7 +45,7 @@ test('each node backs up one claim at a time, the longest waiting first', () => 
   expect(plan([succeeded('a', 20)])).toMatchObject({ start: [], wakeAtMs: Date.parse(hoursAgo(-4)) });
 });
 
-test('an old claim is backed up at once, a new one after an hour, and one from the future now', () => {
+test('backs up an old claim at once, a new claim after an hour, and at once if the last backup is dated in the future', () => {
   expect(started([backup('a')])).toEqual(['a']);
   expect(plan([backup('a')], { claims: [claim('a', 0.5)] }).wakeAtMs).toBe(Date.parse(hoursAgo(-0.5)));
   expect(started([succeeded('a', -1000)])).toEqual(['a']);
@@ -165,7 +165,7 @@ function afterReport(report: MaintenanceReport, before = policy) {
   return { policy: { ...before, status }, cluster: 'c#1' };
 }
 
-test('a change of the owner makes every claim due once, also one that waits for a retry', () => {
+test('a change of the owner makes every claim due once, including a claim that waits for a retry', () => {
   const failed = { phase: 'Failed', failures: 9, finishedAt: hoursAgo(0), volumeId: 'id-c' } as const;
   const backups = [succeeded('a', 2), backup('c', failed)];
   expect(started(backups, afterReport({ term: 1 }))).toEqual([]);
@@ -174,7 +174,7 @@ test('a change of the owner makes every claim due once, also one that waits for 
   expect(started(tried, afterReport({ term: 3 }))).toEqual([]);
 });
 
-test('an inherited repository is a note and no problem', () => {
+test('reports an inherited repository as a note, not as a problem', () => {
   const inherited = afterReport({ term: 2, isInherited: true });
   const health = (world: typeof inherited) => healthOf({ ...world, backups: [] }, nowMs);
   expect(health(inherited)).toMatchObject({ problems: [], notes: [expect.stringContaining('take-over')] });
@@ -187,7 +187,7 @@ test('a claim whose newest backup has vanished has no backup, and is due', () =>
   expect([started(backups, world), healthOf({ ...world, backups }, nowMs)?.backedUp]).toEqual([['a'], 1]);
 });
 
-test('an overdue check is a problem of the owner', () => {
+test('reports an overdue check only in the cluster that owns the repository', () => {
   const problems = (hours: number, owner = 'c#1') => {
     const world = withStatus({ cluster: 'c#1', openedBy: 'c#1', owner, prunedAt: hoursAgo(hours) });
     return healthOf({ ...world, backups: [succeeded('a', 1)] }, nowMs)?.problems.filter((one) => /overdue/.test(one));
@@ -209,7 +209,7 @@ test('the fields that an agent without records reads never ask it to expire or p
 test.each([
   { state: 'done', result: {} },
   { state: 'failed', message: 'full' },
-])('an attempt that ends as $state serves a change of the owner', async (answer) => {
+])('an attempt that ends as $state counts as the backup that an owner change requires', async (answer) => {
   const world = afterReport({ term: 3 });
   const [start] = plan([succeeded('a', 2)], world).start;
   const context = {

@@ -24,7 +24,7 @@ test.each<EnvVar>([
   { name: pre, value: '["unclosed' },
   { name: timeout, value: '11m' },
   { name: timeout, value: 'soon' },
-])('%j is refused', (variable) => {
+])('rejects the hook variable %j', (variable) => {
   expect(() => hooksOf([podWith([variable])])).toThrow(`${variable.name} of pod "db"`);
 });
 

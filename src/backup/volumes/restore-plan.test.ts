@@ -12,7 +12,7 @@ const cluster = {
 const all = { namespace: undefined, claims: [] };
 const backups = ['a', 'b', 'c'].map((name) => stored(name, 1));
 
-test('volumes return to nodes of the old names, and otherwise stay together as they were', () => {
+test('restores volumes to nodes with the old names, and otherwise keeps volumes together that shared a node', () => {
   const nodesOf = (nodes: string[]) =>
     planRestores(all, backups, { ...cluster, nodes: nodes.map(node) }).restores.map((one) => one.node);
   expect(nodesOf(['x', 'n1', 'n2'])).toEqual(['n1', 'n1', 'n2']);
@@ -20,7 +20,7 @@ test('volumes return to nodes of the old names, and otherwise stay together as t
   expect(() => nodesOf([])).toThrow('no ready node');
 });
 
-test("a whole cluster gets only each claim's own backups, and says what it leaves out", () => {
+test("a whole-cluster restore uses only each claim's own backups, and reports the claims that it omits", () => {
   const mixed = [stored('a', 1, { uid: 'former tenant' }), stored('b', 1), stored('gone', 1)];
   const { restores, notes } = planRestores(all, mixed, cluster);
   expect(restores.map(({ key }) => key)).toEqual(['shop/b']);

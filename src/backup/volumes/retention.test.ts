@@ -79,7 +79,7 @@ test("a former owner neither pushes out the owner's backups nor inherits the rep
   expect(catalog().owner?.cluster).toBe('c#1');
 });
 
-test('an expiry that is interrupted at any point leaves no record without data, and ends later', () => {
+test('an expiry that is interrupted at any point leaves no record without data, and a later run completes it', () => {
   for (let count = 0; count <= 4; count++) {
     const { repository, catalog, backUp, expiry } = history();
     const [, , newest] = [backUp(), backUp(), backUp()];
@@ -90,7 +90,7 @@ test('an expiry that is interrupted at any point leaves no record without data, 
   }
 });
 
-test('vanished data is lost unless the retention would have expired it', () => {
+test('vanished data counts as lost unless the retention would have expired it', () => {
   const { repository, catalog, backUp } = history();
   const ids = [backUp(), backUp(), backUp(), backUp('live'), backUp('live')];
   const lost = (last: number) => lostBackups(catalog(), { last }).map(({ dataId }) => dataId);
@@ -108,7 +108,7 @@ test('small live backups never expire the newest one with far more data', () => 
   expect(expiry(1).data).toEqual(ids.toReversed());
 });
 
-test('a large live backup that small ones keep counts as lost when its data vanishes', () => {
+test('a large live backup that is retained because newer ones are small counts as lost when its data vanishes', () => {
   const { repository, catalog, backUp } = history();
   const [large] = [5e8, 900, 900].map((dataBytes) => backUp('live', dataBytes));
   const left = catalogOf(repository.snapshots.filter(({ id }) => id !== large));

@@ -9,7 +9,7 @@ import type { VolumeBackupContext } from './context.ts';
 import { runRoomWarnings } from './room-warnings.ts';
 import { claim, volume } from './testing/objects.ts';
 
-test('a new claim has the claims of its node checked, and those that need a snapshot without room get a warning', async () => {
+test('a new claim triggers a check of all claims on its node, and warns about those whose snapshot would not fit', async () => {
   const live = claim('live');
   live.metadata!.annotations = { [sourceAnnotations.consistency]: 'live' };
   const claims = [claim('elsewhere'), live, claim('new'), claim('large')];

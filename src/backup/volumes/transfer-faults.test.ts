@@ -63,7 +63,7 @@ describe('a move', () => {
   const create = (fault?: Fault) => new FakeTransfer(undefined, fault);
   const hasLastWrite = ({ disks, lastWrite }: FakeTransfer) => [...disks.values()].includes(lastWrite);
 
-  test('succeeds through any one fault, and leaves exactly one volume', async () => {
+  test('succeeds despite any single fault, and leaves exactly one volume', async () => {
     const atEnd = (world: FakeTransfer) => world.bound === 'n2/new' && world.disks.size === 1;
     expect(await explore({ create, event: events['the agents restart']!, always: hasLastWrite, atEnd })).toEqual([
       'Succeeded',
@@ -85,7 +85,7 @@ describe('a move', () => {
     expect(ends).toEqual(['Failed', 'Succeeded']);
   });
 
-  test('keeps the only copy when a state backup brings any earlier phase back', async () => {
+  test('keeps the only copy when a state restore resets the transfer to any earlier phase', async () => {
     const first = create();
     const states = [];
     for (; !first.isFinal; await first.pass()) states.push(structuredClone(first.api));
@@ -117,14 +117,14 @@ describe('a restore', () => {
     expect(await explore({ create, event, always: ({ disks }) => disks.has('n1/id-a'), atEnd })).toContain('Succeeded');
   });
 
-  test('leaves a claim alone that has its data', async () => {
+  test('skips a claim that still has its data', async () => {
     const create = (fault?: Fault) => new FakeTransfer(restore, fault);
     const always = ({ bound, disks }: FakeTransfer) => bound === 'n1/id-a' && disks.size === 1 && disks.has(bound);
     expect(await explore({ create, event: () => undefined, always, atEnd: always })).toEqual(['Skipped']);
   });
 });
 
-test("a restore holds the claim's backups before its volume appears, and leaves a claim with data alone", async () => {
+test("a restore suspends the claim's backups before its volume appears, unless the claim still has its data", async () => {
   for (const isLost of [true, false]) {
     const world = new FakeTransfer({ ...restore, holdBackups: true });
     if (isLost) world.disks.clear();

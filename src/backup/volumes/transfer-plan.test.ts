@@ -33,7 +33,7 @@ test.each<[string, Partial<TransferFacts>]>([
   expect(obstacleOf({ ...facts, ...change })).toContain(words);
 });
 
-test('the replacement has the old name on the new node; without a class its data is retained', () => {
+test('the replacement volume keeps the name, is on the new node, and has the Retain policy if there is no class', () => {
   const replacement = replacementOf(facts);
   expect(replacement.metadata?.name).toBe('pv-a');
   expect(localVolumeOf(claim('a'), replacement)).toEqual({ node: 'n2', volumeId: 'new', bytes: 2 ** 30 });
