@@ -22,7 +22,7 @@ export interface OpenBackup {
 export async function openBackup(name: string, source: AsyncIterable<Uint8Array>): Promise<OpenBackup> {
   const input = new ByteReader(name, source);
   const start = await input.read(magic.length, 'its beginning');
-  if (!start.equals(magic)) throw new BackupError('damaged', `${name} is no backup of Trimast`);
+  if (!start.equals(magic)) throw new BackupError('damaged', `${name} is not a Trimast backup`);
   const manifest = (await readHead(input, name, 'manifest')) as Manifest;
   if (manifest.format !== 1)
     throw new BackupError('invalid', `${name} has format ${manifest.format}; this program knows 1`);

@@ -93,6 +93,8 @@ export async function readBackupFile(path: string): Promise<AsyncIterable<Uint8A
 
 function unavailable(dir: string): (cause: Error) => never {
   return (cause) => {
-    throw new BackupError('unavailable', `the folder ${dir} cannot be used for backups: ${cause.message}`, { cause });
+    throw new BackupError('unavailable', `the directory ${dir} cannot be used for backups: ${cause.message}`, {
+      cause,
+    });
   };
 }

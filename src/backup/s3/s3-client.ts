@@ -86,7 +86,11 @@ export class S3Client {
         if (etag === undefined || ++failures === retries.attempts)
           throw new BackupError('unavailable', `S3 GET ${key}: ${(cause as Error).message}`, { cause });
         answer = await this.#send({ method: 'GET', key, headers: { range: `bytes=${bytes}-`, 'if-match': etag } });
-        if (answer.statusCode !== 206) throw new BackupError('unavailable', `S3 GET ${key}: no parts can be read`);
+        if (answer.statusCode !== 206)
+          throw new BackupError(
+            'unavailable',
+            `S3 GET ${key}: cannot resume the download, because the server ignores range requests`,
+          );
       }
     }
   }
@@ -113,7 +117,7 @@ export class S3Client {
       if (found.length > maxListedObjects)
         throw new BackupError(
           'unavailable',
-          `more than ${maxListedObjects} objects below ${prefix}: use a prefix of its own`,
+          `more than ${maxListedObjects} objects below ${prefix}: use a separate prefix for backups`,
         );
     } while (token !== undefined);
     return found;

@@ -29,7 +29,8 @@ export interface Hook {
 /** Returns the hooks of the pods' running containers. @throws Error for an invalid hook */
 export function hooksOf(pods: readonly Pod[]): Hook[] {
   const hooks = pods.flatMap((pod) => declaredHooks(pod, (container) => isRunning(pod, container)));
-  if (hooks.length > maxHooks) throw new Error(`${hooks.length} containers have backup hooks: at most ${maxHooks} may`);
+  if (hooks.length > maxHooks)
+    throw new Error(`${hooks.length} containers have backup hooks, but at most ${maxHooks} are allowed`);
   return hooks;
 }
 

@@ -35,7 +35,7 @@ const begin: Step = async (context, facts) => {
   if (source && facts.node(source.node)) {
     const { node, volumeId } = source;
     const { exists } = await ask(context, node, { type: 'inspect', volumeId }).catch((cause: Error) => {
-      const hint = spec.restore ? `. If the machine is gone for good, run "trimast node remove ${node}"` : '';
+      const hint = spec.restore ? `. If the host is permanently gone, run "trimast node remove ${node}"` : '';
       throw new Error(`the data may still be on node "${node}": ${cause.message}${hint}`, { cause });
     });
     if (exists && spec.restore) return { phase: 'Skipped', message: `the claim still has its data on node "${node}"` };
@@ -45,7 +45,7 @@ const begin: Step = async (context, facts) => {
   const bytes = capacityOf(facts);
   const { roomBytes } = await ask(context, spec.node, { type: 'inspect', volumeId: metadata!.uid! });
   if (roomBytes < bytes)
-    return { phase: 'Failed', message: `node "${spec.node}" has room for ${roomBytes} of ${bytes} bytes` };
+    return { phase: 'Failed', message: `node "${spec.node}" has only ${roomBytes} of the ${bytes} bytes needed` };
   const old = source && { node: source.node, volumeId: source.volumeId };
   return { phase: 'Stopping', message: 'stopping pods', claimUid: facts.claim!.metadata!.uid, source: old, bytes };
 };
@@ -108,7 +108,7 @@ const rebind: Step = async (context, facts) => {
     await orMissing(client.delete(resources.pods, { namespace, name }, { preconditions: { uid } }));
   }
   if (present) {
-    if (handle !== source?.volumeId) throw new Error(`somebody else has replaced PersistentVolume "${key.name}"`);
+    if (handle !== source?.volumeId) throw new Error(`another client has replaced PersistentVolume "${key.name}"`);
     const { uid } = present.metadata!;
     // With Retain and without finalizers, the deletion removes only the object and keeps the data.
     const released = { metadata: { uid, finalizers: null }, spec: { persistentVolumeReclaimPolicy: 'Retain' } };
