@@ -1,15 +1,15 @@
 import { flushCompileCache } from 'node:module';
 import { keepMallocTrimmed } from '../lib/runtime-tuning/malloc-trim.ts';
 
-/** Long enough for everything that a start loads to have been loaded. */
+/** Long enough for all modules of the startup to have loaded. */
 const delayMs = 5_000;
-/** By then the other threads have let go of their compiled code, too. */
+/** By then the other threads have released their compiled code too. */
 const trimDelayMs = 10_000;
 
 /**
- * For long-running processes. Writes Node's compile cache, which speeds up the next start and frees what was read from
- * it; Node.js does so itself only on a clean exit. After that, free memory is regularly returned to the system, with a
- * call of `collect` before.
+ * Frees startup memory in long-running processes. It writes Node's compile cache, which speeds up the next start and
+ * releases the cache's memory; Node.js itself does so only on a clean exit. Afterwards it regularly calls `collect` and
+ * returns free memory to the system.
  */
 export function tidyUpAfterStart(collect?: () => void): void {
   setTimeout(() => flushCompileCache(), delayMs).unref();

@@ -1,4 +1,4 @@
-/** A failure to tell a person about: what is wrong and what to do. Exit codes: 1 failure, 2 wrong usage. */
+/** An error for the user that says what is wrong and what to do. Exit codes: 1 for a failure, 2 for wrong usage. */
 export class CliError extends Error {
   override readonly name = 'CliError';
   readonly exitCode: 1 | 2;
@@ -9,7 +9,7 @@ export class CliError extends Error {
   }
 }
 
-/** The message of an error and of everything that caused it, on one line. */
+/** Returns the messages of an error and its causes on one line. */
 export function describeError(error: unknown): string {
   const parts: string[] = [];
   for (let current = error; current !== undefined && parts.length < 5; ) {

@@ -1,4 +1,7 @@
-/** Reads configuration files: those of the three programs by their fields, others by a few paths. */
+/**
+ * Reads configuration files. Those of the agent and load balancer are validated field by field; others only by a few
+ * paths.
+ */
 import { dirname, resolve } from 'node:path';
 import type { LoadBalancerConfig } from '../lb/config.ts';
 import { loadBalancerFields } from '../lb/config-fields.ts';
@@ -10,7 +13,7 @@ import { agentFields } from '../node-agent/config-fields.ts';
 import { settingsProblem } from '../node-agent/config-rules.ts';
 import { CliError } from './cli-error.ts';
 
-/** Fields are found by their path, such as `tls.caFile`; those in `paths` are made absolute, relative to the file. */
+/** Fields are named by their path, such as `tls.caFile`. The values of `paths` are resolved relative to the file. */
 export interface ConfigShape {
   readonly required: readonly string[];
   readonly paths: readonly string[];
@@ -22,7 +25,7 @@ const defaultAgentPort = 10_250;
 
 const told = new Set<string>();
 
-/** A file is read again when it changes: each is told once. */
+/** Logs each warning once, because a file is read again whenever it changes. */
 export function warnOfUnknownField(message: string): void {
   if (told.has(message)) return;
   told.add(message);

@@ -30,7 +30,10 @@ export function checkAddons(asked: readonly string[]): string[] {
   return [...new Set(asked)];
 }
 
-/** For `init`. A restored cluster has its own add-ons. `busyPorts` are those of {@link ingressPorts} that are taken. */
+/**
+ * Chooses the add-ons for `init`. A restored cluster has its own add-ons. `busyPorts` are the {@link ingressPorts} that
+ * are in use.
+ */
 export function chooseAddons(
   asked: readonly string[] | undefined,
   isRestore: boolean,

@@ -1,4 +1,4 @@
-/** Follows an add-on until it is ready or removed. The cluster goes on working if the command ends first. */
+/** Waits until an add-on is ready or removed. The cluster continues the work if the command exits first. */
 import { type Addon, addonResource } from '../../addons/types.ts';
 import type { HttpClient } from '../../client/http-client.ts';
 import { CliError } from '../cli-error.ts';
@@ -6,7 +6,7 @@ import { changePrinter, printLine, watchUntil } from '../volume-backups/follow.t
 
 const noController = 'no master has picked it up; all masters must run a version with add-ons';
 
-/** @throws CliError when it fails or the time is up */
+/** @throws CliError if the add-on fails or the timeout expires */
 export async function waitForAddon(
   client: HttpClient,
   { metadata }: Addon,

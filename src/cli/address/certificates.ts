@@ -18,7 +18,10 @@ export function coversAddress({ certFile }: PairFiles, address: string): boolean
   return new X509Certificate(readFileSync(certFile)).checkIP(address) !== undefined;
 }
 
-/** Signs with the master's CA key. The former address is dropped, since another machine may get it. @throws CliError */
+/**
+ * Reissues a certificate with the master's CA key. The former address is dropped, since another host may get it.
+ * @throws CliError
+ */
 export async function reissue(master: MasterConfig, files: PairFiles, { from, to }: Move): Promise<void> {
   if (coversAddress(files, to)) return;
   if (!master.signing)
@@ -26,7 +29,7 @@ export async function reissue(master: MasterConfig, files: PairFiles, { from, to
       `${files.certFile} is not valid for ${to}, and this master has no CA key ("signing"): replace the certificate, then run this again`,
     );
   const request = requestLike(new X509Certificate(readFileSync(files.certFile)));
-  // Certificates spell IPv6 addresses differently.
+  // A certificate may spell an IPv6 address differently, so a BlockList compares the addresses.
   const family = (address: string) => (isIPv6(address) ? 'ipv6' : 'ipv4');
   const former = new BlockList();
   for (const address of from) former.addAddress(address, family(address));

@@ -6,7 +6,7 @@ import { at } from '../../server/join/machine-ports.ts';
 import { splitAddress } from '../../server/load-config.ts';
 
 export interface Move {
-  /** The master's and the agent's address differ if only one of their files has been changed. */
+  /** The former addresses. There are two if only the master's or only the agent's file has been changed. */
   readonly from: readonly string[];
   readonly to: string;
 }
@@ -47,7 +47,7 @@ export function moveAgent<Config extends AgentAddresses>(
     ...config,
     address: move.to,
     masters: [...new Set([...moreMasters, ...moved(config.masters)])],
-    // The former name stays, because the images of existing pods carry it.
+    // The former registry address stays, because the image names of existing pods contain it.
     ...(imageRegistries && { imageRegistries: [...new Set([...moved(imageRegistries), ...imageRegistries])] }),
   };
 }

@@ -31,7 +31,7 @@ export async function waitForMovedMaster(config: MasterConfig, services: Service
   ).finally(() => questions.close());
 }
 
-/** `apiServers`: host:port, asked in turn. @throws CliError; the agent keeps trying */
+/** `apiServers` are host:port addresses, which are tried in turn. @throws CliError; the agent keeps trying */
 export async function waitForMovedNode(
   { nodeName: name, address, tls }: AgentConfig,
   apiServers: readonly string[],

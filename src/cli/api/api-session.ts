@@ -28,9 +28,9 @@ export class ApiSession {
   readonly #warned = new Set<string>();
   #resources: Promise<DiscoveredResource[]> | undefined;
 
-  /** Without `access`: by the kubeconfig of the cluster. */
+  /** `access` defaults to the cluster's kubeconfig. */
   constructor(options: ApiOptions, access: ClusterAccess = loadKubeconfig(reachCluster(options).kubeconfig)) {
-    // An empty one, as from an unset shell variable, would select all namespaces.
+    // An empty namespace, such as from an unset shell variable, would select all namespaces.
     if (options.namespace !== undefined && !isPathName(options.namespace))
       throw usageError(`--namespace: "${options.namespace}" is not a namespace`);
     this.client = new HttpClient(access);
@@ -43,14 +43,16 @@ export class ApiSession {
     return this.#resources;
   }
 
-  /** By plural, singular, short name or kind. @throws CliError when the server has no such resource. */
+  /**
+   * Finds a resource by plural, singular, short name or kind. @throws CliError when the server has no such resource.
+   */
   async resource(typed: string): Promise<DiscoveredResource> {
     const found = findResource(await this.resources(), typed);
     if (!found) throw new CliError(`the server has no resource "${typed}"`, { exitCode: 2 });
     return found;
   }
 
-  /** As {@link resource}, but a category such as `all` gives the preferred version of each of its resources. */
+  /** Like {@link resource}, but a category such as `all` yields the preferred version of each of its resources. */
   async resourcesOf(typed: string): Promise<DiscoveredResource[]> {
     const members = (await this.resources()).filter(({ categories }) => categories.includes(typed));
     const byName = Map.groupBy(members, ({ group, resource }) => `${resource}.${group}`);
@@ -76,13 +78,16 @@ export class ApiSession {
     return JSON.parse(response.toString('utf8')) as T;
   }
 
-  /** Prints each text once. */
+  /** Prints each distinct warning once. */
   warn(text: string): void {
     if (!this.#warned.has(text)) process.stderr.write(`Warning: ${text}\n`);
     this.#warned.add(text);
   }
 
-  /** Where a manifest's object belongs. @throws CliError for an unknown kind, or if it contradicts `--namespace` */
+  /**
+   * Returns the resource, namespace and name of a manifest's object. @throws CliError for an unknown kind, or if it
+   * contradicts `--namespace`
+   */
   async locate({ apiVersion, kind, metadata: { name, namespace } }: Manifest): Promise<ObjectLocation> {
     const resource = findKind(await this.resources(), apiVersion, kind);
     if (!resource)
@@ -96,7 +101,7 @@ export class ApiSession {
     return { resource, namespace: namespace || this.namespace, name };
   }
 
-  /** The namespace to use for a resource: none for one that has none. */
+  /** Returns the namespace to use, or undefined for a cluster-scoped resource. */
   namespaceFor(resource: DiscoveredResource): string | undefined {
     return resource.namespaced ? this.namespace : undefined;
   }

@@ -1,15 +1,15 @@
 /**
- * A JSON merge patch (RFC 7386) from what was applied last, what is applied now and what the server has. Lists are
- * replaced whole. It is a released export; `trimast apply` uses `three-way-patch.ts`.
+ * Computes a JSON merge patch (RFC 7386) from the last applied, the desired and the live object. Lists are replaced
+ * whole. It is a released export; `trimast apply` uses `three-way-patch.ts`.
  */
 
 type Json = unknown;
 type JsonObject = Record<string, Json>;
 
-/** kubectl's own annotation, so that the two can take turns. */
+/** kubectl's annotation, so that both tools can apply the same object. */
 export const lastAppliedAnnotation = 'kubectl.kubernetes.io/last-applied-configuration';
 
-/** Undefined when there is nothing to change. */
+/** Returns undefined when there is nothing to change. */
 export function applyPatch(last: Json, wanted: JsonObject, live: JsonObject): JsonObject | undefined {
   const patch: JsonObject = {};
   for (const [key, value] of Object.entries(wanted)) {
@@ -30,7 +30,7 @@ function isObject(value: Json): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** A list is as wanted when each item has at least what is wanted of it: the server adds defaults. */
+/** Whether `live` contains everything in `wanted`. Extra fields are ignored, because the server adds defaults. */
 function equals(wanted: Json, live: Json): boolean {
   if (Array.isArray(wanted)) {
     return Array.isArray(live) && wanted.length === live.length && wanted.every((item, i) => equals(item, live[i]));

@@ -1,4 +1,6 @@
-/** The record of the last client-side apply, byte for byte as kubectl writes it, so that the two can take turns. Pure. */
+/**
+ * Records the last client-side apply byte for byte as kubectl does, so that both tools can apply the same object. Pure.
+ */
 import { isRecord } from '../../api/patch/merge-patch.ts';
 import type { TypedObject } from '../../api/types.ts';
 import { CliError } from '../cli-error.ts';
@@ -15,7 +17,7 @@ export function withLastApplied(manifest: Manifest): Manifest {
   return annotated({ ...others, [lastAppliedAnnotation]: `${goJson(annotated(others))}\n` });
 }
 
-/** Undefined if the object was never applied. @throws CliError */
+/** Returns undefined if the object was never applied. @throws CliError */
 export function lastApplied({ metadata }: TypedObject): unknown {
   const text = metadata?.annotations?.[lastAppliedAnnotation];
   try {
@@ -25,7 +27,7 @@ export function lastApplied({ metadata }: TypedObject): unknown {
   }
 }
 
-/** As Go's encoding/json: keys are sorted, and characters that are special in HTML are escaped. */
+/** Serializes like Go's encoding/json: keys are sorted, and characters that are special in HTML are escaped. */
 function goJson(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(goJson).join(',')}]`;
   if (isRecord(value)) {

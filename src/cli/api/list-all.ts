@@ -3,7 +3,7 @@ import type { ApiClient } from '../../client/types.ts';
 
 const pageSize = 500;
 
-/** All objects of a kind, in all namespaces, page by page. */
+/** Lists all objects of a resource in all namespaces, page by page. */
 export async function listAll<T extends TypedObject>(
   client: Pick<ApiClient, 'list'>,
   resource: GroupVersionResource,

@@ -4,7 +4,7 @@ import type { DiscoveredResource } from '../../client/discovery.ts';
 import { renderTable } from '../render-table.ts';
 import { typeName } from './results.ts';
 
-/** `meta.k8s.io/v1` Table, as far as it is printed here. */
+/** The fields of a `meta.k8s.io/v1` Table that are printed. */
 export interface Table {
   readonly metadata?: { readonly continue?: string };
   readonly columnDefinitions: readonly { readonly name: string; readonly format?: string; readonly priority: number }[];
@@ -33,7 +33,7 @@ export function printTables(tables: readonly ResourceTable[], options: TableOpti
   let previous: DiscoveredResource | undefined;
   let allNamespaces = false;
   for (const entry of tables) {
-    // As in kubectl, the column of namespaces stays once a resource has needed it.
+    // As in kubectl, the namespace column stays once a resource has needed it.
     allNamespaces ||= options.allNamespaces === true && entry.resource.namespaced;
     const [header, ...rows] = linesOf(entry, withType, { ...options, allNamespaces });
     if (rows.length === 0) continue;

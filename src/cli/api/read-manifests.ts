@@ -13,8 +13,8 @@ export type Manifest = TypedObject & {
 };
 
 /**
- * @param onSkip if given, a file in a directory is left out when `FILE.skip` lies beside it, as in k3s
- * @throws CliError when there is none, or where a text is wrong
+ * @param onSkip if given, a file in a directory is skipped when `FILE.skip` exists next to it, as in k3s
+ * @throws CliError if there are no objects, or a file is invalid
  */
 export function readManifests(
   files: readonly string[],
@@ -40,7 +40,7 @@ export function readManifests(
   return manifests;
 }
 
-/** @throws CliError that says where the text is wrong. */
+/** @throws CliError with the location of the error */
 export function parseManifests(text: string, source: string): Manifest[] {
   let values: (Manifest & { items?: Manifest[] })[];
   try {
@@ -48,7 +48,7 @@ export function parseManifests(text: string, source: string): Manifest[] {
   } catch (cause) {
     throw new CliError(`${source}: ${(cause as Error).message}`, { cause, exitCode: 2 });
   }
-  // `List`, and the typed lists that the API answers with: `ConfigMapList`.
+  // Matches `List` and the API's typed lists, such as `ConfigMapList`.
   const isList = ({ kind, items }: (typeof values)[number]) => Array.isArray(items) && String(kind).endsWith('List');
   return values.flatMap((value) => (isList(value) ? value.items! : [value])).map((object) => check(object, source));
 }
@@ -87,7 +87,7 @@ function readText(file: string, source: string): string {
   }
 }
 
-/** With the namespace that it goes to. A kind that has none loses what the file says. */
+/** Returns the manifest with its target namespace. For a cluster-scoped kind, the namespace is removed. */
 export function placedIn(namespace: string | undefined, manifest: Manifest): Manifest {
   const { namespace: _, ...metadata } = manifest.metadata;
   return { ...manifest, metadata: { ...metadata, ...(namespace && { namespace }) } };

@@ -1,4 +1,4 @@
-/** How commands that act on several objects report, in kubectl's words. */
+/** Output and error handling for commands that act on several objects, in kubectl's wording. */
 import { ApiError } from '../../api/status.ts';
 import type { DiscoveredResource } from '../../client/discovery.ts';
 import { CliError, describeError } from '../cli-error.ts';
@@ -7,7 +7,7 @@ export interface DryRunOption {
   readonly dryRun?: 'none' | 'client' | 'server' | undefined;
 }
 
-/** `deployment.apps`. */
+/** Returns the type name as kubectl prints it, such as `deployment.apps`. */
 export function typeName({ kind, group }: Pick<DiscoveredResource, 'kind' | 'group'>): string {
   return `${kind.toLowerCase()}${group && `.${group}`}`;
 }
@@ -16,12 +16,12 @@ export function dryRunSuffix({ dryRun }: DryRunOption): string {
   return dryRun === 'client' ? ' (dry run)' : dryRun === 'server' ? ' (server dry run)' : '';
 }
 
-/** For the query of a write. */
+/** Returns the dry-run query parameters for a write. */
 export function dryRunQuery({ dryRun }: DryRunOption): Record<string, string> {
   return dryRun === 'server' ? { dryRun: 'All' } : {};
 }
 
-/** One object's failure does not stop the others, but fails the command at its end. */
+/** Collects errors, so that one object's failure does not stop the others but still fails the command. */
 export class Failures {
   readonly #errors: unknown[] = [];
 
@@ -29,7 +29,7 @@ export class Failures {
     return this.#errors.length;
   }
 
-  /** Undefined if it failed. An unreachable or unauthenticated connection is thrown at once. */
+  /** Returns undefined if the action failed. Connection and authentication errors are thrown at once. */
   async attempt<T>(action: () => Promise<T>): Promise<T | undefined> {
     try {
       return await action();

@@ -3,7 +3,10 @@ import { type MakeProfiles, readConfiguration } from '../../scheduler/configurat
 import type { MasterStatus } from '../../server/status.ts';
 import { describeError } from '../cli-error.ts';
 
-/** Of the cluster, as any of its masters tells them; undefined: the default ones. `tell` is called when no master says which. */
+/**
+ * Returns the cluster's scheduler profiles as a master reports them, or undefined for the defaults. The callback gets a
+ * note if the configuration cannot be read.
+ */
 export async function schedulerRules(
   client: Pick<HttpClient, 'raw'>,
   tell: (note: string) => void,

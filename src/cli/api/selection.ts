@@ -1,4 +1,4 @@
-/** Which objects the arguments of `get`, `delete` and `scale` name, by kubectl's rules. */
+/** Resolves the arguments of `get`, `delete` and `scale` to objects, by kubectl's rules. */
 import type { TypedObject } from '../../api/types.ts';
 import type { DiscoveredResource } from '../../client/discovery.ts';
 import { usageError } from '../usage-error.ts';
@@ -17,14 +17,14 @@ export interface SelectionOptions extends ApiOptions {
   readonly allNamespaces?: boolean | undefined;
 }
 
-/** One object, or without a name all that match the selectors. */
+/** Selects one object by name or, without a name, all objects that match the selectors. */
 export interface Query {
   readonly resource: DiscoveredResource;
   readonly namespace: string | undefined;
   readonly name?: string | undefined;
 }
 
-/** `TYPE[,TYPE…] [NAME…]` or `TYPE/NAME…`. Pure. */
+/** Parses `TYPE[,TYPE…] [NAME…]` or `TYPE/NAME…`. Pure. */
 export function parseTargets([first = '', ...rest]: readonly string[]): Target[] {
   if (first === '') throw usageError('no resource given: use TYPE NAME, TYPE/NAME or -f FILE');
   if (first.includes('/')) {
@@ -64,7 +64,7 @@ export async function resolveQueries(
   return queries;
 }
 
-/** The objects that a command is to change. A type without names needs a selector or `--all`. */
+/** Returns the objects that a command will change. A type without names needs a selector or `--all`. */
 export async function locateObjects(
   session: ApiSession,
   args: readonly string[],

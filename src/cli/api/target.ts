@@ -6,7 +6,7 @@ export interface Target {
   readonly name: string | undefined;
 }
 
-/** `deployment/hello`, or `deployment hello`, or just `deployments`. */
+/** Parses `deployment/hello`, `deployment hello` or `deployments`. */
 export function parseTarget(typed: string, name: string | undefined): Target {
   const slash = typed.indexOf('/');
   if (slash < 0) return { resource: typed, name: name === undefined ? undefined : checkName(name) };

@@ -1,7 +1,8 @@
 /**
- * The patch of a client-side apply, as kubectl computes it from what was applied last, what is applied now and what the
- * server has. Fields that are no longer applied are removed, and fields that others set stay. With a schema it is a
- * strategic merge patch, so the server merges lists and concurrent additions survive; without, a JSON merge patch. Pure.
+ * Computes the patch of a client-side apply as kubectl does, from the last applied, the desired and the live object.
+ * Fields that are no longer applied are removed, and fields that others set stay. With a schema, the result is a
+ * strategic merge patch, so the server merges lists and concurrent additions survive. Without one, it is a JSON merge
+ * patch. Pure.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { isRecord, setOwn } from '../../api/patch/merge-patch.ts';
@@ -9,7 +10,7 @@ import { builtInSchemas, type Schema } from '../../api/schema/schema.ts';
 
 type JsonObject = Record<string, unknown>;
 
-/** Empty when there is nothing to change. */
+/** Returns an empty patch when there is nothing to change. */
 export function threeWayPatch(last: unknown, wanted: JsonObject, live: JsonObject, schema?: Schema): JsonObject {
   const applied = isRecord(last) ? last : {};
   const patch: JsonObject = {};
@@ -30,7 +31,7 @@ export function threeWayPatch(last: unknown, wanted: JsonObject, live: JsonObjec
   return patch;
 }
 
-/** `isUnion`: only one alternative may be set, such as a volume's source, so all that is not wanted goes. */
+/** `isUnion` means that only one alternative may be set, as in a volume's source, so all other keys are removed. */
 function objectPatch(
   last: unknown,
   wanted: JsonObject,
@@ -46,7 +47,7 @@ function objectPatch(
   return differs ? patch : undefined;
 }
 
-/** The members that the list `name` contributes to its parent's patch. */
+/** Returns the keys that the list `name` contributes to its parent's patch. */
 function listPatch(name: string, last: unknown[], wanted: unknown[], live: unknown[], schema: Schema): JsonObject {
   const key = schema['x-kubernetes-patch-merge-key'];
   const idOf = (item: unknown) => (key !== undefined && isRecord(item) ? item[key] : item);

@@ -27,7 +27,7 @@ export async function waitUntilDeleted(
   }
 }
 
-/** False if the watch ended before the object was gone. */
+/** Returns false if the watch ended before the object was gone. */
 async function watchOnce(
   { client }: ApiSession,
   { resource, namespace, name }: ObjectLocation,
@@ -44,7 +44,7 @@ async function watchOnce(
     }
     return false;
   } catch (error) {
-    // Its custom resource definition is gone too.
+    // The object's custom resource definition has been deleted too.
     if (isReason(error, 'NotFound')) return true;
     throw error;
   }

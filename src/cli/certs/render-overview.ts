@@ -1,4 +1,4 @@
-/** All certificates of a cluster as a table: whose they are, until when, who signed them, and what is to be done. */
+/** Renders a table of a cluster's certificates, with holder, expiry, issuer and any action needed. */
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,9 +8,12 @@ import type { CertificateOverview } from '../../server/certificates/certificate-
 import { renderTable } from '../render-table.ts';
 
 const dayMs = 86_400_000;
-/** Of its life; masters renew long before. */
+/** A certificate is overdue when less than this share of its lifetime remains. Masters renew long before that. */
 const lateShare = 1 / 6;
-/** One process may play thousands of nodes, which report only when there is something new. */
+/**
+ * Limits the rows for members that have not reported. One process may simulate thousands of nodes, which report only on
+ * changes.
+ */
 const shownSilent = 5;
 
 export interface CertificateFile {
@@ -21,7 +24,7 @@ export interface CertificateFile {
   readonly endsMs: number;
 }
 
-/** What lies in the folder of the certificates and its `front-proxy`. */
+/** Describes the certificates in the PKI directory and its `front-proxy` subdirectory. */
 export function filesOverview(folder: string | undefined): CertificateFile[] {
   if (folder === undefined) return [];
   return [folder, join(folder, 'front-proxy')].flatMap((one) =>
@@ -34,7 +37,7 @@ export function filesOverview(folder: string | undefined): CertificateFile[] {
 
 function describeFile(file: string): CertificateFile[] {
   const text = readFileSync(file, 'utf8');
-  // Only of authorities there are several; behind others stands who signed them.
+  // Only `ca.crt` lists several certificates of interest. In other files, the rest is the issuer chain.
   const all = file.endsWith('/ca.crt') ? parseCertificates(text) : [new X509Certificate(text)];
   return all.map(({ subject, issuer, validFrom, validTo }) => ({
     file,
@@ -47,7 +50,7 @@ function describeFile(file: string): CertificateFile[] {
 
 interface Row extends Pick<CertificateFile, 'name' | 'issuer' | 'beginsMs' | 'endsMs'> {
   readonly kind: string;
-  /** What to do when it is late, or in any case. */
+  /** Returns the action to recommend. `late` means that renewal is overdue. */
   readonly advice: (late: boolean) => string;
 }
 

@@ -1,4 +1,4 @@
-/** A cluster of `trimast up` as the target of chaos: its processes, its network namespaces, its data folders. */
+/** A local cluster as a chaos target, with its processes, network namespaces and data directories. */
 import { join } from 'node:path';
 import type { ChaosTarget, DiskFault, FaultKind, Link, LinkShape, MasterState } from '../../chaos/types.ts';
 import { CliError } from '../cli-error.ts';
@@ -18,7 +18,7 @@ import { buildTool, hasCompiler } from './native-tool.ts';
 const peerFaults: readonly FaultKind[] = ['partition', 'one-way-loss', 'mtu-black-hole'];
 const delayFaults: readonly FaultKind[] = ['delay', 'link-delay'];
 const networkFaults: readonly FaultKind[] = [...peerFaults, ...delayFaults, 'loss', 'power-off'];
-/** Only a library loaded into the masters can do these. */
+/** These faults need a library that is preloaded into the masters. */
 export const shimFaults: readonly FaultKind[] = ['clock', 'disk-full', 'disk-error', 'disk-slow', 'disk-slow-all'];
 
 export class ClusterTarget implements ChaosTarget {
@@ -60,7 +60,7 @@ export class ClusterTarget implements ChaosTarget {
     return undefined;
   }
 
-  /** Starts the masters again, one after the other, with the library that faults of clock and disk need. */
+  /** Restarts the masters one at a time with the library that clock and disk faults need. */
   async loadShim(untilServing: (master: string) => Promise<void>): Promise<void> {
     this.#library = await buildTool('faults', this.#toolDir);
     for (const master of this.masters) writeFaults(this.#shimFile(master), this.#shim(master));
@@ -121,7 +121,7 @@ export class ClusterTarget implements ChaosTarget {
   }
 
   async disk(master: string, disk: DiskFault | undefined): Promise<void> {
-    // From here on the process may end, as it should.
+    // The master is expected to exit on this fault.
     if (disk && disk.type !== 'slow') this.#shouldRun.delete(master);
     this.#setShim(master, { ...this.#shim(master), disk });
     if (!disk) await this.#settleAfterRepair(master);
@@ -164,7 +164,7 @@ export class ClusterTarget implements ChaosTarget {
     };
   }
 
-  /** A master that met the broken disk is about to end: it must not be taken for one that goes on. */
+  /** A master that hit the disk fault is about to exit. Waits briefly, so that it is not counted as still running. */
   async #settleAfterRepair(master: string): Promise<void> {
     await new Promise((resolve) => setTimeout(resolve, 300));
     if (runningProcess(this.#paths.runDir, master)) this.#shouldRun.add(master);

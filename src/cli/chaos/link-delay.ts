@@ -22,7 +22,9 @@ export interface LinkDelayOptions {
 }
 
 export interface LinkDelay {
-  /** Call it before this process exits. It also succeeds when the interface or the namespace is gone. */
+  /**
+   * Removes the delay. Call it before this process exits. It also succeeds when the interface or the namespace is gone.
+   */
   remove(): Promise<void>;
 }
 

@@ -29,7 +29,7 @@ export class Links {
     this.#states = new Map(masters.map((master) => [master.name, { master, ...healthy }]));
   }
 
-  /** Replaces what was blocked before. */
+  /** Replaces the set of blocked links. */
   async block(links: readonly Link[]): Promise<void> {
     await Promise.all(
       [...this.#states].map(async ([name, state]) => {

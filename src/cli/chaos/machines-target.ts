@@ -1,6 +1,6 @@
 /**
- * Masters on machines of their own as the target of chaos. From here they can be told to begin again, which is done only while all are well; whatever else is
- * to break, somebody breaks at the machines.
+ * The masters of a multi-host cluster as a chaos target. The only available fault is a restart, which is requested only
+ * while all masters are healthy. The operator injects any other fault on the hosts.
  */
 import { setTimeout } from 'node:timers/promises';
 import type { ChaosTarget, FaultKind, MasterState } from '../../chaos/types.ts';
@@ -37,12 +37,12 @@ export class MachinesTarget implements ChaosTarget {
     return this.#questions.ask(master);
   }
 
-  /** Whoever breaks the cluster ends processes, too. */
+  /** Reports none, because the operator may kill processes on purpose. */
   unexpectedEnds(): readonly string[] {
     return [];
   }
 
-  /** It starts again by itself. */
+  /** Restarts the master and waits until the cluster is healthy, so `start` has nothing to do. */
   async stop(master: string): Promise<void> {
     await this.#untilWell(`${master} was left alone`);
     const beganMs = (await this.#questions.ask(master))?.beganMs;
@@ -83,7 +83,7 @@ export class MachinesTarget implements ChaosTarget {
   }
 }
 
-/** No plan has a fault that is not available. */
+/** Not reached in a normal run, because plans contain only available faults. */
 async function refuse(): Promise<never> {
   throw new CliError(reason);
 }

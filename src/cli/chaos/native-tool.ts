@@ -1,4 +1,7 @@
-/** The small C programs behind faults that neither Linux nor Node.js offers by itself: compiled once per cluster folder, by the machine's own compiler. */
+/**
+ * Builds the small C programs for faults that neither Linux nor Node.js provides. They are compiled once per cluster
+ * directory with the host's compiler.
+ */
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { makeDirectorySync, renameDurablySync, syncPathSync } from '../../lib/fs/durable-file.ts';
@@ -19,13 +22,13 @@ export function hasCompiler(): boolean {
   return findProgram('cc') !== undefined;
 }
 
-/** The path of the compiled program or library. @throws CliError with what the compiler says */
+/** Returns the path of the compiled program or library. @throws CliError with the compiler's output */
 export async function buildTool(tool: NativeTool, folder: string): Promise<string> {
   const source = join(sources, `${tool}.c`);
   const output = join(folder, tool === 'faults' ? 'faults.so' : tool);
   if (existsSync(output) && statSync(output).mtimeMs > statSync(source).mtimeMs) return output;
   makeDirectorySync(folder, 0o777);
-  // Whoever finds the file finds a whole one.
+  // Compiles to a temporary name, so that the output appears atomically.
   const draft = `${output}.${process.pid}.${drafts++}`;
   const result = await tryRun('cc', ['-O2', '-o', draft, source, ...flags[tool]]);
   if (result.exitCode !== 0) throw new CliError(`compile ${source}: ${result.stderr.trim()}`);

@@ -73,7 +73,7 @@ export async function addonShow(name: string, options: ApiOptions): Promise<void
   if (lines.length > 0) printLine(`\n${lines.join('\n')}`);
 }
 
-/** Options that are not given stay as they are. */
+/** Options that are not given keep their values. */
 export async function addonEnable(name: string, options: EnableOptions): Promise<void> {
   checkName(name);
   const timeoutMs = timeoutOf(options);
@@ -90,7 +90,7 @@ export async function addonEnable(name: string, options: EnableOptions): Promise
   const manifests = options.filename && (readManifests(options.filename, true, skip) as Manifest[]);
   await withClient(options, async (client) => {
     const old = await findAddon(client, name);
-    // A user's add-on may be older than a built-in one with its name.
+    // A user's add-on may predate a built-in add-on with the same name.
     if (manifests && builtIn && !old?.spec.manifests)
       throw usageError(`"${name}" is a built-in add-on; choose another name for your manifests`);
     if (!manifests && old?.spec.manifests) throw usageError(`"${name}" has your own manifests; give them with -f`);
@@ -123,7 +123,10 @@ async function keepSkipped(client: HttpClient, old: Addon, wanted: readonly Mani
   return kept;
 }
 
-/** A cluster that serves HelmChart already has this add-on, or another controller. */
+/**
+ * Enables the Helm add-on if the manifests need it. A cluster that already serves HelmChart has that add-on or another
+ * controller.
+ */
 async function provideHelm(client: HttpClient, manifests: readonly Manifest[]): Promise<void> {
   if (!manifests.some(({ apiVersion }) => groupOf(apiVersion) === helmGroup)) return;
   if ((await findAddon(client, helmAddonName)) || (await gone(client.list(helmResources.charts, { limit: 1 })))) return;
@@ -154,7 +157,7 @@ export function addonImages(names: readonly string[]): void {
 
 function defaultImages(addon: BuiltInAddon): string[] {
   const defaults = Object.fromEntries(Object.entries(addon.options).map(([key, one]) => [key, one.default ?? '']));
-  // An image that is started later, by a controller, is named only by an option.
+  // An image that a controller starts later appears only in an option.
   const named = Object.entries(defaults).flatMap(([key, value]) => (/(^|-)image$/.test(key) && value ? [value] : []));
   return [...imagesOf(addon.render(defaults)), ...named];
 }

@@ -1,4 +1,4 @@
-/** `trimast agent --config F`: the agent of a node, until SIGTERM. Pods go on without it. */
+/** `trimast agent --config F`: runs a node's agent until SIGTERM. Pods keep running when it stops. */
 
 import { checkNextStart } from '../../lib/config/check-next-start.ts';
 import { refuseEmptyFiles } from '../../lib/fs/empty-file.ts';
@@ -15,7 +15,7 @@ import { catchUp } from '../install/catch-up.ts';
 import { updateAgentUnit } from '../install/update-agent-unit.ts';
 import { watchConfig } from '../watch-config.ts';
 
-/** Whoever asked for a restart has the answer by then. */
+/** The time allowed for the response to a restart request to be sent. */
 const answerMs = 100;
 
 export async function agent(options: { config: string }): Promise<void> {
@@ -60,6 +60,6 @@ export async function agent(options: { config: string }): Promise<void> {
   await running.stop();
   if (restarts) beginAnew();
   flushLog();
-  // Everything is stopped and written: a timer of a library that still counts as active must not keep the process.
+  // Everything is stopped and flushed. Exits explicitly, so that a library's timer cannot keep the process alive.
   process.exit(0);
 }

@@ -29,7 +29,7 @@ export async function apply(options: ApplyOptions): Promise<void> {
   const manifests = readManifests(options.filename, options.recursive);
   await withSession(options, async (session) => {
     const failures = new Failures();
-    // In the order of the files: a namespace comes before what is in it.
+    // Applies in file order, so that a namespace is created before its objects.
     for (const manifest of manifests) {
       await failures.attempt(async () => {
         const location = await session.locate(manifest);
@@ -50,7 +50,7 @@ async function applyOne(session: ApiSession, location: ObjectLocation, manifest:
   const { resource, namespace, name } = location;
   const path = objectPath(resource, location);
   const query = {
-    // kubectl's own names, by which the server hands fields over from a client-side to a server-side apply.
+    // The server uses kubectl's field manager names to hand fields over from a client-side to a server-side apply.
     fieldManager: options.fieldManager ?? (options.serverSide ? 'kubectl' : 'kubectl-client-side-apply'),
     fieldValidation: fieldValidations[options.validate ?? 'strict'],
     ...dryRunQuery(options),

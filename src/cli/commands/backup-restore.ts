@@ -1,4 +1,4 @@
-/** `trimast backup restore FILE`: makes a cluster, or the masters of one that is down, begin with the state of a backup. */
+/** `trimast backup restore FILE`: seeds a new cluster, or the masters of a stopped one, with the state of a backup. */
 import { existsSync, readdirSync } from 'node:fs';
 import type { Manifest } from '../../backup/index.ts';
 import { PkiDirectory } from '../../pki/pki-directory.ts';
@@ -26,9 +26,9 @@ import { sharedBucketWarning } from '../recovery/restored-settings.ts';
 import { type PlaceOptions, s3Options } from './backup.ts';
 
 export interface RestoreOptions extends SourceOptions, ClusterRequest {
-  /** Data that is there is moved aside. */
+  /** Moves existing data aside. */
   readonly replace?: boolean | undefined;
-  /** File with the key that the backup's Secrets are encrypted with. */
+  /** The file with the key that encrypts the backup's Secrets. */
   readonly key?: string | undefined;
 }
 
@@ -85,7 +85,10 @@ export async function backupRestore(source: string, options: RestoreOptions): Pr
   progress.line('Restored. Start it with "trimast up".');
 }
 
-/** A cluster in a folder need not be there yet. @throws CliError with a kubeconfig: its masters run */
+/**
+ * Chooses the restore target. A local cluster need not exist yet. @throws CliError for `--kubeconfig`, which implies
+ * running masters
+ */
 function whereToRestore(
   options: RestoreOptions,
 ): MachineCluster | { readonly kind: 'folder'; readonly paths: ClusterPaths } {
@@ -100,7 +103,7 @@ function whereToRestore(
   return isFolder || !machine.isMaster ? { kind: 'folder', paths } : machineCluster(machine);
 }
 
-/** To the end, and every checksum compared, before anything is changed. */
+/** Reads the whole backup and verifies every checksum before anything is changed. */
 export async function readBackup(
   file: string,
   options: PlaceOptions,
@@ -108,7 +111,7 @@ export async function readBackup(
   return readBackupFile(file, s3Options(options));
 }
 
-/** A higher epoch than any that the cluster or the backup's members knew under this id. */
+/** Returns an epoch higher than both the cluster's and, if it has the same cluster ID, the backup's. */
 function nextEpoch(cluster: Cluster, isNew: boolean, manifest: { clusterId: string; epoch: number }): number {
   const known = manifest.clusterId === cluster.id ? manifest.epoch : 0;
   return Math.max(isNew ? 0 : (cluster.epoch ?? 1), known) + 1;

@@ -1,4 +1,7 @@
-/** `trimast backup create|list|verify`: the state of a running cluster as one file, in a folder or in S3-compatible storage. */
+/**
+ * `trimast backup create|list|verify`: saves the state of a running cluster as one file, in a directory or in
+ * S3-compatible storage.
+ */
 import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
 import {
@@ -37,11 +40,14 @@ export function s3Options({ s3Endpoint, s3Region, s3Credentials }: PlaceOptions)
   return { endpoint: s3Endpoint, region: s3Region, credentialsFile: s3Credentials };
 }
 
-/** In the schedule's own bucket, its endpoint, region, CA and keys each apply unless the user gives another one. */
+/**
+ * Returns the S3 options for `place`. For the schedule's bucket, the schedule's endpoint, region, CA and keys are the
+ * defaults.
+ */
 export function s3OptionsFor(place: string, options: PlaceOptions, schedule: BackupConfig | undefined): S3Options {
   const given = s3Options(options);
   if (!schedule?.s3 || !isSameBucket(place, schedule.to)) return given;
-  // Without keys, the environment is not meant for this command.
+  // Unless the user gives keys or an endpoint, AWS variables in the environment are ignored.
   const namesOther = (given.endpoint ?? given.credentialsFile ?? process.env.AWS_ACCESS_KEY_ID) !== undefined;
   if (!namesOther) return { ...schedule.s3, region: given.region ?? schedule.s3.region };
   const { credentialsFile } = schedule.s3;
@@ -53,21 +59,21 @@ export function s3OptionsFor(place: string, options: PlaceOptions, schedule: Bac
   return { endpoint, region, caFile, credentialsFile: givesKeys(given) ? given.credentialsFile : credentialsFile };
 }
 
-/** `--to`, else where the cluster's schedule puts them, else its usual folder for them. */
+/** Returns the target from `--to`, else from the cluster's schedule, else the cluster's default backup directory. */
 function place(options: PlaceOptions, reach: () => Pick<ReachedCluster, 'backup' | 'backupsDir'>): BackupTarget {
   if (options.to !== undefined) return openTarget(options.to, accessTo(options.to, options));
   const { backup, backupsDir } = reach();
   return backup ? openTarget(backup.to, backup.s3) : openTarget(backupsDir, s3Options(options));
 }
 
-/** A bucket can be read without any cluster. */
+/** Returns S3 options without requiring a cluster. On a master, its backup settings provide defaults. */
 function accessTo(place: string, options: PlaceOptions): S3Options {
   const { isMaster, masterConfig } = new MachinePaths();
   const usesMaster = place.startsWith('s3://') && isMaster && options.dir === undefined;
   return s3OptionsFor(place, options, usesMaster ? withLocalCopy(loadMasterConfig(masterConfig)).backup : undefined);
 }
 
-/** Backups outlive `down --purge`. */
+/** Finds the backups even after `down --purge`, which keeps them. */
 function whereBackupsWere(options: PlaceOptions): Pick<ReachedCluster, 'backup' | 'backupsDir'> {
   const paths = clusterPaths(options);
   const isGone = options.kubeconfig === undefined && !clusterExists(paths) && existsSync(paths.backupsDir);

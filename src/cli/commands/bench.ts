@@ -1,4 +1,4 @@
-/** `trimast bench [NAME] [ARGS]`: runs `bench/NAME.ts`, or lists what there is. */
+/** `trimast bench [NAME] [ARGS]`: runs `bench/NAME.ts`, or lists the benchmarks. */
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { CliError } from '../cli-error.ts';

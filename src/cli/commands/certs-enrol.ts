@@ -1,6 +1,6 @@
 /**
- * `trimast certs enrol ADDRESS --token T`: a new certificate for a worker that was off for longer than its old one lived, and that no master listens to any more.
- * Its pods and its data stay; a running agent takes the new files up.
+ * `trimast certs enrol ADDRESS --token T`: obtains a new certificate for a worker whose certificate expired while it
+ * was off, so that masters reject it. Its pods and data stay, and a running agent loads the new files.
  */
 
 import { replacePair } from '../../lib/tls/pair-files.ts';
@@ -18,7 +18,7 @@ const lockPauseMs = 100;
 
 export interface EnrolOptions {
   readonly token: string;
-  /** Default that of this machine. */
+  /** The agent's configuration file. Defaults to this host's. */
   readonly config?: string | undefined;
 }
 

@@ -1,4 +1,7 @@
-/** `trimast certs …`: what certificates a cluster has, renewing them now, and replacing its authority. All of it works from wherever the cluster is reached. */
+/**
+ * `trimast certs …`: lists and renews a cluster's certificates, and replaces its CA. These commands work from any host
+ * that reaches the cluster.
+ */
 import { readFileSync } from 'node:fs';
 import { HttpsTransport } from '../../client/https-transport.ts';
 import { certificatesPath } from '../../pki/renewal/messages.ts';
@@ -63,7 +66,7 @@ export async function authorityReplace(options: ReplaceOptions): Promise<void> {
   await follow(options);
 }
 
-/** Goes on watching a change that is under way. */
+/** Resumes watching a CA replacement that is in progress. */
 export async function authorityFollow(options: ClusterOptions): Promise<void> {
   await follow(options);
 }
@@ -95,13 +98,15 @@ const meanings: Readonly<Record<string, string>> = {
   drop: 'everybody forgets the old authority',
 };
 
-/** Until it is done, or waits for a word. The masters go on without this command. */
+/**
+ * Prints progress until the change is complete or needs the administrator. The masters continue without this command.
+ */
 async function follow(options: ClusterOptions): Promise<void> {
   let told = '';
   for (;;) {
     let overview: CertificateOverview;
     try {
-      // Anew each time: the administrator's own certificate is replaced meanwhile.
+      // Reloads the credentials each time, because the administrator's certificate is replaced during the change.
       overview = await ask<CertificateOverview>(reachCluster(options));
     } catch (error) {
       tell(`no master answers just now: ${describeError(error)}`);

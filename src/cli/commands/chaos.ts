@@ -1,4 +1,7 @@
-/** `trimast chaos run`: clients work on a running cluster while it is broken and healed by a plan; then everything they saw is judged. */
+/**
+ * `trimast chaos run`: runs clients against a cluster while planned faults are injected and healed, then checks the
+ * clients' history.
+ */
 
 import { join } from 'node:path';
 import {
@@ -30,7 +33,7 @@ export interface ChaosRunOptions extends DirOption {
   readonly every: string;
   readonly maxGap?: string;
   readonly maxStale?: string;
-  /** True: the default image. */
+  /** The image of the client pod, or true for the default image. */
   readonly podClient?: string | true;
   readonly rate: number;
   readonly clients: number;
@@ -41,7 +44,7 @@ export interface ChaosRunOptions extends DirOption {
 
 const defaultFaults: readonly FaultKind[] = ['kill', 'pause', 'partition', 'loss', 'delay', 'restart'];
 const defaultMaxGapMs = 15_000;
-/** At a low rate, the default limit is the time for this many operations: not all of them are writes. */
+/** At a low rate, the default gap limit is the time for this many operations, since not all of them are writes. */
 const operationsPerGap = 100;
 const servingTimeoutMs = 30_000;
 
@@ -107,7 +110,7 @@ export async function chaosRun(options: ChaosRunOptions): Promise<void> {
   }
 }
 
-/** `90s`, `10m`, `1h`, `500ms`. @throws CliError for anything else */
+/** Parses a duration such as `90s`, `10m`, `1h` or `500ms`. @throws CliError for anything else */
 export function parseDuration(option: string, text: string): number {
   const ms = parseDurationMs(text, { days: true });
   if (ms === undefined || ms < 0)
@@ -115,7 +118,10 @@ export function parseDuration(option: string, text: string): number {
   return ms;
 }
 
-/** What was asked for must be possible; of the default and of `all`, what is possible here. `none`: clients only. */
+/**
+ * Chooses the faults. Explicitly named faults must be available, while the default set and `all` skip unavailable ones.
+ * `none` runs only the clients.
+ */
 function chooseFaults(
   target: ChaosTarget,
   asked: string | undefined,
@@ -141,7 +147,10 @@ function chooseFaults(
   return { faults: chosen, unavailable };
 }
 
-/** Both, unless told otherwise; etcd's where the masters have it and a certificate for it is in files. */
+/**
+ * Chooses the APIs that clients use. The default is the Kubernetes API, plus etcd if the masters serve it and a
+ * certificate file is available.
+ */
 async function chooseApis(
   reached: ReachedCluster,
   masters: readonly ReachedMaster[],

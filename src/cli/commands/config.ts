@@ -48,7 +48,7 @@ export async function configSet(pairs: readonly string[], options: ChangeOptions
   const set = new Map<string, string>();
   for (const [index, pair] of pairs.entries()) {
     const [, key, value = ''] = /^([^=]+)=(.*)$/s.exec(pair) ?? [];
-    // The argument is not quoted: it may be a misplaced credential.
+    // The error does not quote the argument, which may be a misplaced credential.
     if (key === undefined) throw new CliError(`argument ${index + 1}: expected KEY=VALUE`, { exitCode: 2 });
     if (set.has(key)) throw new CliError(`${key} is given twice: separate a list with commas`, { exitCode: 2 });
     if (key === credentialsKey && !value.startsWith('@'))
@@ -83,7 +83,10 @@ async function change(request: ChangeRequest, options: ChangeOptions): Promise<v
     throw new CliError('the change is stored, but not every master has applied it: see "trimast config get"');
 }
 
-/** The master that is asked may be unreachable for a moment, for example when the virtual address moves. */
+/**
+ * Waits until the masters have applied the revision. Errors are retried, since the API may be briefly unreachable, for
+ * example when the virtual IP moves.
+ */
 async function waitForMasters(options: ClusterOptions, revision: number): Promise<SettingsAnswer> {
   const deadlineMs = performance.now() + applyTimeoutMs;
   const isBusy = ({ state }: MasterSettings) => state && (state.revision < revision || state.pending.length > 0);

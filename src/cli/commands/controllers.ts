@@ -1,4 +1,7 @@
-/** `trimast controllers --kubeconfig F`: the controllers, against any Kubernetes API server, in place of its kube-controller-manager. */
+/**
+ * `trimast controllers --kubeconfig F`: runs the controllers against any Kubernetes API server, in place of its
+ * kube-controller-manager.
+ */
 import { readFileSync } from 'node:fs';
 import { issueLegacyToken } from '../../apiserver/authentication/legacy-tokens.ts';
 import { readServiceAccountKeys } from '../../apiserver/authentication/service-account-keys.ts';
@@ -24,11 +27,11 @@ export interface ControllersOptions extends LoopOptions {
   readonly clusterCidr?: string | undefined;
   readonly nodeCidrMaskSizeIpv4: number;
   readonly nodeCidrMaskSizeIpv6: number;
-  /** Milliseconds. */
+  /** In milliseconds. */
   readonly nodeMonitorGracePeriod: number;
 }
 
-/** An API server does these by itself. */
+/** A Kubernetes API server does the work of these controllers itself. */
 const ofApiServer = ['event-ttl', 'custom-resource-definitions'];
 
 export async function controllers(options: ControllersOptions): Promise<void> {
@@ -56,7 +59,7 @@ export async function controllers(options: ControllersOptions): Promise<void> {
             lastSeen: nodeLeases(informers, systemClock, { client, graceMs: options.nodeMonitorGracePeriod }),
           },
         };
-        // These are made by the controller manager itself, also in a stock cluster.
+        // As in upstream Kubernetes, the tokens controller uses the controller manager's own credentials.
         const clientOf = (account: string) => (account === 'tokens-controller' ? client : clients.clientOf(account));
         await startControllers({ ...context, client, clientOf, signal }, parts, logger);
       },
@@ -74,7 +77,7 @@ function selectionOf({ controllers: items, allocateNodeCidrs }: ControllersOptio
   }
 }
 
-/** What is known before there is a leader. */
+/** Returns the controller options that do not depend on leader election. */
 function fixedParts(options: ControllersOptions): Pick<ControllerOptions, 'caPem' | 'network' | 'issueSecretToken'> {
   const { rootCaFile, serviceAccountPrivateKeyFile: keyFile, clusterCidr } = options;
   const caPem = rootCaFile ? readFileSync(rootCaFile, 'utf8') : accessOf(options).ca;

@@ -54,7 +54,7 @@ function argumentsOf(typed: string | undefined, names: readonly string[]): strin
   return [typed, ...names.map((name) => (name.includes('/') ? name : prefix + name))];
 }
 
-/** Namespaces and definitions take their objects along, which would then be reported as not found. */
+/** Deleting a namespace or CRD also deletes its objects, which would then be reported as not found. */
 function containersLast(locations: readonly ObjectLocation[]): ObjectLocation[] {
   const rank = ({ resource }: ObjectLocation) =>
     Number(['Namespace', 'CustomResourceDefinition'].includes(resource.kind));
@@ -68,7 +68,7 @@ async function deleteOne(session: ApiSession, location: ObjectLocation, options:
     apiVersion: 'v1',
     kind: 'DeleteOptions',
     propagationPolicy: propagationPolicies[cascade],
-    // A period of 0 removes a pod while it still runs, so that takes --force.
+    // A grace period of 0 removes a pod while it still runs, so it requires --force.
     gracePeriodSeconds: force ? 0 : gracePeriod === 0 ? 1 : gracePeriod,
   };
   let response: TypedObject | undefined;

@@ -13,7 +13,7 @@ const { warning, failure } = findingsOf('members');
 
 export interface DoctorOptions extends ClusterOptions {
   readonly output?: string | undefined;
-  /** True: a default file name. */
+  /** The bundle's file name, or true for a default name. */
   readonly bundle?: string | true | undefined;
 }
 
@@ -40,7 +40,7 @@ export async function doctor(options: DoctorOptions): Promise<void> {
   );
 }
 
-/** Returns the members whose files are here. */
+/** Runs the checks, and returns the members whose files are on this host. */
 async function examine(survey: Survey, options: ClusterOptions): Promise<readonly LocalMember[]> {
   const paths = new MachinePaths();
   const members = options.dir === undefined && options.kubeconfig === undefined ? machineMembers(paths) : [];

@@ -1,4 +1,7 @@
-/** `trimast down`: ends everything of a cluster and leaves nothing on the machine but its folder; `--purge` removes its data too. */
+/**
+ * `trimast down`: stops a local cluster and removes everything but its directory from the host. `--purge` also removes
+ * its data.
+ */
 import { existsSync, readdirSync, rmdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { dataPaths } from '../../node-agent/data-paths.ts';
@@ -18,7 +21,10 @@ import { type Cluster, type Member, membersOfKind } from '../local-cluster/topol
 import { Progress } from '../progress.ts';
 
 const graceMs = 8_000;
-/** What a cluster may have in its folder; backups stay. The folder may be one that a user had before: nothing else in it is touched. */
+/**
+ * The entries that `--purge` removes. Backups and all other files stay, since the directory may have belonged to the
+ * user before.
+ */
 const purged = ['cluster.json', 'kubeconfig', 'pki', 'config', 'run', 'logs', 'data', 'images', 'manifests'];
 
 export interface DownOptions extends DirOption {
@@ -54,7 +60,7 @@ export async function down(options: DownOptions): Promise<void> {
 
 async function endMembers(cluster: Cluster, paths: ClusterPaths, options: DownOptions, progress: Progress) {
   const end = (members: readonly Member[]) => Promise.all(members.map((member) => endMember(member, paths, graceMs)));
-  // Agents first: they would start again what is being removed.
+  // Agents stop first, or they would restart the pods that are being removed.
   await end(membersOfKind(cluster, 'agent'));
   progress.done('agents ended');
   const workers = Promise.all(
@@ -66,7 +72,7 @@ async function endMembers(cluster: Cluster, paths: ClusterPaths, options: DownOp
   progress.done('masters and load balancer ended');
 }
 
-/** Undefined: each pod gets its own grace period. */
+/** Returns undefined if each pod gets its own grace period. */
 function maxGraceMsOf({ gracePeriod, purge }: DownOptions): number | undefined {
   if (gracePeriod !== undefined) return gracePeriod * 1000;
   return purge ? 0 : undefined;

@@ -1,4 +1,7 @@
-/** `trimast downgrade-log DATA_DIRECTORY`: the way back from an unfinished upgrade for a master that did not stop cleanly. */
+/**
+ * `trimast downgrade-log DATA_DIRECTORY`: converts the log of a master that did not stop cleanly, so that an unfinished
+ * upgrade can be rolled back.
+ */
 import { statSync } from 'node:fs';
 import { downgradeLog } from '../../server/offline/state-folder.ts';
 import { CliError } from '../cli-error.ts';

@@ -1,4 +1,4 @@
-/** `trimast encryption status|rotate`: how objects are encrypted where they are stored. */
+/** `trimast encryption status|rotate`: shows encryption at rest, and rotates its data key. */
 import { EncryptionService, type GetStatusResponse } from '../../gen/trimast/encryption/v1/encryption_pb.ts';
 import { callMaster } from '../reach/call-master.ts';
 import { type ClusterOptions, reachCluster } from '../reach/index.ts';

@@ -1,4 +1,7 @@
-/** `trimast explain POD`: for every node, which plugin refuses the pod, or which gives it how many points. */
+/**
+ * `trimast explain POD`: shows for every node which scheduler plugin rejects the pod, or how each plugin scores the
+ * node.
+ */
 import type { Event, PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
 import type {
   DeviceClass,
@@ -76,7 +79,10 @@ async function listDevices(client: ApiClient): Promise<ListedDevices> {
   return { claims, classes, slices, rules };
 }
 
-/** Whether a machine comes for the pod, or why none does; undefined: there are no groups, or they have not looked at it. */
+/**
+ * Returns the node group controller's latest event for the pod, which says whether a node is being added. Undefined if
+ * there is none.
+ */
 async function saidByNodeGroups(client: ApiClient, { metadata }: Pod): Promise<string | undefined> {
   const { namespace, uid } = metadata!;
   const { items } = await client.list<Event>(resources.events, {

@@ -1,4 +1,4 @@
-/** `trimast get`: tables as the server renders them, or the objects, as `kubectl get` prints them. */
+/** `trimast get`: prints server-rendered tables or objects, as `kubectl get` does. */
 import { isRecord } from '../../api/patch/merge-patch.ts';
 import { isReason } from '../../api/status.ts';
 import type { TypedObject } from '../../api/types.ts';
@@ -77,7 +77,7 @@ async function fetchObjects(
   return { items: [await session.request('GET', resourcePath(resource, namespace, name))] };
 }
 
-/** One for each page. */
+/** Returns one table per page. */
 async function fetchTables(session: ApiSession, query: Query, options: GetOptions): Promise<ResourceTable[]> {
   const { resource, namespace, name } = query;
   const { selector: labelSelector, fieldSelector } = options;

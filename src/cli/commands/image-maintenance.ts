@@ -1,4 +1,7 @@
-/** `trimast image check|adopt|prune`: the built-in registry's records against its disks, and old manifests. */
+/**
+ * `trimast image check|adopt|prune`: reconciles the built-in registry's records with its disks, and prunes old
+ * manifests.
+ */
 import type { Outcome, RegistryReport } from '../../api/image-registry/reports.ts';
 import { parseDurationMs } from '../../lib/duration.ts';
 import { type ApiOptions, withSession } from '../api/api-session.ts';
@@ -95,7 +98,7 @@ async function run(
   });
 }
 
-/** `[NAMESPACE/]NAME`, as for `image push`. */
+/** Parses `[NAMESPACE/]NAME`, as `image push` does. */
 function placeOf(text: string, usual: string, options: ApiOptions): Query {
   const [, namespace = usual, repository] = /^(?:([^/.:@]+)\/|(?=[^/]+$))([^:@]+)$/.exec(text) ?? [];
   if (repository === undefined) throw usage(`"${text}" is no repository: expected NAMESPACE/NAME, without host or tag`);

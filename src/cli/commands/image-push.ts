@@ -1,4 +1,7 @@
-/** `trimast image push FILE|IMAGE [NAME]`: into the cluster's own registry, from a file, a folder or a node on this machine. */
+/**
+ * `trimast image push FILE|IMAGE [NAME]`: pushes to the built-in registry from a file, a directory or a node on this
+ * host.
+ */
 import { existsSync, readFileSync } from 'node:fs';
 import { loadKubeconfig } from '../../client/kubeconfig.ts';
 import type { AgentConfig } from '../../node-agent/config.ts';
@@ -15,7 +18,7 @@ import { reachCluster } from '../reach/index.ts';
 const tellEveryMs = 5_000;
 
 export interface PushOptions extends ApiOptions {
-  /** The image is in the containerd of this node. */
+  /** Reads the image from the containerd of this node. */
   readonly node?: string | undefined;
 }
 
@@ -28,7 +31,8 @@ export async function imagePush(what: string, name: string | undefined, options:
       throw new CliError(`"${what}" has ${images.length} images: a name can be given only for one`, { exitCode: 2 });
     const reached = reachCluster(options);
     const access = await reached.api();
-    // The name that `status` prints: the virtual address, if there is one, rather than the master that is asked.
+    // Uses the registry host that `status` prints, which is the virtual IP if there is one, not the master that is
+    // contacted.
     const { host } = new URL(
       existsSync(reached.kubeconfig) ? loadKubeconfig(reached.kubeconfig).server : access.server,
     );
@@ -79,7 +83,7 @@ async function openSource(what: string, options: PushOptions): Promise<ImageSour
   return openFile(what);
 }
 
-/** Of a node of `trimast up`, or of this machine. */
+/** Returns the containerd socket of a local cluster's worker, or of this host. */
 function socketOf(node: string, options: PushOptions): string {
   const reached = reachCluster(options);
   if (reached.kind === 'folder') {
@@ -98,7 +102,7 @@ function socketOf(node: string, options: PushOptions): string {
   );
 }
 
-/** A line for each layer, and for long ones how far they are. */
+/** Prints a line for each layer, and periodic progress for slow layers. */
 function telling(progress: Progress): PushProgress {
   let toldMs = performance.now();
   const mib = (bytes: number) => (bytes / 1024 / 1024).toFixed(1);

@@ -1,4 +1,7 @@
-/** `trimast image list|where|prefetch`: which nodes have which images, and having them there before they are needed. By the public API only. */
+/**
+ * `trimast image list|where|prefetch`: shows which nodes have which images, and pulls images in advance. Uses only the
+ * public API.
+ */
 import { randomUUID } from 'node:crypto';
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
@@ -10,7 +13,7 @@ import { keptIn } from '../images/kept.ts';
 import { imageRows, imageTable, rowsNamed } from '../images/rows.ts';
 import { renderTable } from '../render-table.ts';
 
-/** On every node: the image of pods' sandboxes, whose program waits. */
+/** The pause image, which every node has. */
 const waitingImage = 'trimast.local/pause:latest';
 const runLabel = 'trimast.io/prefetch';
 const defaultTimeoutMs = 30 * 60_000;
@@ -60,7 +63,10 @@ export interface PrefetchOptions extends ApiOptions {
   readonly serviceAccount?: string | undefined;
 }
 
-/** A pod on each node shows the image as a volume, which needs no program in it; once it runs the image is there. */
+/**
+ * Starts a pod on each node that mounts the image as a volume, so the image needs no executable. Once the pod runs, the
+ * image is pulled.
+ */
 export async function imagePrefetch(image: string, options: PrefetchOptions): Promise<void> {
   if (!isValidReference(image)) throw new CliError(`"${image}" is no name of an image`, { exitCode: 2 });
   await withSession(options, async ({ client, namespace }) => {
@@ -102,7 +108,7 @@ function prefetchPod(image: string, node: string, run: string, namespace: string
       nodeName: node,
       restartPolicy: 'Never',
       terminationGracePeriodSeconds: 0,
-      // Should nobody be left to remove it.
+      // Stops the pod if this command dies before deleting it.
       activeDeadlineSeconds: defaultTimeoutMs / 1000,
       automountServiceAccountToken: false,
       enableServiceLinks: false,

@@ -1,4 +1,4 @@
-/** `trimast init`: this machine becomes the first master of a new cluster, and says how others join. */
+/** `trimast init`: makes this host the first master of a new cluster, and prints how other hosts join. */
 
 import { randomBytes } from 'node:crypto';
 import { HttpsTransport } from '../../client/https-transport.ts';
@@ -47,11 +47,11 @@ import { type FromBackup, readFromBackup } from '../recovery/from-backup.ts';
 const startTimeoutMs = 120_000;
 
 export interface InitOptions extends ScheduleOptions, NodeOptions {
-  /** Its state is what the cluster begins with. */
+  /** The backup that provides the cluster's initial state. */
   readonly fromBackup?: string | undefined;
   /** A file from `trimast backup keys`. */
   readonly keys?: string | undefined;
-  /** File with the key that the backup's Secrets are encrypted with. */
+  /** The file with the key that encrypts the backup's Secrets. */
   readonly key?: string | undefined;
   readonly name?: string | undefined;
   readonly address?: string | undefined;
@@ -61,11 +61,11 @@ export interface InitOptions extends ScheduleOptions, NodeOptions {
   readonly virtualAddress?: string | undefined;
   readonly encryptPodTraffic?: boolean | undefined;
   readonly san?: readonly string[] | undefined;
-  /** Milliseconds. */
+  /** In milliseconds. */
   readonly recoverAfter?: number | undefined;
   readonly worker?: boolean | undefined;
   readonly hardened?: boolean | undefined;
-  /** A file. */
+  /** The path of the cloud configuration file. */
   readonly cloudConfig?: string | undefined;
   readonly foreground?: boolean | undefined;
   readonly addons?: readonly string[] | undefined;
@@ -143,7 +143,7 @@ export async function init(options: InitOptions): Promise<void> {
     await preflight(paths.stateDir, place, roles, progress);
     if (roles.worker && network.encryption === 'wireguard') await preflightEncryption(place, settings, progress);
     let config: MasterConfig = {
-      // A restored cluster keeps accepting the clients that it did.
+      // A restored cluster keeps its TLS policy, so that it accepts the same clients.
       ...(!backup?.keys && { tlsPolicy: defaultTlsPolicy }),
       ...old,
       ...(options.hardened && hardenedMaster(paths, old)),
@@ -180,14 +180,15 @@ export async function init(options: InitOptions): Promise<void> {
   await services.hold();
 }
 
-/** The keys and the configuration of an interrupted run are on disk. */
+/** Continues an interrupted run whose keys and configuration are on disk. */
 async function resume(run: InitRun, plan: InitPlan): Promise<void> {
   const { paths, services, progress, options } = run;
   const read = () => readConfigObject(paths.masterConfig) as unknown as MasterConfig;
   progress.line(`Continuing the interrupted setup of cluster ${read().clusterId}.`);
   const { fromBackup, key } = options;
   const backup = fromBackup === undefined ? undefined : await readFromBackup(fromBackup, key, progress, options);
-  // The last step of a restore removes `found`. Whatever an earlier attempt left is moved aside.
+  // The last step of a restore removes `found`, so the restore is unfinished. Data from an earlier attempt is moved
+  // aside.
   if (backup && read().found !== undefined) {
     await services.end('master');
     await backup.begin(paths, progress);
@@ -197,7 +198,7 @@ async function resume(run: InitRun, plan: InitPlan): Promise<void> {
   await finish(run, plan, read(), backup);
 }
 
-/** The master serves. Every step can be repeated. */
+/** Completes the setup once the master serves. Every step can be repeated. */
 async function finish(
   run: InitRun,
   { place, addons }: InitPlan,
@@ -208,7 +209,7 @@ async function finish(
   const { paths, services, progress, options, settings } = run;
   const { network } = config;
   const { virtualAddress, clusterDomain } = network;
-  // From now on a master without data has lost it, and must not begin the cluster again.
+  // From here on, a master without data has lost it, and must not bootstrap the cluster again.
   const { found: _, ...formed } = config;
   writeConfig(paths, { ...formed, ...(epoch !== undefined && { epoch }), join: true });
   progress.done('the master answers');

@@ -1,4 +1,7 @@
-/** `trimast join ADDRESS --token T`: this machine becomes a worker or a master of a cluster that is there; the token says which. */
+/**
+ * `trimast join ADDRESS --token T`: adds this host to an existing cluster. The token determines whether it becomes a
+ * worker or a master.
+ */
 
 import { readConfigObject } from '../../lib/config/read-config.ts';
 import { makeDirectorySync } from '../../lib/fs/durable-file.ts';
@@ -53,7 +56,7 @@ export async function join(master: string, options: JoinOptions): Promise<void> 
   const asMaster = parseJoinToken(options.token.trim())?.role === 'master';
   const setup = new UnfinishedSetup<JoinPlan>(paths, `join ${master} as ${asMaster ? 'master' : 'worker'}`, options);
   const begin = async () => {
-    // A worker that becomes a master stays the node that it is, with or without --worker.
+    // A worker that becomes a master keeps its node, with or without --worker.
     const agent = asMaster && paths.isWorker ? readAgentConfig(paths.agentConfig) : undefined;
     const roles: Roles = { master: asMaster, worker: !agent && (!asMaster || options.worker === true) };
     refuse(presentProblem({ isMaster: paths.isMaster, isWorker: paths.isWorker }, roles));
@@ -115,7 +118,7 @@ export async function join(master: string, options: JoinOptions): Promise<void> 
   await services.hold();
 }
 
-/** The key is made here and stays here. */
+/** Obtains the node's certificate. The private key is generated on this host and never leaves it. */
 async function enrol(paths: MachinePaths, contact: Contact, place: Place): Promise<WorkerAnswer> {
   const key = createKey();
   const machine = { ...place, machineId: readMachineId() };

@@ -1,4 +1,4 @@
-/** `trimast kill MEMBER`: SIGKILL, as a crash. */
+/** `trimast kill MEMBER`: sends SIGKILL to simulate a crash. */
 import type { DirOption } from '../local-cluster/open-cluster.ts';
 import { end } from './stop.ts';
 

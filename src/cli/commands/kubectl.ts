@@ -1,4 +1,7 @@
-/** `trimast kubectl …`: the kubectl on PATH with this cluster's kubeconfig; without one, our own few commands. */
+/**
+ * `trimast kubectl …`: runs the kubectl on PATH with this cluster's kubeconfig. Without kubectl, it falls back to
+ * Trimast's equivalent commands.
+ */
 import { spawn } from 'node:child_process';
 import { CliError } from '../cli-error.ts';
 import { findProgram } from '../host/detect-runtime.ts';
@@ -6,7 +9,7 @@ import type { DirOption } from '../local-cluster/open-cluster.ts';
 import { reachCluster } from '../reach/index.ts';
 
 const howToGet = 'kubectl is not on PATH. To install it, see https://kubernetes.io/docs/tasks/tools/.';
-/** Commands of ours that do the same without kubectl. */
+/** The kubectl commands that Trimast implements itself. */
 const ownCommands = ['apply', 'get', 'delete', 'logs', 'scale'];
 
 export async function kubectl(args: readonly string[], options: DirOption): Promise<void> {
@@ -25,7 +28,7 @@ export async function kubectl(args: readonly string[], options: DirOption): Prom
     return;
   }
   const child = spawn(program, args, { stdio: 'inherit', env: { ...process.env, KUBECONFIG: reached.kubeconfig } });
-  // Ctrl-C reaches kubectl by itself (same terminal); we end when it has.
+  // The terminal sends Ctrl-C to kubectl too, so this process ignores it and exits after kubectl.
   const ignore = () => undefined;
   process.on('SIGINT', ignore);
   const forward = () => child.kill('SIGTERM');

@@ -1,4 +1,7 @@
-/** `trimast leave`: this machine goes, and the cluster stays whole: pods move first, and a master is let go only if the others can do without it. */
+/**
+ * `trimast leave`: removes this host from the cluster. Pods are evicted first, and a master leaves only if the others
+ * can continue without it.
+ */
 import { readFileSync } from 'node:fs';
 import { HttpsTransport } from '../../client/https-transport.ts';
 import { ClusterService } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
@@ -45,7 +48,7 @@ export async function leave(options: LeaveOptions): Promise<void> {
   await withLock(paths.lockFile, async () => {
     const services = machineServices(paths);
     const master = paths.isMaster ? loadMasterConfig(paths.masterConfig) : undefined;
-    // Before pods are moved: a refusal changes nothing.
+    // Checks before evicting pods, so that a refusal changes nothing.
     if (master) await refuseIfNeeded(master);
     if (paths.isWorker) {
       const agent = JSON.parse(readFileSync(paths.agentConfig, 'utf8')) as AgentConfig;
@@ -65,7 +68,7 @@ export async function leave(options: LeaveOptions): Promise<void> {
       progress.done(`${master.name} is no master any more`);
     }
     await services.stop();
-    // Nothing starts it again by mistake, and "reset" need not ask.
+    // Renames the configuration, so that nothing restarts the services and `reset` needs no confirmation.
     for (const file of [paths.masterConfig, paths.agentConfig].filter((_, index) =>
       index === 0 ? paths.isMaster : paths.isWorker,
     ))
@@ -75,7 +78,10 @@ export async function leave(options: LeaveOptions): Promise<void> {
   progress.line('This machine has left. After "trimast reset", which keeps volumes, it can join again.');
 }
 
-/** Before anything changes, because a volume can only be moved while its node is in the cluster. @throws CliError on a no */
+/**
+ * Warns about data on this host before anything changes, because a volume can only be moved while its node is in the
+ * cluster. @throws CliError if the user declines
+ */
 async function offerMove(paths: MachinePaths, node: string, options: LeaveOptions, progress: Progress): Promise<void> {
   const data = findUserData(paths);
   if (data.length === 0) return;
@@ -84,13 +90,13 @@ async function offerMove(paths: MachinePaths, node: string, options: LeaveOption
   if (!hasVolumes(data)) return;
   const move = `"trimast volume move --from ${node}"`;
   progress.line(`To take the volumes to other nodes, run ${move} on a master while ${node} is in the cluster.`);
-  // Scripts are not asked: nothing is deleted.
+  // Scripts get no prompt, since nothing is deleted.
   if (options.yes || options.force || !process.stdin.isTTY) return;
   if (!(await confirmRecovery('Leave without moving the volumes?')))
     throw new CliError(`nothing was changed. Run ${move}, then "trimast leave" again`);
 }
 
-/** Evictions respect disruption budgets, so they may take their time. */
+/** Drains the node. Evictions respect disruption budgets, so this can be slow. */
 async function emptyNode(
   paths: MachinePaths,
   agent: AgentConfig,

@@ -9,7 +9,7 @@ import { usageError } from '../usage-error.ts';
 
 export interface LogsOptions extends DirOption {
   readonly follow?: boolean | undefined;
-  /** -1 is all lines. */
+  /** -1 means all lines. */
   readonly tail?: number | undefined;
   readonly namespace?: string | undefined;
   readonly container?: string | undefined;
@@ -21,13 +21,13 @@ export interface LogsOptions extends DirOption {
   readonly grep?: string | undefined;
   readonly selector?: string | undefined;
   readonly allNamespaces?: boolean | undefined;
-  /** Of a component: text instead of JSON. */
+  /** Prints a component's log as text instead of JSON. */
   readonly pretty?: boolean | undefined;
-  /** With the name `test`: lines to try a pipeline with. */
+  /** For `logs test`: the file of sample lines. */
   readonly input?: string | undefined;
 }
 
-/** `second`: a pod's container, or after `test` the file of a LogPipeline. */
+/** `second` is a pod's container or, after `test`, the file of a LogPipeline. */
 export async function logs(name?: string, second?: string, options: LogsOptions = {}): Promise<void> {
   if (options.input !== undefined) {
     if (name !== 'test' || second === undefined)
@@ -53,7 +53,7 @@ export async function logs(name?: string, second?: string, options: LogsOptions 
   try {
     await (await import('./pod-logs.ts')).podLogs(name, all);
   } catch (error) {
-    // Only administrators may ask for the masters' names.
+    // Only administrators may list the masters.
     const masters = reached.kind === 'folder' ? [] : await reached.masters().catch(() => []);
     if (!masters.some((master) => master.name === name)) throw error;
     throw usageError(`the log of ${name} is on its host: journalctl -u trimast-master`);
@@ -67,7 +67,7 @@ async function printLog(file: string, options: LogsOptions): Promise<void> {
   if (options.tail !== undefined && options.tail >= 0) lastLines(file, options.tail).forEach(show);
   else offset = await printFrom(file, 0, show);
   if (!options.follow) return;
-  // One reader at a time; a change that comes while it reads makes it read once more.
+  // Only one read runs at a time. A change during a read triggers another read.
   let reading = false;
   let changed = false;
   const read = async (): Promise<void> => {
@@ -91,7 +91,7 @@ async function printLog(file: string, options: LogsOptions): Promise<void> {
   });
 }
 
-/** Whole lines from `offset` on; returns where the last one ended. */
+/** Prints complete lines from `offset` on, and returns the offset after the last one. */
 async function printFrom(file: string, offset: number, show: (line: string) => void): Promise<number> {
   let rest = Buffer.alloc(0);
   let position = offset;

@@ -67,7 +67,8 @@ async function requireOtherMasters(reached: MachineCluster): Promise<void> {
 async function restartAs(user: User, { paths, config, identity }: MachineCluster, services: Services): Promise<void> {
   await services.end('master');
   const present = readUnchecked(paths.masterConfig);
-  // Capabilities follow this file, not what `config set` has stored: the master itself writes the copy of that.
+  // The unit's capabilities derive from this file, not from the `config set` values, whose local copy the master itself
+  // can write.
   const { virtualAddress } = user === 'root' ? present.network : withLocalCopy(config).network;
   const changed = { ...present, network: { ...(virtualAddress && { virtualAddress }), ...present.network }, user };
   writeAtomically(paths.masterConfig, `${JSON.stringify(changed, undefined, 2)}\n`, 0o600);
@@ -76,7 +77,7 @@ async function restartAs(user: User, { paths, config, identity }: MachineCluster
   const self = config.members.find(({ id }) => id === config.memberId)!;
   const questions = new MasterQuestions([self], identity);
   await waitFor(
-    // Its answer shows that it has opened its data. Whether there is a leader depends on the others.
+    // A response shows that the master has opened its data. Whether there is a leader depends on the other masters.
     async () => (await questions.ask(self.name)) ?? Promise.reject(new Error(questions.failures.get(self.name))),
     startTimeoutMs,
     async (reason) =>

@@ -14,7 +14,7 @@ import { warnOfUnknownField } from '../config-file.ts';
 import { prepareDashboard } from '../dashboard/ensure-pages.ts';
 import { loadLateParts } from '../host/late-parts.ts';
 
-/** `disable`: as in the configuration, in addition to what it says. */
+/** `disable` adds to the configuration's list of disabled parts. */
 export async function master(options: { config: string; disable?: readonly string[] }): Promise<void> {
   const missing = nativePartProblem();
   if (missing !== undefined) throw new CliError(missing);

@@ -1,4 +1,4 @@
-/** `trimast member list|add|remove|replace|promote`: who is a master. */
+/** `trimast member list|add|remove|replace|promote`: manages the set of masters. */
 import { Member_Role } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
 import { CliError } from '../cli-error.ts';
 import { findMember } from '../local-cluster/cluster-file.ts';
@@ -81,7 +81,7 @@ export async function memberPromote(name: string, options: DirOption): Promise<v
   });
 }
 
-/** Of `up --masters N` on a cluster that runs. */
+/** Adds or removes masters for `up --masters N` on a running cluster. */
 export async function resizeMasters(
   cluster: Cluster,
   paths: ClusterPaths,
@@ -93,14 +93,14 @@ export async function resizeMasters(
   while (membersOfKind(current, 'master').length > wanted) {
     const { members, leaderId } = await listMembers(current, paths);
     const voters = membersOfKind(current, 'master');
-    // The leader last, the youngest first.
+    // Removes the newest master first and the leader last.
     const candidates = voters.filter(({ memberId }) => members.length === 1 || BigInt(memberId!) !== leaderId);
     current = await removeMaster(current, paths, progress, candidates.at(-1)!);
   }
   return current;
 }
 
-/** Undefined: its masters are processes of this machine. */
+/** Returns the multi-host cluster, or undefined for a local cluster. */
 function onMachines(options: DirOption): MachineCluster | RemoteCluster | undefined {
   const reached = reachCluster(options);
   return reached.kind === 'folder' ? undefined : reached;
@@ -113,7 +113,7 @@ async function change(
   const { paths } = openCluster(options);
   const progress = new Progress();
   await withLock(paths.lockFile, async () => {
-    // Read again: another command may have changed it while this one waited.
+    // Reads the cluster again, since another command may have changed it while this one waited for the lock.
     const { cluster } = openCluster(options);
     requireRights(cluster);
     await action(cluster, paths, progress);

@@ -1,4 +1,4 @@
-/** `trimast migrate`: reports, asks, and copies. */
+/** `trimast migrate`: prints a plan, asks for confirmation, and copies from another cluster. */
 import { HttpClient } from '../../client/http-client.ts';
 import { type ClusterAccess, loadKubeconfig } from '../../client/kubeconfig.ts';
 import { readClusters } from '../../migrate/inventory.ts';
@@ -117,7 +117,7 @@ function confirm({ volumes, rechecks = [] }: Plan, options: MigrateOptions): Pro
   return confirmRecovery(`Start these helper pods (${count}), copy, and start the workloads in the target?`);
 }
 
-/** The first interrupt removes the helper pods, and a second one ends the process at once. */
+/** The first interrupt removes the helper pods, and a second one exits at once. */
 async function run(
   plan: Plan,
   source: HttpClient,

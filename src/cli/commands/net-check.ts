@@ -1,4 +1,7 @@
-/** `trimast net check`: from every worker of this machine's cluster and a pod of it to every other one and its pods, to the DNS and to a Service; a small matrix. */
+/**
+ * `trimast net check`: probes from each worker and one of its pods to the other workers, their pods, DNS and a Service,
+ * and prints a matrix.
+ */
 import type { NetworkView } from '../../network/view.ts';
 import { type ApiOptions, withSession } from '../api/api-session.ts';
 import { CliError } from '../cli-error.ts';
@@ -11,7 +14,7 @@ import { judge, type Place, podOn, printMatrix, probeFrom, probesOf } from '../n
 import { readView } from '../net/read-view.ts';
 import { reachCluster } from '../reach/index.ts';
 
-/** @throws CliError exit code 1 when something does not answer */
+/** @throws CliError exit code 1 when a probe fails */
 export async function netCheck(options: ApiOptions): Promise<void> {
   const reached = reachCluster(options);
   if (reached.kind !== 'folder') return (await import('../net/check-machines.ts')).checkMachines(reached);
@@ -33,7 +36,7 @@ export async function netCheck(options: ApiOptions): Promise<void> {
   });
 }
 
-/** The worker itself, and one of its pods. */
+/** Returns the probe origins on a worker: the worker itself and one of its pods. */
 function placesOn(worker: Member, cluster: Cluster, view: NetworkView): Place[] {
   const node = { name: worker.name, netns: namespacePath(worker.namespace!) };
   const uid = podOn(worker.name, view)?.metadata?.uid;

@@ -13,7 +13,7 @@ export interface ExplainOptions extends ApiOptions {
 
 const protocols = ['tcp', 'udp', 'sctp'];
 
-/** @throws CliError exit code 1 when the packet does not arrive */
+/** Sets exit code 1 if the packet would not arrive. */
 export async function netExplain(to: string, options: ExplainOptions): Promise<void> {
   const protocol = (options.protocol ?? 'tcp').toLowerCase();
   if (!protocols.includes(protocol))
@@ -22,7 +22,7 @@ export async function netExplain(to: string, options: ExplainOptions): Promise<v
     const view = await readView(client);
     try {
       const question = { to, from: options.from, namespace, protocol };
-      // The first pass finds the nodes on the way.
+      // The first pass only finds the nodes on the path.
       const nodes = new Set<string>();
       explain(view, { ...question, firewallOf: (node) => void nodes.add(node) });
       const firewalls = await readFirewalls(client, nodes);

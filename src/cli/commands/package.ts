@@ -1,4 +1,4 @@
-/** `trimast package`: packages that need no registry where they are installed. */
+/** `trimast package`: builds packages that install without a package registry. */
 import { runScript } from './run-script.ts';
 
 export interface PackageOptions {

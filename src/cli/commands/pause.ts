@@ -1,4 +1,7 @@
-/** `trimast pause MEMBER` and `resume`: SIGSTOP and SIGCONT. A paused process keeps its connections and answers nothing. */
+/**
+ * `trimast pause MEMBER` and `resume`: send SIGSTOP and SIGCONT. A paused process keeps its connections but does not
+ * respond.
+ */
 import { CliError } from '../cli-error.ts';
 import { runningProcess } from '../host/pid-file.ts';
 import { signalProcess } from '../host/processes.ts';

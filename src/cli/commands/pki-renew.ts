@@ -1,4 +1,7 @@
-/** `trimast pki renew`: new certificates for every member of a cluster on this machine. All take them up while they run. */
+/**
+ * `trimast pki renew`: issues new certificates for every member of a local cluster. Members load them without a
+ * restart.
+ */
 
 import { ensureCertificates } from '../local-cluster/components/ensure-certificates.ts';
 import { withLock } from '../local-cluster/lock.ts';

@@ -1,4 +1,4 @@
-/** `trimast pki …`: certificates for a cluster on machines of its own. `up` does the same by itself. */
+/** `trimast pki …`: issues certificates for a multi-host cluster. `up` does this automatically for a local cluster. */
 
 import { isIP } from 'node:net';
 import { join } from 'node:path';
@@ -14,14 +14,17 @@ import { MachinePaths } from '../install/machine-paths.ts';
 const maxNodeName = 253;
 
 export interface PkiOptions {
-  /** Folder of the certificates. */
+  /** The certificate directory. */
   readonly pki: string;
   readonly address?: string[] | undefined;
   readonly days?: number | undefined;
   readonly force?: boolean | undefined;
 }
 
-/** Without `--pki`: the default directory if it has a CA, or else that of the master on this machine. */
+/**
+ * Returns the directory to use without `--pki`: the default directory if it has a CA, or else that of the master on
+ * this host.
+ */
 export function findPki(usual: string, paths = new MachinePaths(process.env.TRIMAST_ROOT || undefined)): string {
   return !new PkiDirectory(usual).exists && paths.isMaster ? paths.pkiDir : usual;
 }
@@ -38,7 +41,7 @@ export async function pkiInit(options: { pki: string; name: string }): Promise<v
 
 export interface MasterOptions extends PkiOptions {
   readonly clusterDomain: string;
-  /** One for each family, with a comma between. */
+  /** One range per IP family, separated by a comma. */
   readonly serviceCidr: string;
 }
 
@@ -47,7 +50,7 @@ export async function pkiIssueMaster(name: string, options: MasterOptions): Prom
     options,
     `the addresses under which ${name} and its load balancer are reached`,
   );
-  // Pods reach the API at the first address of the Services' range.
+  // Pods reach the API at the first address of the Service range.
   const addresses = [...ips, ...options.serviceCidr.split(',').map((range) => hostAt(range.trim(), 1))];
   await issue(name, masterCertificate({ name, addresses, dnsNames, clusterDomain: options.clusterDomain }), options);
 }
@@ -74,7 +77,7 @@ export interface UserOptions extends PkiOptions {
 }
 
 export async function pkiIssueUser(name: string, options: UserOptions): Promise<void> {
-  // `system:kube-scheduler` cannot name a file everywhere.
+  // Colons, as in `system:kube-scheduler`, are not valid in file names on every system.
   const fileName = name.replaceAll(':', '-');
   const pki = await issue(fileName, userCertificate(name, options.group ?? []), options);
   if (!options.server) return;

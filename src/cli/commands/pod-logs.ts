@@ -32,7 +32,7 @@ export async function podLogs(name: string, options: LogsOptions): Promise<void>
   });
 }
 
-/** One of the pods of a workload or Service. */
+/** Picks one pod of a workload or Service. */
 async function podOf(session: ApiSession, type: string, name: string): Promise<string> {
   const { client, namespace } = session;
   const resource = await session.resource(type);
@@ -49,7 +49,7 @@ async function openLog({ client, namespace }: ApiSession, name: string, query: U
   const key = { namespace, name };
   const own = new URLSearchParams(query);
   if (!own.has('container')) {
-    // The right to read logs does not include the right to read the pod.
+    // Permission to read logs does not imply permission to read the pod.
     const pod = await client.get<Pod>(resources.pods, key).catch((error: unknown) => {
       if (!isReason(error, 'Forbidden')) throw error;
     });
@@ -60,7 +60,7 @@ async function openLog({ client, namespace }: ApiSession, name: string, query: U
   return client.transport.stream({ method: 'GET', path: `${objectPath(resources.pods, key, 'log')}?${own}` });
 }
 
-/** The newest deleted pod of this name. @throws `notFound` when no node has its log any more */
+/** Opens the log of the newest deleted pod with this name. @throws `notFound` when no node has its log any more */
 async function ofRemoved(session: ApiSession, name: string, query: URLSearchParams, notFound: Error) {
   const [pod] = await removedPods(session, { namespace: session.namespace, name });
   const container = query.get('container') ?? pod?.containers[0];

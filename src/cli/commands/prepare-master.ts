@@ -1,4 +1,4 @@
-/** `trimast prepare-master`: what the master's systemd unit runs as root before each start. */
+/** `trimast prepare-master`: the master's systemd unit runs this as root before each start. */
 import { masterAccountName } from '../../lib/fs/master-account.ts';
 import { CliError } from '../cli-error.ts';
 import { prepareDashboard } from '../dashboard/ensure-pages.ts';

@@ -1,6 +1,7 @@
 /**
- * `trimast recover`: brings a cluster back whose masters have lost their majority for good. The most advanced disk that is left becomes the
- * state of all masters, in a new epoch and with revisions far ahead. Nothing is deleted; old data is moved aside.
+ * `trimast recover`: restores a cluster that has permanently lost its quorum. The most up-to-date remaining disk
+ * becomes the state of all masters, in a new epoch and with much higher revisions. Old data is moved aside, not
+ * deleted.
  */
 
 import { existsSync, rmSync } from 'node:fs';
@@ -87,7 +88,10 @@ export async function recover(options: RecoverOptions): Promise<void> {
   await up({ dir: paths.dir });
 }
 
-/** Three signs of life: a leader, a majority that runs, or (later, in the plan) a majority of disks. */
+/**
+ * Refuses if there is a working leader or a quorum of running masters. The plan later also checks for a quorum of
+ * disks.
+ */
 async function refuseLivingQuorum(cluster: Cluster, paths: ClusterPaths): Promise<void> {
   const masters = membersOfKind(cluster, 'master');
   const quorum = Math.floor(masters.length / 2) + 1;
@@ -95,7 +99,7 @@ async function refuseLivingQuorum(cluster: Cluster, paths: ClusterPaths): Promis
   try {
     const answers = await client.askAll();
     const leader = leaderOf(answers.values());
-    // A leader whose followers have just died does not know yet.
+    // A leader whose followers have just died still reports itself as leader, so a read confirms the quorum.
     if (leader && (await client.servesReads(leader.name)))
       throw new CliError(`${leader.name} leads: a quorum lives and nothing needs recovery`);
     const running = masters.filter(
@@ -112,7 +116,7 @@ async function refuseLivingQuorum(cluster: Cluster, paths: ClusterPaths): Promis
   }
 }
 
-/** New folders are complete before the first old one is moved. */
+/** All new data directories are complete before the first old one is moved. */
 async function replaceFolders(
   cluster: Cluster,
   paths: ClusterPaths,

@@ -1,4 +1,4 @@
-/** `trimast reset`: removes what `init` and `join` made on this machine, except backups and users' data. */
+/** `trimast reset`: removes what `init` and `join` created on this host, except backups and users' data. */
 
 import { existsSync, readdirSync } from 'node:fs';
 import { parseBackupName } from '../../backup/index.ts';
@@ -53,7 +53,7 @@ export async function reset(options: ResetOptions): Promise<void> {
   progress.line('This machine can join a cluster again.');
 }
 
-/** After a restore, a recovery or `member remove`. */
+/** Removes only the master from this host, after a restore, a recovery or `member remove`. */
 async function resetMaster(paths: MachinePaths, options: ResetOptions, progress: Progress): Promise<void> {
   if (options.deleteData) throw new CliError('--master-only deletes no data: leave out --delete-data', { exitCode: 2 });
   await withLock(paths.lockFile, async () => {
@@ -70,7 +70,7 @@ async function resetMaster(paths: MachinePaths, options: ResetOptions, progress:
     else tellKeys(keepKeys(paths, config), progress);
     const files = masterFiles(paths, config);
     const services = machineServices(paths);
-    // The configuration goes late, so that an interrupted run can be repeated.
+    // The configuration is removed late, so that an interrupted run can be repeated.
     await services.end('master');
     const { moveAside } = await import('../../server/offline/begin-alone.ts');
     const aside = existsSync(config.dataDir) ? moveAside(config.dataDir, (config.epoch ?? 1) + 1) : undefined;
@@ -83,7 +83,7 @@ async function resetMaster(paths: MachinePaths, options: ResetOptions, progress:
   });
 }
 
-/** The backups that stay would be unreadable if this was the last master. */
+/** Saves the keys, since the remaining backups would be unreadable if this was the last master. */
 function keepKeysOfBackups(paths: MachinePaths, progress: Progress): void {
   const names = existsSync(paths.backupsDir) ? readdirSync(paths.backupsDir) : [];
   const ids = new Set(names.flatMap((name) => parseBackupName(name)?.clusterId ?? []));
@@ -92,7 +92,7 @@ function keepKeysOfBackups(paths: MachinePaths, progress: Progress): void {
   try {
     config = loadMasterConfig(paths.masterConfig);
   } catch (error) {
-    // --force is also the way out of a broken configuration.
+    // Only warns, because --force must also work with a broken configuration.
     progress.line(`  Warning: the keys for ${paths.backupsDir} cannot be kept: ${describeError(error)}`);
     return;
   }

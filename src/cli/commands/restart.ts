@@ -1,6 +1,7 @@
 /**
- * `trimast restart MEMBER`: stops and starts. Masters go one after the other, the leader last, and each only when the one before serves again and has
- * caught up: clients of the cluster see none of it but a leader that changes. A worker's agent answers again when this ends.
+ * `trimast restart MEMBER`: stops and starts members. Masters restart one at a time with the leader last, each after
+ * the previous one has caught up, so clients see only a leader change. For a worker, the command also waits for its
+ * agent to listen.
  */
 import { connect } from 'node:net';
 import { CliError } from '../cli-error.ts';
@@ -29,7 +30,9 @@ export async function restart(name: string, options: DirOption): Promise<void> {
   await restartMembers(cluster, paths, () => resolveMembers(cluster, paths, name));
 }
 
-/** Everything of ours, as the program that runs this command: masters, then workers and the load balancer. Pods go on. */
+/**
+ * Restarts the masters, then the agents and the load balancer, with the code that runs this command. Pods keep running.
+ */
 export async function restartAll({ cluster, paths }: Pick<FolderCluster, 'cluster' | 'paths'>): Promise<void> {
   const members = (['master', 'agent', 'lb'] as const).flatMap((kind) => membersOfKind(cluster, kind));
   await restartMembers(cluster, paths, () => members);
@@ -61,7 +64,7 @@ async function restartMembers(
   });
 }
 
-/** A master that is down already may be restarted; stopping one more would then stop the cluster. */
+/** Refuses a restart that would break the quorum. A master that is already down may be restarted. */
 async function refuseWithoutQuorum(
   cluster: Cluster,
   members: readonly Member[],
@@ -73,7 +76,7 @@ async function refuseWithoutQuorum(
   const deadlineMs = performance.now() + answerTimeoutMs;
   let answering: string[];
   let running: Member[];
-  // A busy master may be slow to answer.
+  // Retries, because a busy master may respond slowly.
   do {
     answering = [...(await statuses.askAll()).keys()];
     running = members.filter((member) => answering.includes(member.name));
@@ -107,8 +110,8 @@ async function restartOne(
 }
 
 /**
- * Of two workers that are restarted one after the other, each answers the other's questions for names meanwhile: so the first has to be back. An agent
- * that takes longer, because its containerd hangs for example, starts by itself when it can.
+ * Waits until the agent listens. Workers answer each other's DNS queries during a restart, so one must be back before
+ * the next stops. A timeout is not an error: a slow agent, such as one whose containerd hangs, finishes starting later.
  */
 async function untilServing({ address, ports }: Member): Promise<void> {
   const deadlineMs = performance.now() + serveTimeoutMs;

@@ -1,4 +1,4 @@
-/** `trimast run`: the programs of this machine, for machines without systemd. Stays until SIGTERM. */
+/** `trimast run`: supervises this host's services where there is no systemd. Runs until SIGTERM. */
 import { existsSync } from 'node:fs';
 import { beginAnew, programState } from '../../lib/process/program.ts';
 import { CliError } from '../cli-error.ts';
@@ -10,7 +10,7 @@ const lookMs = 5_000;
 
 export async function run(): Promise<void> {
   const paths = new MachinePaths();
-  // While a worker is set up there is no agent yet.
+  // Checks every service, because a worker that is being set up has no agent configuration yet.
   if (!serviceNames.some((service) => existsSync(configOf(paths, service))))
     throw new CliError(
       'this machine belongs to no cluster: "trimast init" makes one, "trimast join" brings it into one',
@@ -21,12 +21,15 @@ export async function run(): Promise<void> {
   await supervise(paths, stop.signal, (line) => process.stdout.write(`${line}\n`));
 }
 
-/** A package replaces this program while it runs. It begins again as the new one, with the same process id, and takes over what runs. */
+/**
+ * When a package upgrade replaces this program, re-executes it with the same process ID. The new version adopts the
+ * running services.
+ */
 function followUpgrades(): void {
   let wasOutdated = false;
   setInterval(() => {
     const isOutdated = isReplaced();
-    // At the first sight of it an archive may not be unpacked yet.
+    // Waits for a second check, because an archive may still be unpacking.
     if (isOutdated && wasOutdated) beginAnew();
     wasOutdated = isOutdated;
   }, lookMs).unref();
@@ -36,7 +39,7 @@ function isReplaced(): boolean {
   try {
     return programState().outdated;
   } catch {
-    // It is being replaced right now.
+    // The program is being replaced right now.
     return false;
   }
 }

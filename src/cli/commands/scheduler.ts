@@ -1,4 +1,7 @@
-/** `trimast scheduler --kubeconfig F`: the scheduler, against any Kubernetes API server, in place of its kube-scheduler. */
+/**
+ * `trimast scheduler --kubeconfig F`: runs the scheduler against any Kubernetes API server, in place of its
+ * kube-scheduler.
+ */
 import { InformerSet } from '../../client/informer-set.ts';
 import { startScheduler } from '../../scheduler/scheduler.ts';
 import { schedulerProfiles } from '../../server/check-config.ts';
@@ -7,7 +10,7 @@ import type { LoopOptions } from '../loops/loop-options.ts';
 import { runLoops } from '../loops/run-loops.ts';
 
 export interface SchedulerOptions extends LoopOptions {
-  /** A KubeSchedulerConfiguration. */
+  /** The path of a KubeSchedulerConfiguration file. */
   readonly config?: string | undefined;
 }
 

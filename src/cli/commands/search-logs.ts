@@ -11,7 +11,7 @@ import { mergeLines, parseTimedLine, type TimedLine } from '../logs/merge-lines.
 import { type RemovedPod, removedLog, removedPods } from '../logs/removed-logs.ts';
 import type { LogsOptions } from './logs.ts';
 
-/** Each is a request that stays open. */
+/** Each log needs an open request. */
 const maxLogs = 200;
 
 export async function searchLogs(options: LogsOptions): Promise<void> {
@@ -33,7 +33,7 @@ export async function searchLogs(options: LogsOptions): Promise<void> {
         `${found.length} containers match, but at most ${maxLogs} can be read at once: narrow the selector`,
       );
     const logs = found.map((one) => linesOf(session, one, query));
-    // A log that is quiet would hold up all others.
+    // Followed logs are not merged by time, because a quiet log would block all others.
     if (follow) await Promise.all(logs.map(async (log) => void (await each(log, print))));
     else await each(mergeLines(logs), print);
   });
@@ -43,7 +43,7 @@ interface ContainerName {
   readonly namespace: string;
   readonly pod: string;
   readonly container: string;
-  /** The pod is gone. */
+  /** Set if the pod has been deleted. */
   readonly removed?: RemovedPod;
 }
 

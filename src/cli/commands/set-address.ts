@@ -1,6 +1,7 @@
 /**
- * `trimast set-address [IP]`: this machine's master and node follow a changed IP address. It is a command, not automatic,
- * because a cloned machine looks exactly like one that has moved. Running it again completes an interrupted run.
+ * `trimast set-address [IP]`: updates this host's master and node after its IP address has changed. This is not
+ * automatic, because a cloned host looks exactly like one that has moved. Running it again completes an interrupted
+ * run.
  */
 
 import { existsSync, readFileSync, statSync } from 'node:fs';
@@ -31,7 +32,7 @@ import { enrolNode } from './certs-enrol.ts';
 
 export interface SetAddressOptions {
   readonly token?: string | undefined;
-  /** Where a master is now. */
+  /** The current address of a master. */
   readonly master?: string | undefined;
 }
 
@@ -69,7 +70,7 @@ export async function setAddress(given: string | undefined, options: SetAddressO
   });
 }
 
-/** The masters as this machine last knew them. */
+/** Returns the masters' hosts as last known to this host. */
 function masterHosts(master: MasterConfig | undefined, agent: AgentConfig | undefined): string[] {
   const endpoints = master
     ? knownMembers(master).map(({ grpcAddress }) => grpcAddress)
@@ -77,7 +78,7 @@ function masterHosts(master: MasterConfig | undefined, agent: AgentConfig | unde
   return (endpoints ?? []).map((endpoint) => splitAddress(endpoint).host);
 }
 
-/** A configured address that the machine still has; otherwise its source address toward the masters. */
+/** Returns a configured address that the host still has, or else its source address toward the masters. */
 async function detectAddress(from: readonly string[], masters: readonly string[]): Promise<string | undefined> {
   const peer = masters.find((host) => isIP(host) !== 0 && !from.includes(host)) ?? from[0]!;
   return from.find((address) => !lacksAddress(address)) ?? addressOfRoute(peer, isIPv6(peer));
@@ -96,7 +97,9 @@ function checkMove(from: readonly string[], to: string | undefined, master: Mast
   return { from, to };
 }
 
-/** A node's own certificate does not entitle it to another address: it could then pose as any other machine. */
+/**
+ * Needs a token, because a node that could obtain any address with its own certificate could impersonate other hosts.
+ */
 async function enrol(agent: AgentConfig, apiServers: readonly string[], token: string | undefined): Promise<void> {
   if (token === undefined)
     throw usageError(

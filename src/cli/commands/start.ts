@@ -1,4 +1,4 @@
-/** `trimast start MEMBER`: starts what is not running, and waits until a master answers. */
+/** `trimast start MEMBER`: starts the members that are not running, and waits until each started master responds. */
 import { CliError } from '../cli-error.ts';
 import { isAlive } from '../host/processes.ts';
 import { ensureCertificates } from '../local-cluster/components/ensure-certificates.ts';
@@ -15,7 +15,7 @@ import type { Cluster } from '../local-cluster/topology.ts';
 
 const answerTimeoutMs = 30_000;
 const pollMs = 30;
-/** A program with a wrong configuration ends well within this time. */
+/** A process with an invalid configuration exits well within this time. */
 const settleMs = 500;
 
 export async function start(name: string, options: DirOption): Promise<void> {

@@ -1,4 +1,7 @@
-/** `trimast status`: who runs, who leads, how far each replica is. A master that does not answer is down, not an error. */
+/**
+ * `trimast status`: shows the members' states, the leader and each replica's progress. An unresponsive master is
+ * reported in the output and does not fail the command.
+ */
 import type { VolumeBackupHealth } from '../../backup/volumes/health.ts';
 import { PkiDirectory } from '../../pki/pki-directory.ts';
 import { dashboardAddress } from '../dashboard/address.ts';
@@ -14,8 +17,8 @@ import { renderTable } from '../render-table.ts';
 import { readBackupHealth, renderBackupHealth } from '../volume-backups/health.ts';
 
 /**
- * `unreachable`: a master whose process runs but which does not answer; of a cluster on machines of their own, any that does not answer. Nodes there are
- * `running` or `not ready`, as the API has it.
+ * `unreachable` is a master that does not respond: in a local cluster, only while its process runs. In a multi-host
+ * cluster, nodes are `running` or `not ready`, as the API reports.
  */
 export type MemberState = 'running' | 'paused' | 'ending' | 'unreachable' | 'down' | 'not ready';
 
@@ -26,16 +29,16 @@ export interface MemberStatus {
   readonly pid?: number;
   readonly address: string;
   readonly ports: Readonly<Record<string, number>>;
-  /** Masters that answer. */
+  /** This and the next five fields are set only for masters that respond. */
   readonly leader?: boolean;
   readonly role?: string;
   readonly term?: number;
   readonly appliedIndex?: number;
   readonly appliedRevision?: number;
   readonly stateHash?: string;
-  /** What is wrong with a master's state, in its own words or those of another. */
+  /** A problem with a master's state, as reported by that master or the leader. */
   readonly problem?: string;
-  /** A master's slow disk and bad links. */
+  /** A master's warnings about a slow disk or bad network links. */
   readonly warnings?: readonly string[];
 }
 
@@ -47,18 +50,21 @@ export interface EtcdAccess {
 }
 
 export interface ClusterStatus {
-  /** Absent when no master answers that could tell. */
+  /** The cluster ID. Absent if it is only known from the masters and none responds. */
   readonly id?: string;
-  /** Of a cluster of `trimast up`. */
+  /** The directory of a local cluster. */
   readonly dir?: string;
   readonly kubeconfig: string;
-  /** Address of the dashboard. Absent where the kubeconfig cannot be read. */
+  /** The dashboard's URL. Absent if the kubeconfig cannot be read. */
   readonly ui?: string;
-  /** For `docker login` and the like. Absent when no master answers. */
+  /** Credentials for `docker login` and similar tools. Absent when no master responds. */
   readonly registry?: RegistryLogin;
-  /** For etcd's clients. Absent in clusters without this interface, and where no certificate for it is. */
+  /**
+   * Connection details for etcd clients. Absent if the cluster does not serve the etcd API or no client certificate is
+   * available.
+   */
   readonly etcd?: EtcdAccess;
-  /** Absent when they are off, or no master answers. */
+  /** Absent when volume backups are off or no master responds. */
   readonly volumeBackups?: VolumeBackupHealth;
   readonly members: readonly MemberStatus[];
 }
@@ -129,7 +135,7 @@ export async function status(options: DirOption & { output?: string | undefined 
 }
 
 export function renderStatus(result: ClusterStatus): string {
-  // Processes on other machines have no number that would mean something here.
+  // Only a local cluster shows PIDs, since those of other hosts are of no use here.
   const pids = result.dir !== undefined;
   const rows = result.members.map((member) => [
     member.name,
@@ -151,13 +157,13 @@ export function renderStatus(result: ClusterStatus): string {
   return `${renderTable([header, ...rows])}${problems.join('')}${renderBackupHealth(result.volumeBackups)}\nkubeconfig: ${result.kubeconfig}\n${result.ui ? apiLines(result.ui) : ''}${result.etcd ? etcdLine(result.etcd) : ''}`;
 }
 
-/** What else is at the API's address. */
+/** Describes the dashboard and the registry, which share the API's address. */
 function apiLines(ui: string): string {
   const images = `${new URL(ui).host}/NAMESPACE/NAME ("trimast status -o json" has a password for "docker login")`;
   return `dashboard: ${ui} ("trimast ui" opens it signed in)\nimages: ${images}\n`;
 }
 
-/** As arguments, for `etcdctl` and `benchmark`. */
+/** Formats the connection details as arguments for `etcdctl` and `benchmark`. */
 function etcdLine({ endpoints, caFile, certFile, keyFile }: EtcdAccess): string {
   return `etcd: --endpoints=${endpoints.join(',')} --cacert=${caFile} --cert=${certFile} --key=${keyFile}\n`;
 }

@@ -1,4 +1,4 @@
-/** `trimast stop MEMBER`: SIGTERM, and waits until it has ended. */
+/** `trimast stop MEMBER`: sends SIGTERM and waits until the process has exited. */
 
 import { resolveMembers } from '../local-cluster/components/resolve-members.ts';
 import { stopMember } from '../local-cluster/components/stop-member.ts';
@@ -9,7 +9,7 @@ export async function stop(name: string, options: DirOption): Promise<void> {
   await end(name, options, 'SIGTERM');
 }
 
-/** Also `trimast kill`, with another signal. */
+/** Implements both `trimast stop` and `trimast kill`. */
 export async function end(name: string, options: DirOption, signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
   const { cluster, paths } = openCluster(options);
   requireRights(cluster);

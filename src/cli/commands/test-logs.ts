@@ -1,4 +1,7 @@
-/** `trimast logs test -f pipeline.yaml --input sample.log`: what a LogPipeline would make of these lines. Asks no cluster. */
+/**
+ * `trimast logs test -f pipeline.yaml --input sample.log`: shows the events that a LogPipeline would produce from
+ * sample lines. Needs no cluster.
+ */
 import { readFileSync } from 'node:fs';
 import { defineCustomKinds } from '../../api/custom-resources/define.ts';
 import { logPipelineDefinition } from '../../api/log-pipelines/definition.ts';
@@ -9,7 +12,7 @@ import { previewEvents } from '../../log-agent/preview.ts';
 import { readManifests } from '../api/read-manifests.ts';
 import { CliError } from '../cli-error.ts';
 
-/** `input`: a file, `-` for standard input. */
+/** `input` is a file, or `-` for standard input. */
 export async function testLogs(file: string, input: string): Promise<void> {
   const pipeline = readManifests([file]).find(({ kind }) => kind === 'LogPipeline');
   if (!pipeline) throw new CliError(`there is no LogPipeline in ${file}`, { exitCode: 2 });

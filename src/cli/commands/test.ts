@@ -1,4 +1,4 @@
-/** `trimast test`: every check and every test, or a part of them. */
+/** `trimast test`: runs all checks and tests, or a subset. */
 import { runScript } from './run-script.ts';
 
 export async function test(args: readonly string[]): Promise<void> {

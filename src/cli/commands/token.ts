@@ -1,4 +1,4 @@
-/** `trimast token create|list|revoke`: what lets further machines in. */
+/** `trimast token create|list|revoke`: manages the tokens with which hosts join. */
 import type { JoinRole } from '../../server/join/join-token.ts';
 import { CliError } from '../cli-error.ts';
 import { createToken, joinCommand, listTokens, meetingPlace, revokeToken } from '../install/token-client.ts';
@@ -40,7 +40,7 @@ export async function tokenList(options: ClusterOptions & { output?: string | un
   );
 }
 
-/** `id`: or the whole token. */
+/** `token` is a token ID or a whole token. */
 export async function tokenRevoke(token: string, options: ClusterOptions): Promise<void> {
   const id = token.split('.')[1] ?? token;
   await revokeToken(await reachCluster(options).api(), id);

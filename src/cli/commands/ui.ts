@@ -1,4 +1,7 @@
-/** `trimast ui`: the dashboard in the browser, signed in as who this command is, by a code that is good once and for a minute. */
+/**
+ * `trimast ui`: opens the dashboard in a browser, signed in with this command's identity. It uses a one-time code that
+ * is valid for a minute.
+ */
 import { HttpsTransport } from '../../client/https-transport.ts';
 import { dashboardPath } from '../dashboard/address.ts';
 import { openBrowser } from '../dashboard/open-browser.ts';
@@ -14,7 +17,7 @@ export async function ui(options: ClusterOptions & { readonly open?: boolean }):
   } finally {
     transport.close();
   }
-  // Behind the # nobody but the page sees it: no server, no proxy, no log.
+  // The code is in the URL fragment, which never reaches a server, proxy or log.
   const address = `${access.server}${dashboardPath}#code=${code}`;
   if (options.open !== false && (await openBrowser(address))) {
     process.stdout.write(`The dashboard opens in your browser: ${access.server}${dashboardPath}\n`);

@@ -1,4 +1,6 @@
-/** `trimast up`: everything that is not running is started, all at once, from what is on disk. */
+/**
+ * `trimast up`: creates the local cluster if needed, and starts all stopped members in parallel from the state on disk.
+ */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { loadKubeconfig } from '../../client/kubeconfig.ts';
@@ -57,7 +59,7 @@ async function start(cluster: Cluster, paths: ClusterPaths, progress: Progress):
   progress.done(started.length > 0 ? `started ${started.join(', ')}` : 'everything runs already');
 
   const imported = archives && importImages(ensured, archives, paths, progress);
-  // Awaited last; a failure before that must not count as unhandled.
+  // The import is awaited last, so an early failure must not count as an unhandled rejection.
   imported?.catch(() => undefined);
   const leader = await waitForMasters(cluster, paths, ensured);
   progress.done(`masters answer, ${leader.name} leads (term ${leader.term})`);
@@ -79,7 +81,7 @@ async function start(cluster: Cluster, paths: ClusterPaths, progress: Progress):
   progress.done(`${nodes.length} ${nodes.length === 1 ? 'node' : 'nodes'} Ready`);
 }
 
-/** A cluster that is there grows or shrinks one master after the other. */
+/** Grows or shrinks an existing cluster by one master at a time. */
 async function resize(cluster: Cluster, paths: ClusterPaths, masters: number, progress: Progress): Promise<void> {
   if (masters === membersOfKind(cluster, 'master').length) return;
   const { resizeMasters } = await import('./member.ts');
@@ -102,7 +104,7 @@ async function buildImages(paths: ClusterPaths) {
   return buildBaseImages(join(paths.dir, 'images'));
 }
 
-/** Into every containerd that was just started; one that runs has them already. */
+/** Imports the base images into each newly started containerd. One that was already running has them. */
 async function importImages(
   ensured: readonly EnsuredMember[],
   archives: Archives,

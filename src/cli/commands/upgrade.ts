@@ -1,6 +1,6 @@
 /**
- * `trimast upgrade`: a new version was installed, by a package on each machine or as a newer checkout; now every master and worker begins again as that,
- * one after the other. It stops at the first sign of trouble.
+ * `trimast upgrade`: restarts every master and worker, one at a time, with the newly installed package or checkout. It
+ * stops at the first problem.
  */
 import { CliError } from '../cli-error.ts';
 import { parseLife } from '../install/token-life.ts';

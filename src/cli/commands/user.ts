@@ -35,7 +35,7 @@ export async function userAdd(name: string, options: UserAddOptions): Promise<vo
   const lifeMs = parseLife(ttl);
   if (lifeMs === undefined) throw new CliError(`--ttl ${ttl}: expected a time such as 8h or 30d`, { exitCode: 2 });
   const file = resolve(options.file ?? `${name.replaceAll('/', '-')}.kubeconfig`);
-  // Before the certificate is issued: its key exists nowhere else.
+  // Checks the file before the certificate is issued, because the private key is stored nowhere else.
   requireWritable(file, force);
   const chosenServer = options.server === undefined ? undefined : serverUrl(options.server);
   const cluster = reachCluster(options);

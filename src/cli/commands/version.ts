@@ -1,4 +1,4 @@
-/** `trimast version`: our own version, and what we run on. */
+/** `trimast version`: prints the versions of Trimast and Node.js, and the platform. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { repositoryRoot } from '../host/program-paths.ts';

@@ -58,7 +58,7 @@ export async function volumeBackupRestore(claims: readonly string[], options: Re
     const source = await chooseSource(client, options);
     const stored = await readChoices(source.repository, claims, namespace, options);
     const cluster = await readClusterVolumes(client);
-    // After a restore of the state, dead nodes are still Ready for a while.
+    // Probes each node, because after a state restore dead nodes stay Ready for a while.
     const answers = await Promise.all(cluster.nodes.map(({ metadata }) => isReachable(client, metadata!.name!)));
     const nodes = cluster.nodes.filter((_, index) => answers[index]);
     const silent = cluster.nodes.filter((_, index) => !answers[index]).map(({ metadata }) => metadata!.name!);
@@ -127,7 +127,9 @@ export async function volumeBackupRestore(claims: readonly string[], options: Re
   }).catch(asCliError);
 }
 
-/** The backups to choose from. Data without a record is among them only if the user names it and allows damage. */
+/**
+ * Returns the backups to choose from. Data without a record is included only with `--snapshot` and `--allow-damaged`.
+ */
 async function readChoices(
   repository: Repository,
   claims: readonly string[],
@@ -143,7 +145,10 @@ async function readChoices(
   return found.backups;
 }
 
-/** For data whose record is lost, the claim and its other backups tell. An unverified backup has no `attempt`. */
+/**
+ * Whether the backup may hold only one directory. If its record is lost, this is inferred from the claim and its other
+ * backups. An unverified backup has no `attempt`.
+ */
 function mayBeOneDirectory({ backup, claim }: PlannedRestore, stored: readonly StoredVolume[]): boolean {
   if (!('attempt' in backup)) return backup.record?.directory !== undefined;
   return (
@@ -152,7 +157,7 @@ function mayBeOneDirectory({ backup, claim }: PlannedRestore, stored: readonly S
   );
 }
 
-/** The transfer has done this already, unless its leader is of an earlier version. */
+/** Suspends the claim's backups. The transfer has already done so, unless the leader runs an earlier version. */
 async function holdBackupsOf(client: HttpClient, key: string): Promise<void> {
   const change = { metadata: { annotations: holdAnnotations } };
   await client.patch(resources.persistentVolumeClaims, parseKey(key), 'merge', change);
@@ -164,12 +169,15 @@ const takenAt = ({ backup }: PlannedRestore) => new Date(backup.takenMs).toISOSt
 async function isReachable(client: HttpClient, node: string): Promise<boolean> {
   return client.raw(`/api/v1/nodes/${encodeURIComponent(node)}/proxy/healthz/ping`).then(
     () => true,
-    // Any other answer is no sign of a dead node.
+    // Only gateway errors indicate a dead node.
     (error: { code?: number }) => error.code !== 502 && error.code !== 503 && error.code !== 504,
   );
 }
 
-/** The claim names a volume that does not exist yet, so its pods wait and nothing provisions an empty one. */
+/**
+ * Creates or updates the claim so that it names a volume that does not exist yet. Its pods then wait, and no empty
+ * volume is provisioned.
+ */
 async function prepareClaim(
   client: HttpClient,
   { key, claim, backup }: PlannedRestore,

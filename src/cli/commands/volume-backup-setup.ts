@@ -66,7 +66,7 @@ const strictPauseNote =
 const encode = (text: string) => Buffer.from(text).toString('base64');
 const isBucket = (place: string | undefined): place is string => place?.startsWith('s3://') === true;
 
-/** Settings that are not given stay as they are. Settings that fail never replace working ones. */
+/** Settings that are not given keep their values. Settings that fail never replace working ones. */
 export async function volumeBackupEnable(options: EnableOptions): Promise<void> {
   const scheduled = reachCluster(options).backup;
   await withSession(options, async ({ client }) => {
@@ -112,7 +112,7 @@ export async function volumeBackupEnable(options: EnableOptions): Promise<void> 
         'Warning: nodes get these bucket keys, which also reach the state backups. Root on a node could read or ' +
           `delete those.\n${sharedKeysRemedy(to)}.\n`,
       );
-    // A state backup of a restored cluster must not land beside those of the original.
+    // Returns early, because a restored cluster must not write a state backup next to those of the original.
     const readsOnly = options.takeOver ? undefined : ownershipProblem(policy);
     if (readsOnly !== undefined) return printNote(`Warning: the settings are saved, but ${readsOnly}`);
     printLine(`Volume backups are on (schedule: ${spec.schedule}). "trimast volume backup env" prints the password.`);
@@ -141,7 +141,7 @@ function planSpec(options: EnableOptions, old: VolumeBackupPolicy | undefined, s
   };
   if (keep.last < 1) throw new CliError('--keep: at least 1', { exitCode: 2 });
   const s3 = to === old?.spec.to ? old.spec.s3 : undefined;
-  // The limit would end the working backups of a busy volume, so an existing policy gets it only on request.
+  // The limit could make a busy volume's backups fail, so an existing policy gets it only on request.
   const limitPause = options.limitPause || !old || old.spec.limitPause;
   return {
     ...old?.spec,
@@ -156,8 +156,8 @@ function planSpec(options: EnableOptions, old: VolumeBackupPolicy | undefined, s
 }
 
 /**
- * Returns whether the keys also reach the state backups, or undefined if that is unknown. Only a refusal is final:
- * nodes may have another route.
+ * Tests the bucket from this host. Returns whether the keys also reach the state backups, or undefined if that is
+ * unknown. Only a denial is fatal, since nodes may have another route to the bucket.
  */
 async function tryBucket(bucket: Bucket, state: Bucket | undefined, onlyReads: boolean): Promise<boolean | undefined> {
   const place = `${bucket.to} at ${bucket.s3.endpoint}`;
@@ -168,7 +168,7 @@ async function tryBucket(bucket: Bucket, state: Bucket | undefined, onlyReads: b
     printNote(`Warning: cannot use ${place} from this machine, so only a node tries it: ${(cause as Error).message}`);
     return state?.s3.credentials.accessKeyId === bucket.s3.credentials.accessKeyId || undefined;
   }
-  // In doubt, the user is warned.
+  // If the check fails, assumes that the keys are shared, so that the user is warned.
   return reachesStateBackups(bucket, state).catch(() => true);
 }
 
@@ -245,7 +245,10 @@ async function writeSecret(client: HttpClient, change: (old: Secret | undefined)
   }
 }
 
-/** Until the password is in a state backup off the machines, losing them would lose the volume backups too. */
+/**
+ * Takes a state backup. Until the repository password is stored off the hosts, losing them would lose the volume
+ * backups too.
+ */
 async function backUpPassword(
   options: EnableOptions,
   scheduled: BackupConfig | undefined,

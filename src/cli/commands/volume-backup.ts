@@ -48,7 +48,7 @@ function requireWritable(policy: VolumeBackupPolicy): void {
   if (problem && owner !== cluster) throw new CliError(`the repository cannot be used: ${problem}`);
 }
 
-/** Ends a wait for backups that will not begin, because the cluster has lost the repository meanwhile. */
+/** Runs `wait`, and fails if the repository becomes unwritable meanwhile, since the backups would never start. */
 async function whileWritable(client: HttpClient, wait: (stop: AbortSignal) => Promise<void>): Promise<void> {
   const end = new AbortController();
   const check = (policies: readonly VolumeBackupPolicy[]) => {
@@ -74,7 +74,7 @@ export async function volumeBackupCreate(names: readonly string[], options: Sele
     if (claims.length === 0) return printLine('No claims with local volumes found.');
 
     const open = new Set(claims.map(keyOf));
-    // The leader may be about to create them.
+    // Waits for the VolumeBackup objects, which the leader may not have created yet.
     await watchUntil(client, backupResources.backups, (all) => open.isSubsetOf(new Set(all.map(keyOf))));
     const requestedAt = new Date().toISOString();
     for (const key of open)
@@ -87,7 +87,7 @@ export async function volumeBackupCreate(names: readonly string[], options: Sele
         const { spec, status } = byKey.get(key) ?? {
           status: { phase: 'Failed', problem: 'its backups were turned off' },
         };
-        // A later request of somebody else serves this one, too.
+        // A later request by another client also satisfies this one.
         if (status?.observedRequest !== spec?.requestedAt) print(key, 'waiting for its turn');
         else if (status?.phase === 'Running') print(key, status.progress ?? 'started');
         else {
@@ -151,7 +151,7 @@ export async function volumeBackupVerify(names: readonly string[], options: Sele
         const { spec, status } = byKey.get(key) ?? {};
         if (status?.observedVerifyRequest !== spec?.verifyRequestedAt) continue;
         open.delete(key);
-        // Masters that do not know the request drop it.
+        // Masters of an earlier version drop the unknown field.
         if (spec?.verifyRequestedAt === undefined)
           failed.push(`${key}: the request is gone. Are all masters upgraded?`);
         else if (status?.verifyProblem) failed.push(`${key}: ${status.verifyProblem}`);

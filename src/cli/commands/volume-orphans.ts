@@ -22,7 +22,7 @@ export async function volumeAdopt(typed: string, claimName: string | undefined, 
       throw new CliError(`the claim of volume "${typed}" is not known: give a name for it`, { exitCode: 2 });
     const namespace = options.namespace ?? orphan.claim?.namespace ?? usual;
     const { volume, claim } = planAdoption(orphan, { namespace, name }, facts);
-    // The claim first: if this is interrupted, the volume is still an orphan and the command can be repeated.
+    // The claim is created first: after an interruption, the volume is still an orphan and the command can be repeated.
     if (claim) await client.create(resources.persistentVolumeClaims, claim);
     await client.create(resources.persistentVolumes, volume);
     print(`Claim ${namespace}/${name} has volume ${volume.metadata?.name} on node ${orphan.node}.\n`);
@@ -37,7 +37,7 @@ export async function volumeDelete(typed: string, options: ApiOptions & { yes?: 
     print(renderTable(orphanTable([orphan])));
     if (!options.yes) {
       if (!(await confirmRecovery('Delete this volume and all its data?'))) throw new CliError('nothing was changed');
-      // Somebody may have adopted it while the question was open.
+      // Another client may have adopted the volume while the prompt was open.
       facts = await readFacts(client, undefined, false);
     }
     const volume = await client.create(resources.persistentVolumes, planDeletion(orphan, facts, randomUUID()));

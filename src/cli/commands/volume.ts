@@ -1,4 +1,4 @@
-/** `trimast volume ...`: what a volume's owner asks for. All that it makes are objects that kubectl sees, too. */
+/** `trimast volume snapshot|restore`. Both only create ordinary API objects, which kubectl can see too. */
 import type { PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
 import type { StorageClass } from '../../api/generated/types/storage-v1.ts';
 import { defaultStorageClassOf } from '../../api/meta/default-class.ts';
@@ -52,7 +52,7 @@ export async function volumeSnapshot(
   });
 }
 
-/** As it is once it can be used, has failed, or has taken too long. */
+/** Returns the snapshot once it is ready, has failed, or the wait has timed out. */
 async function untilTaken(client: HttpClient, made: VolumeSnapshot): Promise<VolumeSnapshot> {
   const { namespace, name, resourceVersion } = made.metadata!;
   const signal = AbortSignal.timeout(snapshotWaitMs);
@@ -85,7 +85,7 @@ export async function volumeRestore(name: string, claimName: string | undefined,
   });
 }
 
-/** As the claim of which the snapshot was taken, if that is still there. */
+/** Builds the new claim, modeled on the snapshot's source claim if that still exists. */
 async function restoredClaim(
   { client, namespace }: ApiSession,
   name: string,

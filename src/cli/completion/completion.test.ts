@@ -1,4 +1,4 @@
-/** The bash script. `e2e/compat/completion.full.e2e.ts` presses Tab in zsh and fish. */
+/** Tests the bash script. `e2e/compat/completion.full.e2e.ts` tests zsh and fish. */
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { createProgram } from '../program.ts';

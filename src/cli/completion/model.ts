@@ -1,4 +1,4 @@
-/** What can follow each command, independent of the shell. Pure. */
+/** Lists the words that can follow each command, independent of the shell. Pure. */
 import { type Command, Help, type Option } from 'commander';
 import { allCommands } from '../options/command-tree.ts';
 
@@ -8,7 +8,7 @@ export interface Candidate {
 }
 
 export interface CommandCompletion {
-  /** `trimast backup create`. */
+  /** The full command, such as `trimast backup create`. */
   readonly path: string;
   /** Subcommands, or the choices of the first argument. Without any, the shell completes file names. */
   readonly words: readonly Candidate[];
@@ -47,7 +47,7 @@ function flagsOf({ short, long }: Option): string[] {
   return [short, long].filter((flag) => flag !== undefined);
 }
 
-/** One word for bash and zsh. */
+/** Quotes text as one word for bash and zsh. */
 export function quote(text: string): string {
   return `'${text.replaceAll("'", `'\\''`)}'`;
 }

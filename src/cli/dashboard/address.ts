@@ -1,15 +1,15 @@
-/** Where the dashboard of a cluster is: on every master, so wherever its API is reached. */
+/** The dashboard's path. Every master serves it at the API's address. */
 import { existsSync } from 'node:fs';
 import { loadKubeconfig } from '../../client/kubeconfig.ts';
 
 export const dashboardPath = '/ui/';
 
-/** Undefined: the kubeconfig is not there (yet), or not ours to read. */
+/** Returns undefined if the kubeconfig is missing or unreadable. */
 export function dashboardAddress(kubeconfig: string): string | undefined {
   try {
     return existsSync(kubeconfig) ? loadKubeconfig(kubeconfig).server + dashboardPath : undefined;
   } catch {
-    // Whoever needs the file says what is wrong with it.
+    // Commands that need the kubeconfig report the error.
     return undefined;
   }
 }

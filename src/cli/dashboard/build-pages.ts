@@ -32,7 +32,9 @@ export async function buildPages(): Promise<void> {
   writeAtomically(builtFile, JSON.stringify(built), 0o644);
 }
 
-/** `index.html` with the styles and the names of the scripts, and the hashes of what stands in it. */
+/**
+ * Returns `index.html` with the styles and script names filled in, and the CSP hashes of its inline style and script.
+ */
 function readPage(scripts: readonly string[]) {
   const page = readFileSync(join(web, 'index.html'), 'utf8')
     .replace('<style></style>', () => `<style>${styleSheet()}</style>`)
@@ -44,7 +46,7 @@ function readPage(scripts: readonly string[]) {
   };
   const begin = page.indexOf('<body>') + '<body>'.length;
   const end = page.indexOf('<script>');
-  // A page without its first view has nothing to wait for. The script that stands in it then finds them loaded.
+  // A page without a server-rendered first view loads its scripts at once. Its inline script then finds them loaded.
   const elements = scripts.map((name) => `<script type="module" src="${name}"></script>`).join('');
   const hashes = { style: hashOf('style'), script: hashOf('script') };
   return { head: page.slice(0, begin), body: elements + page.slice(begin, end), tail: page.slice(end), hashes };
@@ -64,7 +66,7 @@ async function bundleScripts() {
     minify: true,
     entryFileNames: 'assets/[name]-[hash].js',
     chunkFileNames: 'assets/[name]-[hash].js',
-    // What the first page needs comes together, not in a file for each circle of those who share it.
+    // Bundles everything that the first page needs into one chunk, rather than one per set of importers.
     codeSplitting: { groups: [{ name: 'first', tags: ['$initial'] }] },
   });
   await bundle.close();
@@ -73,7 +75,7 @@ async function bundleScripts() {
 
 const dynamicImport = /\bimport\((["'`])[^"'`]*\1\)/g;
 
-/** One script that masters run. What the page loads only when it is needed never comes there. */
+/** Bundles the script with which masters render the first view. Its dynamic imports never resolve. */
 async function bundleFirstView(): Promise<string> {
   const { rolldown } = await import('rolldown');
   const hooks = join(web, 'first-view/hooks.ts');
@@ -95,7 +97,10 @@ async function bundleFirstView(): Promise<string> {
   return output[0].code.replace(dynamicImport, 'new Promise(()=>{})');
 }
 
-/** In the order of their names; what is left of them is small once it is compressed. */
+/**
+ * Joins the style sheets in name order, without comments or indentation. Compression makes further minifying
+ * unnecessary.
+ */
 function styleSheet(): string {
   const files = globSync('styles/*.css', { cwd: web }).sort();
   const text = files.map((file) => readFileSync(join(web, file), 'utf8')).join('');

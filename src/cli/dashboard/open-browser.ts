@@ -1,11 +1,11 @@
-/** Hands an address to the browser of whoever sits at this machine. */
+/** Opens a URL in the local user's browser. */
 import { spawn } from 'node:child_process';
 import { findProgram } from '../host/detect-runtime.ts';
 
-/** A desktop's opener that has not failed by then has found a browser. */
+/** An opener that has not failed within this time is assumed to have found a browser. */
 const settledMs = 1_500;
 
-/** False: there is no browser here, or no screen to show it on. */
+/** Returns false if there is no browser or no display. */
 export async function openBrowser(address: string): Promise<boolean> {
   const program = openerOf(process.env, process.platform);
   const path = program?.includes('/') ? program : program && findProgram(program);
@@ -23,7 +23,7 @@ export async function openBrowser(address: string): Promise<boolean> {
   });
 }
 
-/** `BROWSER` as other programs read it: a program, with others after colons. */
+/** Returns the program that opens URLs. `BROWSER` is a colon-separated list, of which the first entry is used. */
 export function openerOf(env: NodeJS.ProcessEnv, platform: NodeJS.Platform): string | undefined {
   const chosen = env.BROWSER?.split(':').find((one) => one !== '');
   if (chosen) return chosen;

@@ -31,11 +31,11 @@ export interface LocalMember {
   readonly name: string;
   readonly configFile: string;
   readonly logFile: string;
-  /** Its journal is read if there is no log file. */
+  /** The systemd unit whose journal is read if there is no log file. */
   readonly unit?: string;
 }
 
-/** A gzipped tar archive. Sources that cannot be read are listed in `missing.json`. */
+/** Returns a gzipped tar archive. Sources that cannot be read are listed in `missing.json`. */
 export async function createBundle(
   survey: Survey,
   findings: readonly Finding[],
@@ -49,7 +49,7 @@ export async function createBundle(
     try {
       files.set(name, await read());
     } catch (error) {
-      // A parser's message quotes its input.
+      // A parser's message is not used, because it quotes the input.
       missing[name] = error instanceof SyntaxError ? 'not valid JSON' : (error as Error).message;
     }
   }
@@ -108,7 +108,7 @@ async function readLog({ logFile, unit }: LocalMember): Promise<string> {
   try {
     const position = Math.max(0, (await file.stat()).size - maxLogBytes);
     const { buffer, bytesRead } = await file.read({ buffer: Buffer.alloc(maxLogBytes), position });
-    // Half a line may hold a value without the field name by which it is redacted.
+    // Drops a partial first line, which may hold a value without the field name by which it is redacted.
     const text = buffer.toString('utf8', 0, bytesRead);
     return position === 0 ? text : text.replace(/^.*\n?/, '');
   } finally {

@@ -21,7 +21,7 @@ const nodesAtOnce = 16;
 export class Survey {
   readonly reports: TimedReport[] = [];
   readonly findings: Finding[] = [];
-  /** Those that answered. */
+  /** The masters that responded. */
   readonly masters: { readonly name: string; readonly status: MasterStatus; readonly access: ClusterAccess }[] = [];
   nodes: readonly Node[] = [];
 
@@ -47,7 +47,7 @@ export class Survey {
     if (api) this.findings.push(...(await examineVolumeBackups(api)));
   }
 
-  /** Measures in this process, unless the member has reported itself. */
+  /** Inspects the host in this process, unless the member has already reported. */
   async inspectLocal(host: Host): Promise<void> {
     if (!this.reports.some((report) => label(report) === label(host))) await this.#add(host, createInspector(host));
   }
@@ -79,7 +79,10 @@ export class Survey {
     await Promise.all(Array.from({ length: nodesAtOnce }, work));
   }
 
-  /** Through a master where possible. A node is never sent a bearer token, which it could use as its own. */
+  /**
+   * Requests a node's report, through a master where possible. A node is never sent a bearer token, which it could
+   * reuse.
+   */
   async #askNode(api: ClusterAccess, { name, host, port }: Neighbour, hasLeader: boolean): Promise<void> {
     const member = { role: 'node', name } as const;
     const direct = { ca: api.ca, cert: api.cert, key: api.key, server: `https://${at(host, port)}`, namespace: '' };

@@ -1,4 +1,4 @@
-/** The members of this machine, read from their files: they can be checked while they are down. */
+/** This host's members, read from their configuration files, so that they can be checked while they are down. */
 
 import type { Host } from '../../doctor/inspect-host.ts';
 import { readKept } from '../../lib/fs/state-file.ts';

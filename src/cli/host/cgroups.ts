@@ -1,4 +1,7 @@
-/** Control groups of pods: cgroup v1 has one tree per controller, v2 a single one; a machine may have both. */
+/**
+ * Finds and removes the cgroups of pods. cgroup v1 has one hierarchy per controller and v2 a single one; a host may
+ * have both.
+ */
 import { existsSync, readdirSync, readFileSync, rmdirSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -6,7 +9,7 @@ const root = '/sys/fs/cgroup';
 const attempts = 100;
 const pauseMs = 20;
 
-/** Folders right under the root of every hierarchy whose name begins with `prefix`. */
+/** Returns the top-level cgroups of every hierarchy whose names begin with `prefix`. */
 export function findCgroups(prefix: string): string[] {
   if (!existsSync(root)) return [];
   const hierarchies = [root, ...subfolders(root).filter((path) => existsSync(join(path, 'cgroup.procs')))];
@@ -15,13 +18,13 @@ export function findCgroups(prefix: string): string[] {
   );
 }
 
-/** Pids in a cgroup and in everything below it. */
+/** Returns the PIDs in a cgroup and its descendants. */
 export function processesIn(cgroup: string): number[] {
   const here = readProcs(cgroup);
   return [...here, ...subfolders(cgroup).flatMap(processesIn)];
 }
 
-/** Pids of a pod's containers, anywhere below the cgroup of its node. */
+/** Returns the PIDs of a pod's containers, anywhere below the cgroup of its node. */
 export function processesOfPod(cgroup: string, uid: string): number[] {
   return subfolders(cgroup).flatMap((path) =>
     path.endsWith(`/pod${uid}`) ? processesIn(path) : processesOfPod(path, uid),
@@ -29,9 +32,9 @@ export function processesOfPod(cgroup: string, uid: string): number[] {
 }
 
 /**
- * Kills what is left in the cgroups and removes them with everything below.
+ * Kills the remaining processes, and removes the cgroups with their descendants.
  *
- * @throws Error when one cannot be removed.
+ * @throws Error when a cgroup cannot be removed.
  */
 export async function removeCgroups(cgroups: readonly string[]): Promise<void> {
   for (let attempt = 1; ; attempt++) {
@@ -46,7 +49,7 @@ export async function removeCgroups(cgroups: readonly string[]): Promise<void> {
     }
     if (last === undefined) return;
     if (attempt === attempts) throw new Error('remove cgroups: something in them does not end', { cause: last });
-    // A killed process leaves its cgroup only when its parent has taken note.
+    // A killed process leaves its cgroup only after its parent has reaped it.
     await new Promise((resolve) => setTimeout(resolve, pauseMs));
   }
 }
@@ -69,7 +72,7 @@ function readProcs(cgroup: string): number[] {
   try {
     return readFileSync(join(cgroup, 'cgroup.procs'), 'utf8').split('\n').filter(Boolean).map(Number);
   } catch {
-    // Removed meanwhile, or a v2 cgroup in threaded mode: nothing to kill here.
+    // The cgroup was removed meanwhile, or is a threaded v2 cgroup. There is nothing to kill.
     return [];
   }
 }
@@ -79,7 +82,7 @@ function subfolders(path: string): string[] {
     const entries = readdirSync(path, { withFileTypes: true });
     return entries.filter((entry) => entry.isDirectory()).map((entry) => join(path, entry.name));
   } catch {
-    // Removed meanwhile.
+    // The cgroup was removed meanwhile.
     return [];
   }
 }

@@ -1,4 +1,4 @@
-/** IPv4 ranges as numbers, and addresses within a range of either family: just what address planning needs. */
+/** CIDR arithmetic for address planning: IPv4 ranges as numbers, and addresses within a range of either family. */
 import { formatAddress, parsePrefix } from '../../api/meta/address.ts';
 
 export interface Cidr {
@@ -6,7 +6,7 @@ export interface Cidr {
   readonly prefixLength: number;
 }
 
-/** A bare address counts as /32. @throws RangeError for anything that is no IPv4 range. */
+/** A bare address counts as /32. @throws RangeError if the text is not an IPv4 range. */
 export function parseCidr(text: string): Cidr {
   const prefix = parsePrefix(text.includes('/') ? text : `${text}/32`);
   if (prefix?.address.family !== 4) throw new RangeError(`"${text}" is no IPv4 range`);
@@ -33,14 +33,14 @@ function size(prefixLength: number): number {
   return 2 ** (32 - prefixLength);
 }
 
-/** The address `offset` after the base of a range of either family. @throws RangeError for what is no range */
+/** Returns the address `offset` after the base of a range of either family. @throws RangeError for an invalid range */
 export function hostAt(range: string, offset: number): string {
   const prefix = parsePrefix(range);
   if (!prefix) throw new RangeError(`"${range}" is no range`);
   return formatAddress({ family: prefix.address.family, value: prefix.address.value + BigInt(offset) });
 }
 
-/** `/24` of a range. */
+/** Returns the prefix length with its slash, such as `/24`. */
 export function lengthOf(range: string): string {
   return range.slice(range.indexOf('/'));
 }

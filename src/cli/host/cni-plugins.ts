@@ -3,7 +3,7 @@ import { copyFileSync, existsSync, lstatSync, readdirSync, statSync } from 'node
 import { join } from 'node:path';
 import { makeDirectorySync, renameDurablySync, syncPathSync } from '../../lib/fs/durable-file.ts';
 
-/** Debian's, Fedora's and RHEL's, and that of the upstream archive. */
+/** The plugin directories of Debian, the upstream archive, and Fedora and RHEL. */
 const directories = ['/usr/lib/cni', '/opt/cni/bin', '/usr/libexec/cni'];
 
 export function stockCniDirectory(root = '/'): string {

@@ -1,9 +1,12 @@
-/** Configuration of one worker's own containerd (1.6 or newer), as TOML. containerd 2 reads this form, too, and moves each setting to where it has it. */
+/**
+ * Renders the TOML configuration of a worker's containerd (1.6 or newer). containerd 2 reads this format too, and
+ * migrates the settings.
+ */
 
 export interface ContainerdConfigOptions {
-  /** Images, containers, snapshots: kept. */
+  /** Persistent data: images, containers and snapshots. */
   readonly root: string;
-  /** Sockets, mounts, running tasks: gone with a reboot. */
+  /** Runtime state that a reboot discards: sockets, mounts and running tasks. */
   readonly state: string;
   readonly socket: string;
   readonly cniConfDir: string;
@@ -11,7 +14,7 @@ export interface ContainerdConfigOptions {
   readonly sandboxImage: string;
   /** `<dir>/<registry host>/hosts.toml` says how to reach a registry. */
   readonly registryConfigDir: string;
-  /** Containers get SELinux labels. */
+  /** Whether containers get SELinux labels. */
   readonly seLinux?: boolean | undefined;
 }
 

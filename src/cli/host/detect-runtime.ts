@@ -2,7 +2,7 @@
 import { accessSync, constants, existsSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Real containers in network namespaces, or nodes that only report. */
+/** `containerd` runs real containers in network namespaces. `hollow` nodes only report pods as running. */
 export type RuntimeKind = 'containerd' | 'hollow';
 
 const programs = ['containerd', 'runc', 'ip', 'nft', 'nsenter'];
@@ -25,7 +25,7 @@ export function findProgram(name: string): string | undefined {
       accessSync(path, constants.X_OK);
       return path;
     } catch {
-      // Not executable for us: look further.
+      // The file is not executable, so the search continues.
     }
   }
   return undefined;

@@ -3,14 +3,14 @@ import { dirname, join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
 
 const commands = resolve(import.meta.dirname, '../commands');
-/** `import('…')`, but not where it names a type. */
+/** Matches `import('…')`, except in type positions. */
 const laterImport = /(?<!: |<|\| )\bimport\('(\.[^']+\.ts)'\)(?!\.[A-Z])/g;
 const nowImport = /^(?:import|export|\}) (?!type\b)[^'"]*?'(\.[^']+\.ts)';$/gm;
 
 const pathsIn = (file: string, pattern: RegExp) =>
   [...readFileSync(file, 'utf8').matchAll(pattern)].map(([, path]) => join(dirname(file), path!));
 
-/** `files`, and all that is loaded with them. */
+/** Returns `files` and their transitive static imports. */
 function withImports(files: readonly string[]): Set<string> {
   const all = new Set(files);
   for (const file of all) for (const path of pathsIn(file, nowImport)) all.add(path);
@@ -22,7 +22,7 @@ test.each(['master', 'agent', 'lb'])('%s: whatever it imports later is among its
   const atStart = withImports([command]);
   expect(atStart.size).toBeGreaterThan(10);
   const afterStart = withImports(pathsIn(command, laterImport));
-  // Only masters make certificates; others use it to name files.
+  // Only masters issue certificates. The other components use this module only for file names.
   const unused = kind === 'master' ? undefined : join(commands, '../../pki/pki-directory.ts');
   const later = [...atStart]
     .filter((file) => file !== command && file !== unused)

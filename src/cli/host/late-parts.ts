@@ -1,12 +1,13 @@
 import { cacheModuleResolution } from '../../lib/process/cached-resolution.ts';
 import { isFromNpm } from './program-paths.ts';
 
-/** Long enough for everything else that a start has to do. */
+/** Long enough for the rest of the startup to finish. */
 const delayMs = 3_000;
 
 /**
- * `load`: what a member imports or reads only when it needs it. Where npm has installed the sources it replaces them with the next upgrade, so there a member
- * loads all of it after its start. Built programs have it in their own file (tools/package/bundle.ts); a checkout's stay as long as something runs from them.
+ * Preloads what a component otherwise imports or reads on demand. An npm upgrade replaces the sources under a running
+ * process, so in an npm installation `load` runs soon after startup. Built packages bundle these parts
+ * (tools/package/bundle.ts), and a checkout keeps its bundle while a process runs from it.
  */
 export function loadLateParts(load: () => Promise<unknown>): void {
   if (!isFromNpm) return;

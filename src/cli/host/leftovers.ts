@@ -1,6 +1,7 @@
 /**
- * What a worker's containerd left on the machine outside of its folders, found without asking it: it may have been killed. Read from the
- * bundles that it keeps for every running container (runtime v2: `config.json` is the OCI spec, `address` the shim's socket).
+ * Finds what a worker's containerd left outside its directories, without querying containerd, which may have been
+ * killed. It reads the bundle of each running container (runtime v2: `config.json` is the OCI spec, `address` the
+ * shim's socket).
  */
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -8,13 +9,13 @@ import { removeNamespace } from './namespaces.ts';
 import { acceptsConnections } from './unix-socket.ts';
 
 export interface Leftovers {
-  /** Names below /run/netns. */
+  /** The names of network namespaces in /run/netns. */
   readonly namespaces: readonly string[];
-  /** Sockets of shims. */
+  /** The paths of shim sockets. */
   readonly sockets: readonly string[];
 }
 
-/** To be called before the bundles are removed. */
+/** Call this before the bundles are removed. */
 export function findLeftovers(paths: { containerdState(worker: string): string }, worker: string): Leftovers {
   const tasks = join(paths.containerdState(worker), 'io.containerd.runtime.v2.task/k8s.io');
   const namespaces = new Set<string>();
@@ -37,7 +38,7 @@ function networkNamespace(spec: string): string | undefined {
     const { linux } = JSON.parse(spec) as Spec;
     return linux?.namespaces?.find((namespace) => namespace.type === 'network')?.path;
   } catch {
-    // Half-written when its containerd was killed: then no container was started from it.
+    // The spec was half-written when containerd was killed, so no container was started from it.
     return undefined;
   }
 }
@@ -47,7 +48,7 @@ export async function removeLeftovers(leftovers: Leftovers): Promise<void> {
   for (const socket of leftovers.sockets) rmSync(socket, { force: true });
 }
 
-/** A shim that was killed leaves its socket; containerd forgets it together with the bundle. */
+/** Removes the sockets that killed shims left behind. containerd loses track of them when the bundle is removed. */
 export async function removeDeadSockets(leftovers: Leftovers): Promise<void> {
   await Promise.all(
     leftovers.sockets.map(async (socket) => {

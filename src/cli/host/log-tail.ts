@@ -2,7 +2,10 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 
 const tailBytes = 64 * 1024;
 
-/** The last lines of a log, without reading all of it; empty when there is no log. `from` skips what was there before. */
+/**
+ * Returns the last lines of a log without reading all of it, or nothing if there is no log. Bytes before offset `from`
+ * are skipped.
+ */
 export function lastLines(file: string, count: number, from = 0): string[] {
   let descriptor: number;
   try {
@@ -23,7 +26,7 @@ export function lastLines(file: string, count: number, from = 0): string[] {
 
 const levels: Record<number, string> = { 10: 'trace', 20: 'debug', 30: 'info', 40: 'warn', 50: 'error', 60: 'fatal' };
 
-/** A pino line as `12:00:00.000 error text {"more":1}`; any other line as it is. */
+/** Formats a pino line as `12:00:00.000 error text {"more":1}`. Other lines are returned unchanged. */
 export function readable(line: string): string {
   if (!line.startsWith('{')) return line;
   try {

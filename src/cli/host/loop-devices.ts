@@ -4,7 +4,10 @@ import { join } from 'node:path';
 import { detachLoop, loopDevicesOf } from '../../storage/local/loop-devices.ts';
 import { readUsedDisks } from '../../storage/local/used-disks.ts';
 
-/** For an agent that has ended, together with its pods. Its next start attaches what it needs. */
+/**
+ * Detaches the loop devices of an agent that has stopped with its pods. The agent reattaches what it needs at its next
+ * start.
+ */
 export async function detachVolumes(agentData: string): Promise<void> {
   for (const disk of new Set([join(agentData, 'disk'), ...readUsedDisks(agentData)]))
     for (const image of globSync('volumes/*/image', { cwd: disk }))

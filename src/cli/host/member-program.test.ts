@@ -7,7 +7,7 @@ import { memberProgram, narrow, placesInSources } from './member-program.ts';
 test('the program is made once, and read back until a source changes', async () => {
   const cache = mkdtempSync(join(tmpdir(), 'trimast-program-'));
   try {
-    // Of another checkout that has the same node_modules.
+    // An index written by another checkout that shares node_modules.
     writeFileSync(join(cache, 'program.json'), JSON.stringify({ script: import.meta.filename, sources: {} }));
     const script = await memberProgram(cache);
     expect(readdirSync(dirname(script))).toContain('member-main.mjs');

@@ -1,9 +1,11 @@
 /**
- * The members' programs as a few files of plain JavaScript. Without types to strip, hundreds of modules to find and comments to keep in memory a member
- * starts in half the processor time and stays smaller. Threads that they start run from the sources.
+ * Bundles the members' code into a few plain JavaScript files. With no types to strip, modules to resolve or comments
+ * to hold in memory, a member starts in half the CPU time and uses less memory. Worker threads still run from the
+ * sources.
  *
- * Made when it is first needed and whenever a file that went into it has changed, in about a second. Each version has a folder of its own, named by its
- * content: members that run keep theirs, because they load parts of it later. A package brings its own (tools/package).
+ * The bundle is built on first use and whenever an input has changed, in about a second. Each version has its own
+ * content-addressed directory. Running members keep theirs, because they load parts of it later. A built package ships
+ * its own bundle (tools/package).
  */
 import { createHash } from 'node:crypto';
 import {
@@ -29,24 +31,30 @@ const entry = fileURLToPath(new URL('../member-main.ts', import.meta.url));
 const lockfile = join(repositoryRoot, 'package-lock.json');
 const cacheDir = join(repositoryRoot, 'node_modules/.cache/trimast');
 const prefix = 'program-';
-/** What others may be about to start from, though nothing runs from it yet. */
+/** A bundle younger than this is kept even if unused, because another command may be about to start from it. */
 const youngMs = 10 * 60_000;
-/** Optional, and never there; or loaded for nothing that we use. */
+/**
+ * Modules that stay out of the bundle: optional ones that are never installed, and those that only unused features
+ * load.
+ */
 export const leftOut = /^(bufferutil|utf-8-validate|@grpc\/proto-loader)$/;
 
 interface Known {
   readonly script: string;
-  /** With what tells whether it has changed. */
+  /** The size and modification time of each input file. */
   readonly sources: Readonly<Record<string, string>>;
 }
 
-/** The script to start a member with: `SCRIPT KIND --config FILE`. @throws Error when there is no bundler, or it fails */
+/**
+ * Returns the script that starts a member: `SCRIPT KIND --config FILE`. @throws Error when the bundler is missing or
+ * fails
+ */
 export async function memberProgram(cache = cacheDir): Promise<string> {
   if (isPackage) return entry;
   const indexFile = join(cache, 'program.json');
   const known = read(indexFile);
   if (known && isCurrent(known)) return known.script;
-  // Every start would make it anew.
+  // Without a writable cache, every start would have to rebuild the bundle.
   if (!canWrite(cache)) return entry;
   const { files, sources } = await build();
   const hash = createHash('sha256');
@@ -60,7 +68,7 @@ export async function memberProgram(cache = cacheDir): Promise<string> {
   return script;
 }
 
-/** The folder, or where it would be made. */
+/** Whether the directory, or its nearest existing ancestor, is writable. */
 function canWrite(folder: string): boolean {
   if (!existsSync(folder)) return canWrite(dirname(folder));
   try {
@@ -75,12 +83,12 @@ function read(indexFile: string): Known | undefined {
   try {
     return JSON.parse(readFileSync(indexFile, 'utf8'));
   } catch {
-    // Not made yet, or half of it is there: it is made anew.
+    // The index is missing or incomplete, so the bundle is rebuilt.
     return undefined;
   }
 }
 
-/** Checkouts may share their node_modules: a program that was made from another one is not ours. */
+/** Checkouts may share node_modules, so a bundle built from another checkout does not count as current. */
 function isCurrent({ script, sources }: Known): boolean {
   return (
     entry in sources &&
@@ -89,7 +97,7 @@ function isCurrent({ script, sources }: Known): boolean {
   );
 }
 
-/** Empty: there is no such file. */
+/** Returns the file's size and modification time, or an empty string if it does not exist. */
 function stateOf(file: string): string {
   const stat = statSync(file, { throwIfNoEntry: false });
   return stat ? `${stat.size} ${stat.mtimeMs}` : '';
@@ -116,13 +124,13 @@ async function build(): Promise<{ files: Map<string, string>; sources: Record<st
   for (const file of output) {
     if (file.type !== 'chunk') continue;
     files.set(file.fileName, narrow(file.code));
-    // The bundler's own modules are no files: their names begin with a zero.
+    // The bundler's virtual modules are not files. Their IDs begin with a NUL character.
     for (const id of file.moduleIds) if (!id.startsWith('\0')) sources[id] = stateOf(id);
   }
   return { files, sources };
 }
 
-/** Modules go on finding the files that lie beside them. */
+/** Replaces `import.meta` paths with those of the source file, so that bundled modules still find adjacent files. */
 export function placesInSources(code: string, id: string): string | undefined {
   if (!code.includes('import.meta.') || id.includes('node_modules')) return undefined;
   return code
@@ -131,30 +139,30 @@ export function placesInSources(code: string, id: string): string | undefined {
     .replaceAll('import.meta.dirname', JSON.stringify(dirname(id)));
 }
 
-/** One character beyond ASCII makes a source text take two bytes of memory for each of its characters. */
+/** Escapes non-ASCII characters, because a single one makes V8 store the whole source with two bytes per character. */
 export function narrow(code: string): string {
   return code.replace(/[^\0-\x7f]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
-/** All of it or nothing; what is there under this name has the same content. */
+/** Writes the directory atomically. An existing directory of this name has the same content. */
 function writeFolder(folder: string, files: ReadonlyMap<string, string>): void {
   if (stateOf(folder) !== '') return;
   const building = mkdtempSync(join(dirname(folder), `building-${prefix}`));
   try {
     for (const [name, code] of files) writeFileSync(join(building, name), code);
-    // A master reads it as its own user.
+    // A master that runs as its own user must be able to read the files.
     for (const name of files.keys()) chmodSync(join(building, name), 0o644);
     chmodSync(building, 0o755);
     for (const name of [...files.keys(), '.']) syncPathSync(join(building, name));
     renameDurablySync(building, folder);
   } catch (error) {
     rmSync(building, { recursive: true, force: true });
-    // Another command was quicker.
+    // The error is ignored if another command created the directory first.
     if (stateOf(folder) === '') throw error;
   }
 }
 
-/** Earlier versions from which nothing runs, and what a killed build has left. */
+/** Removes unused earlier bundles, and the leftovers of killed builds. */
 function removeUnused(cache: string, current: string): void {
   for (const name of readdirSync(cache)) {
     const folder = join(cache, name);

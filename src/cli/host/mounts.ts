@@ -1,8 +1,10 @@
-/** Mounts below a folder, and their removal. */
+/** Lists and removes the mounts below a directory. */
 import { readFileSync } from 'node:fs';
 import { run, tryRun } from './run.ts';
 
-/** From the text of /proc/self/mountinfo (proc(5)): mount points at or below one of `folders`, latest first. */
+/**
+ * Returns the mount points at or below any of `folders`, latest first, from the text of /proc/self/mountinfo (proc(5)).
+ */
 export function mountsBelow(mountinfo: string, folders: readonly string[]): string[] {
   return mountinfo
     .split('\n')
@@ -15,7 +17,7 @@ export function mountsBelow(mountinfo: string, folders: readonly string[]): stri
     .reverse();
 }
 
-/** @throws Error when a mount is in use for good. */
+/** @throws Error when even a lazy unmount fails. */
 export async function removeMounts(folders: readonly string[]): Promise<void> {
   // A mount may hide another one.
   for (let round = 0; round < 10; round++) {

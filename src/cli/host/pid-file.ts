@@ -1,4 +1,7 @@
-/** `run/MEMBER.pid`: which process a member is. Names the process by start time too, so that a recycled pid is never taken for ours. */
+/**
+ * `run/MEMBER.pid` identifies a member's process by PID and start time, so that a recycled PID is never mistaken for
+ * the member.
+ */
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeAtomically } from '../../pki/pki-directory.ts';
@@ -22,7 +25,7 @@ export function removePidFile(runDir: string, member: string): void {
   rmSync(pidFile(runDir, member), { force: true });
 }
 
-/** The member's process, if it runs. A file that is missing, damaged or about another process means that it does not. */
+/** Returns the member's running process, or undefined if the PID file is missing, damaged or stale. */
 export function runningProcess(runDir: string, member: string): RunningProcess | undefined {
   let recorded: Partial<ProcessIdentity>;
   try {

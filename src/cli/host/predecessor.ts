@@ -1,14 +1,14 @@
-/** A process that takes the place of another one knows it by its environment. */
+/** A process that replaces another one learns the predecessor's identity from its environment. */
 import { type ProcessIdentity, signalProcess } from './processes.ts';
 
 const variable = 'TRIMAST_PREDECESSOR';
 
-/** For the environment of the new process. */
+/** Returns the environment variable for the new process. */
 export function predecessorIs({ pid, startTime }: ProcessIdentity): Readonly<Record<string, string>> {
   return { [variable]: JSON.stringify({ pid, startTime }) };
 }
 
-/** In the new process: what ends the old one. Undefined: there is none. */
+/** In the new process, returns a function that stops the predecessor, or undefined if there is none. */
 export function predecessorsEnd(): (() => void) | undefined {
   const text = process.env[variable];
   if (text === undefined) return undefined;

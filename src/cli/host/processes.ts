@@ -1,4 +1,4 @@
-/** What the operating system says about processes. A process is (pid, start time): a pid alone may have been given to another. */
+/** Inspects operating system processes. A process is identified by PID and start time, because PIDs are reused. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 
@@ -8,12 +8,15 @@ export interface ProcessIdentity {
   readonly startTime: string;
 }
 
-/** `ending`: killed, but a thread of it still waits for a disk, so its files and locks are held. */
+/**
+ * `ending` means that the process was killed, but one of its threads still waits for a disk, so its files and locks are
+ * held.
+ */
 export type ProcessState = 'running' | 'paused' | 'ending';
 
 const hasProc = existsSync('/proc/self/stat');
 
-/** Undefined when there is no such process, or only its corpse. */
+/** Returns undefined if the process does not exist or is a zombie. */
 export function inspectProcess(pid: number): (ProcessIdentity & { state: ProcessState }) | undefined {
   return hasProc ? inspectProc(pid) : inspectPs(pid);
 }
@@ -37,7 +40,7 @@ export function signalProcess(identity: ProcessIdentity, signal: NodeJS.Signals)
 
 const pollMs = 5;
 
-/** Resolves true when the process has ended, false when it has not within `timeoutMs`. */
+/** Resolves to whether the process exited within `timeoutMs`. */
 export async function waitForExit(identity: ProcessIdentity, timeoutMs: number): Promise<boolean> {
   const deadlineMs = performance.now() + timeoutMs;
   while (isAlive(identity)) {
@@ -71,8 +74,9 @@ function inspectProc(pid: number): (ProcessIdentity & { state: ProcessState }) |
 }
 
 /**
- * `/proc/PID/stat` as in proc(5): after the name in parentheses, field 3 is the first thread's state, field 20 the number of threads, field 22 the
- * start in ticks since boot. The first thread is a corpse at once; the process is only when no other thread is left. Undefined: it has ended.
+ * Parses `/proc/PID/stat` (proc(5)): field 3 is the main thread's state, field 20 the number of threads, and field 22
+ * the start time in ticks since boot. The main thread can be a zombie while other threads still run. Returns undefined
+ * once all threads have exited.
  */
 export function parseProcStat(stat: string): { state: ProcessState; startTicks: string } | undefined {
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
@@ -93,7 +97,7 @@ function inspectPs(pid: number): (ProcessIdentity & { state: ProcessState }) | u
   }
 }
 
-/** A process may end while it is looked at. */
+/** A process may exit while it is being inspected. */
 function readIfThere(path: string): string | undefined {
   try {
     return readFileSync(path, 'utf8');

@@ -13,15 +13,18 @@ export async function programCommand(
   return [process.execPath, ...process.execArgv, ...options, await programOf(kind), kind, '--config', config];
 }
 
-/** Looked for once by a command, for all members that it starts. */
+/** Resolved once per command, for all members that it starts. */
 let program: Promise<string> | undefined;
 
-/** Making the members' program takes a while: whoever ends one to start it again has it made before. */
+/** Builds the bundle in advance. This takes a while, so a restart calls it before stopping the member. */
 export async function prepareProgram(): Promise<void> {
   await programOf('master');
 }
 
-/** Without the bundler, as after `npm ci --omit=dev`, members run from their sources, too: they are only larger. */
+/**
+ * Returns the script to run. Without the bundler, as after `npm ci --omit=dev`, members run from the sources and use
+ * more memory.
+ */
 export async function programOf(kind: string, name: string = kind): Promise<string> {
   if (kind === 'containerd') return mainScript;
   if (kind === 'master') await prepareDashboard();

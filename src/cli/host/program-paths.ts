@@ -4,13 +4,19 @@ import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 export const repositoryRoot = fileURLToPath(new URL('../../..', import.meta.url)).replace(/\/$/, '');
-/** In packages these are built (tools/package/bundle.ts), and that folder stands for the repository. */
+/**
+ * In built packages this is the bundled script (tools/package/bundle.ts), and its directory takes the place of the
+ * repository.
+ */
 export const mainScript = fileURLToPath(new URL('../main.ts', import.meta.url));
 const isBuilt = !mainScript.endsWith('.ts');
-/** Installed by npm: the sources without what developers need. Their path is a second one, by links (`trimast`, the launcher). */
+/**
+ * Whether npm installed the sources, without the development files. They then run from a directory of links that the
+ * `trimast` launcher creates.
+ */
 export const isFromNpm = !isBuilt && !existsSync(join(repositoryRoot, 'package-lock.json'));
 export const isPackage = isBuilt || isFromNpm;
-/** The command by which everything is started, also by systemd. An image may hold the sources without it. */
+/** The command that starts every component, also under systemd. A container image may hold the sources without it. */
 export const launcher = isBuilt ? join(repositoryRoot, '../trimast') : canonical(join(repositoryRoot, 'trimast'));
 
 /** Like realpath, for a path whose last parts need not exist yet. */

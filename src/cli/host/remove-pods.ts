@@ -1,4 +1,4 @@
-/** Ends every pod of a worker: gracefully through its containerd when that runs, by force otherwise. */
+/** Stops every pod of a worker: gracefully through containerd if that runs, otherwise by force. */
 import { RuntimeService } from '../../gen/runtime/v1/api_pb.ts';
 import { systemClock } from '../../lib/clock.ts';
 import { silentLogger } from '../../lib/logger.ts';
@@ -7,23 +7,29 @@ import { createCriRuntime } from '../../node-agent/runtime/cri/cri-runtime.ts';
 import { type StopPodsOptions, stopPods } from '../../node-agent/shutdown/stop-pods.ts';
 import { findProcesses, signalProcess, waitForExit } from './processes.ts';
 
-/** One sandbox takes about 0.1 s; many at once share two cores. */
+/** Removing one sandbox takes about 0.1 s, but concurrent removals compete for the CPU. */
 const callTimeoutMs = 20_000;
 const concurrentRemovals = 16;
 const killTimeoutMs = 10_000;
 const namedPods = 3;
 
 export interface EndPodsOptions extends Pick<StopPodsOptions, 'podsRoot' | 'nodeAddress' | 'maxGraceMs'> {
-  /** Progress and problems. Default: standard output. */
+  /** Receives progress and problems. Defaults to standard output. */
   readonly note?: (line: string) => void;
 }
 
-/** Gives pods their grace period and removes them. Returns how many; rejects when containerd does not answer. */
+/**
+ * Gives pods their grace period and removes them. Returns the number of pods, and rejects if containerd does not
+ * respond.
+ */
 export function removeSandboxes(socket: string, options: EndPodsOptions = {}): Promise<number> {
   return endSandboxes(socket, options, true);
 }
 
-/** The same, but containerd keeps their records, as after a reboot: restart counts and exit codes stay. */
+/**
+ * Like `removeSandboxes`, but containerd keeps the records, as after a reboot, so restart counts and exit codes
+ * survive.
+ */
 export function stopSandboxes(socket: string, options: EndPodsOptions): Promise<number> {
   return endSandboxes(socket, options, false);
 }
@@ -67,7 +73,10 @@ async function stopGracefully(socket: string, options: EndPodsOptions): Promise<
   }
 }
 
-/** Kills shims and everything else that was started for this worker's containerd: their command lines name its socket or state. */
+/**
+ * Kills shims and other processes of this worker's containerd, found by its socket or state directory in their command
+ * lines.
+ */
 export async function killStrays(
   paths: { containerdState(worker: string): string; containerdSocket(worker: string): string },
   worker: string,

@@ -1,16 +1,21 @@
-/** Removes a folder without ever entering another file system: a disk, a share or a pod's volume that is mounted below stays as it is. */
+/**
+ * Removes a directory tree without entering another file system. A disk, share or pod volume that is mounted below
+ * stays untouched.
+ */
 import { existsSync, lstatSync, readdirSync, readFileSync, rmdirSync, unlinkSync } from 'node:fs';
 import { type BytePath, joinBytes } from '../../lib/fs/byte-path.ts';
 import { mountsBelow } from './mounts.ts';
 
-/** `spared`: paths that stay, too. Returns the mount points below that were left alone, with the folders on the way to them. */
+/**
+ * Returns the mount points that were kept. They, the `spared` paths and the parent directories of both stay in place.
+ */
 export function removeTree(
   folder: string,
   mountinfo = readFileSync('/proc/self/mountinfo', 'utf8'),
   spared: ReadonlySet<string> = new Set(),
 ): string[] {
   if (!existsSync(folder)) return [];
-  // A bind mount is of the same device, so that alone would not do.
+  // Comparing devices is not enough, because a bind mount has the same device.
   const mounts = new Set(mountsBelow(mountinfo, [folder]));
   const { dev } = lstatSync(folder);
   const kept: string[] = [];
@@ -30,7 +35,7 @@ export function removeTree(
     }
     return isEmpty;
   };
-  // An administrator may have given the folder a disk of its own: then it is emptied and stays.
+  // If the directory is itself a mount point, it is emptied but kept.
   if (empty(folder) && !mounts.has(folder)) rmdirSync(folder);
   return kept;
 }

@@ -7,10 +7,10 @@ export interface RunResult {
   readonly stderr: string;
 }
 
-/** Nothing that is run here takes a second, but on a machine that is busy with other things. */
+/** These programs normally take under a second. The timeout allows for a heavily loaded host. */
 const patienceMs = 5 * 60_000;
 
-/** Never throws for a program that fails: the caller looks at `exitCode`. @throws Error when it cannot be started. */
+/** A failing program does not throw: the caller checks `exitCode`. @throws Error when it cannot be started. */
 export function tryRun(
   command: string,
   args: readonly string[],
@@ -32,13 +32,13 @@ export function tryRun(
       const why = child.killed ? `did not end within ${timeoutMs / 1000} s` : `ended by ${signal}`;
       resolve({ exitCode: code ?? 128, stdout, stderr: signal ? stderr + why : stderr });
     });
-    // A program that ends without reading its input says why on stderr.
+    // A program that exits without reading its input reports the reason on stderr.
     child.stdin.on('error', () => child.stdin.destroy());
     child.stdin.end(input);
   });
 }
 
-/** @throws Error with what the program said when it fails. */
+/** @throws Error with the program's output when it fails. */
 export async function run(command: string, args: readonly string[], input = ''): Promise<string> {
   const result = await tryRun(command, args, input);
   if (result.exitCode === 0) return result.stdout;

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { connect } from 'node:net';
 
-/** Whether someone listens on a unix socket. */
+/** Whether a process listens on a Unix socket. */
 export function acceptsConnections(path: string): Promise<boolean> {
   if (!existsSync(path)) return Promise.resolve(false);
   return new Promise((resolve) => {

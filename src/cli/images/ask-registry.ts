@@ -31,7 +31,10 @@ export async function* askRegistry<T>(
   if (rest !== '') yield JSON.parse(rest) as T;
 }
 
-/** The transport quotes the start of a body that is no Kubernetes Status. */
+/**
+ * Extracts the registry's message from the transport's error, which quotes the start of a body that is not a Kubernetes
+ * Status.
+ */
 function explain(error: unknown): never {
   const quoted = error instanceof ApiError ? /"message":"((?:[^"\\]|\\["\\])*)/.exec(error.message)?.[1] : undefined;
   if (quoted === undefined) throw error;

@@ -1,4 +1,4 @@
-/** How the cluster's own registry keeps an image: for a line below the nodes that have unpacked it. */
+/** Describes how the built-in registry stores an image, for `trimast image where`. */
 import {
   defaultCopies,
   type Image,
@@ -12,7 +12,7 @@ import { isReason } from '../../api/status.ts';
 import type { TypedObject } from '../../api/types.ts';
 import type { ApiClient } from '../../client/types.ts';
 
-/** Undefined: it is of another registry, not there, or not for the asking user to know. */
+/** Returns undefined if the image belongs to another registry, does not exist, or the user may not read its records. */
 export async function keptIn(client: ApiClient, image: string): Promise<string | undefined> {
   const [, namespace, repository = '', tag = 'latest', digest] =
     /^[^/]+:\d+\/(?:([^/]+)\/)?([^:@]+)(?::([^:@]+))?(?:@(.+))?$/.exec(image) ?? [];
@@ -37,7 +37,7 @@ export async function keptIn(client: ApiClient, image: string): Promise<string |
   }
 }
 
-/** Pure. `images`: of its repository. */
+/** `images` are those of the image's repository. Pure. */
 export function keptText(
   images: readonly Image[],
   blobs: readonly ImageBlob[],

@@ -1,9 +1,11 @@
-/** Which nodes have which images, out of what nodes tell in their status (as kubelet: the 50 largest). Pure. */
+/**
+ * Lists which nodes have which images, from the nodes' status. As with kubelet, a node reports its 50 largest. Pure.
+ */
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { normalizeReference } from '../../lib/image-reference.ts';
 
 export interface ImageRow {
-  /** Tags, or a digest where there is none. */
+  /** The image's tags, or its digests if it has no tag. */
   readonly names: readonly string[];
   readonly digests: readonly string[];
   readonly sizeBytes: number;
@@ -16,7 +18,7 @@ export function imageRows(nodes: readonly Node[]): ImageRow[] {
     for (const { names = [], sizeBytes = 0 } of status?.images ?? []) {
       const digests = names.filter((name) => name.includes('@'));
       const tags = names.filter((name) => !name.includes('@'));
-      // The same tag may stand for different images on different nodes.
+      // Groups by digest, because a tag may point to different images on different nodes.
       const key = JSON.stringify(digests.length > 0 ? digests.map((name) => name.split('@')[1]).sort() : tags.sort());
       const row = rows.get(key) ?? { names: new Set(), digests: new Set(), sizeBytes, nodes: [] };
       for (const tag of tags) row.names.add(tag);
@@ -35,7 +37,7 @@ export function imageRows(nodes: readonly Node[]): ImageRow[] {
     .sort((a, b) => (a.names.join() < b.names.join() ? -1 : 1));
 }
 
-/** Those that go by this name; a tag that has moved gives several. */
+/** Returns the rows with this name. A tag that has moved matches several. */
 export function rowsNamed(rows: readonly ImageRow[], image: string): ImageRow[] {
   const name = normalizeReference(image);
   return rows.filter(({ names, digests }) =>

@@ -1,4 +1,4 @@
-/** Under which addresses this machine is reached, and which of them is meant when nobody says. */
+/** Lists this host's addresses, and picks the default one. */
 import { isIPv4, isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { tryRun } from '../host/run.ts';
@@ -8,7 +8,7 @@ export interface OwnAddress {
   readonly device: string;
 }
 
-/** Without loopback and link-local ones. */
+/** Omits loopback and link-local addresses. */
 export function ownAddresses(interfaces = networkInterfaces()): OwnAddress[] {
   return Object.entries(interfaces).flatMap(([device, infos = []]) =>
     infos
@@ -17,12 +17,12 @@ export function ownAddresses(interfaces = networkInterfaces()): OwnAddress[] {
   );
 }
 
-/** Each as address and prefix length. */
+/** Returns each interface's address with its prefix length. */
 export function ownSubnets(interfaces = networkInterfaces()): string[] {
   return Object.values(interfaces).flatMap((infos = []) => infos.flatMap(({ cidr }) => cidr ?? []));
 }
 
-/** That of the way out, IPv4 first; without a way out the first one. */
+/** Returns the address of the default route, preferring IPv4. Without a default route, returns the first address. */
 export async function mainAddress(own: readonly OwnAddress[]): Promise<string | undefined> {
   for (const family of ['-4', '-6'] as const) {
     const { stdout } = await tryRun('ip', [family, '-j', 'route', 'show', 'default']).catch(() => ({ stdout: '' }));
@@ -32,7 +32,7 @@ export async function mainAddress(own: readonly OwnAddress[]): Promise<string | 
   return (own.find(({ address }) => isIPv4(address)) ?? own[0])?.address;
 }
 
-/** `routes`: as `ip -j route show default` prints them. */
+/** `routes` is the output of `ip -j route show default`. */
 export function addressOfRoute(
   routes: string,
   own: readonly OwnAddress[],

@@ -1,4 +1,4 @@
-/** `trimast.cluster.v1` of whichever master answers, with the certificate of this machine's own one. */
+/** Calls `trimast.cluster.v1` on any master that responds, with the certificate of this host's master. */
 import * as grpc from '@grpc/grpc-js';
 import { ClusterService } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
 import { clientCredentials, GrpcClient } from '../../lib/grpc/service.ts';
@@ -7,12 +7,12 @@ import type { MasterConfig } from '../../server/config.ts';
 import { CliError } from '../cli-error.ts';
 
 export const callTimeoutMs = 30_000;
-/** Another master may know more. */
+/** The status codes after which another master is tried. */
 const elsewhere: ReadonlySet<number | undefined> = new Set([grpc.status.UNAVAILABLE, grpc.status.DEADLINE_EXCEEDED]);
 
 export type ClusterClient = GrpcClient<typeof ClusterService>;
 
-/** The own one last: it may be new, or off. @throws CliError with what a master said */
+/** Tries this host's master last, because it may be new or stopped. @throws CliError with a master's error */
 export async function callMasters<T>(config: MasterConfig, action: (client: ClusterClient) => Promise<T>): Promise<T> {
   const credentials = clientCredentials(config.tls);
   const isOwn = ({ id }: { readonly id: number }) => Number(id === config.memberId);
@@ -33,7 +33,7 @@ export async function callMasters<T>(config: MasterConfig, action: (client: Clus
   throw failure;
 }
 
-/** Whether the others have taken this master out already. False, too, when nobody tells. */
+/** Whether the cluster has already removed this master. Also false if no master responds. */
 export async function wasRemoved(config: MasterConfig): Promise<boolean> {
   try {
     const members = await listMembers(config);

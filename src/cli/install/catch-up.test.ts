@@ -21,7 +21,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(paths.root, { recursive: true }));
 
-/** As versions before sharing images have left it. */
+/** Writes a worker's configuration as versions without image sharing did. */
 function oldWorker(containerd: (text: string) => string): AgentConfig {
   const worker = { name: 'w', address: '10.0.0.1', moreAddresses: [], masters: [], clusterDomain: 'x', clusterDns: [] };
   const config = renderWorker(paths, worker);

@@ -1,6 +1,7 @@
 /**
- * A node that an earlier version has set up with `init` or `join` has a containerd that knows nothing of other nodes' images. Its agent makes up for that
- * when it first begins as a version that shares them; pods go on while containerd begins anew.
+ * On a node that an earlier version set up with `init` or `join`, containerd is not configured to get images from other
+ * nodes. The agent updates that configuration at its first start with image sharing. Pods keep running while containerd
+ * restarts.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -15,7 +16,10 @@ import { MachinePaths } from './machine-paths.ts';
 
 const section = '[plugins."io.containerd.grpc.v1.cri".registry]';
 
-/** True: something was changed, also in the agent's own file. What cannot be is told in the log, with what to do. */
+/**
+ * Returns whether anything changed, including the agent's own configuration file. A failure is logged with the manual
+ * steps.
+ */
 export async function catchUp(
   configFile: string,
   { runtime, dataDir }: AgentConfig,
@@ -23,7 +27,7 @@ export async function catchUp(
   paths = new MachinePaths(),
   restart = restartContainerd,
 ): Promise<boolean> {
-  // Only what "init" and "join" have written is ours to change.
+  // Changes only configurations that `init` or `join` wrote.
   if (resolve(configFile) !== paths.agentConfig || runtime.kind !== 'containerd') return false;
   if (runtime.registriesDir !== undefined || runtime.socket !== paths.containerdSocket) return false;
   const folder = dataPaths(dataDir).registries;
@@ -34,7 +38,7 @@ export async function catchUp(
     makeDirectorySync(paths.registriesDir);
     if (after !== before) {
       writeAtomically(paths.containerdConfig, after, 0o600);
-      // Without a file in it containerd asks registries themselves until the agent runs.
+      // While the directory is empty, until the agent runs, containerd contacts registries directly.
       if (!existsSync(folder)) makeDirectorySync(folder);
       await restart(paths);
     }
@@ -52,7 +56,9 @@ export async function catchUp(
   }
 }
 
-/** containerd's configuration with this `config_path`. Undefined: somebody has set up registries in another way. Pure. */
+/**
+ * Returns containerd's configuration with this `config_path`, or undefined if it has custom registry settings. Pure.
+ */
 export function withRegistries(text: string, oldFolder: string, folder: string): string | undefined {
   const line = (path: string) => `config_path = ${JSON.stringify(path)}`;
   if (text.includes(line(folder))) return text;

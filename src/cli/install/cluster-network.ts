@@ -15,9 +15,9 @@ export interface NetworkOptions {
 
 export interface HostNetwork {
   readonly address: string;
-  /** The subnets of all its interfaces. */
+  /** The subnets of all of the host's interfaces. */
   readonly subnets: readonly string[];
-  /** Ranges that its addresses and routes cover. */
+  /** The ranges that the host's addresses and routes cover. */
   readonly occupied: readonly string[];
 }
 

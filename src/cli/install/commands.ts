@@ -1,4 +1,4 @@
-/** Commands for clusters on machines of their own, as `../declarations/` has the others. */
+/** Declares the commands for multi-host clusters. `../declarations/` has the others. */
 import { Argument, type Command, Option } from 'commander';
 import { commaSeparated } from '../declarations/shared.ts';
 import { addBackupOptions } from '../recovery/backup-options.ts';
@@ -68,7 +68,7 @@ export function addMachineCommands(program: Command): void {
   program
     .command('join <master>')
     .description('join this host to a cluster as a worker or master, depending on the token')
-    // From the environment where command lines are seen by others, or kept.
+    // The environment variable keeps the token out of process lists and shell history.
     .addOption(
       new Option('--token <token>', 'join token from "trimast init" or "trimast token create"')
         .env('TRIMAST_TOKEN')

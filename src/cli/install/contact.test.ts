@@ -17,7 +17,7 @@ const [ours, theirs] = ['ours', 'theirs'].map((name) => new PkiDirectory(join(fo
   PkiDirectory,
 ];
 const servers: Server[] = [];
-/** Whatever a server got to see after the introduction. */
+/** The request bodies that the servers received after the introduction. */
 const received: string[] = [];
 
 beforeAll(async () => {
@@ -30,7 +30,7 @@ afterAll(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** Says what a master says, with that certificate. */
+/** Starts a fake master with the named certificate. */
 async function serve(certificate: string, answer: (body: string) => object): Promise<number> {
   const { certFile, keyFile } = ours.files(certificate);
   const server = createServer(

@@ -1,6 +1,6 @@
 /**
- * A machine without a certificate speaks to a master. First it asks for the authority without trusting anybody, compares that with its token, and only then
- * sends what is secret, over a connection that this authority vouches for.
+ * Contacts a master from a host that has no certificate yet. It fetches the CA over an unverified connection and
+ * compares it with the hash in the token. Only then does it send the secret, over a connection verified by that CA.
  */
 import { type RequestOptions, request } from 'node:https';
 import { isIP } from 'node:net';
@@ -13,7 +13,7 @@ import { CliError } from '../cli-error.ts';
 
 const timeoutMs = 30_000;
 const connectTimeoutMs = 10_000;
-/** Certificates are valid from five minutes before they were made. */
+/** Certificates are backdated by five minutes, so a smaller clock difference is harmless. */
 const allowedClockDifferenceMs = 4 * 60_000;
 const mastersOrganization = 'trimast:masters';
 
@@ -22,7 +22,7 @@ export interface Target {
   readonly port: number;
 }
 
-/** `10.0.0.11`, `master.example:6443`, `[fd00::1]:6443`, `https://…`. @throws CliError */
+/** Parses `10.0.0.11`, `master.example:6443`, `[fd00::1]:6443` or `https://…`. @throws CliError */
 export function parseTarget(text: string): Target {
   const bare = text.replace(/^https:\/\//, '').replace(/\/$/, '');
   if (isIP(bare) !== 0) return { host: bare, port: machinePorts.api };
@@ -36,10 +36,12 @@ export function parseTarget(text: string): Target {
 }
 
 export interface Contact {
-  /** By which address of this machine the master was reached. */
+  /** This host's source address in the connection to the master. */
   readonly localAddress: string;
   readonly authorities: string;
-  /** `identity`: a client certificate to present besides the token. @throws CliError with what the master said */
+  /**
+   * `identity` is a client certificate to present in addition to the token. @throws CliError with the master's message
+   */
   ask<T>(path: string, body: object, identity?: { readonly cert: string; readonly key: string }): Promise<T>;
 }
 
@@ -65,7 +67,7 @@ export async function contactMaster(target: Target, tokenText: string, nowMs = D
   const trust: RequestOptions = {
     ca: authority.toString(),
     ...({ allowPartialTrustChain: true } as RequestOptions),
-    // Whatever the address is called: nobody but a master has this organization.
+    // Checks the organization instead of the host name, since only masters' certificates have it.
     checkServerIdentity: (_host: string, certificate: PeerCertificate) => masterProblem(certificate),
   };
   return {

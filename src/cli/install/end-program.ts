@@ -1,4 +1,7 @@
-/** Ends a machine's programs, and has containerd begin anew. Without what starts them: the agent needs this, too. */
+/**
+ * Stops a host's services, and restarts containerd. This is separate from the code that starts them, because the agent
+ * needs it too.
+ */
 import { existsSync } from 'node:fs';
 import { removePidFile, runningProcess } from '../host/pid-file.ts';
 import { signalProcess, waitForExit } from '../host/processes.ts';
@@ -11,7 +14,7 @@ const killTimeoutMs = 10_000;
 
 export const supervisorName = 'supervisor';
 
-/** Its own documentation names this folder as the sign that it runs (sd_booted(3)). */
+/** This directory is the documented sign that systemd is running (sd_booted(3)). */
 export function hasSystemd(): boolean {
   return existsSync('/run/systemd/system');
 }
@@ -28,7 +31,7 @@ export async function endProgram(paths: MachinePaths, service: ServiceName | typ
   removePidFile(paths.runDir, service);
 }
 
-/** @throws Error when nobody would start it again */
+/** @throws Error if no supervisor would start containerd again */
 export async function restartContainerd(paths: MachinePaths): Promise<void> {
   if (hasSystemd()) await run('systemctl', ['restart', unitName('containerd')]);
   else if (runningProcess(paths.runDir, supervisorName)) await endProgram(paths, 'containerd');

@@ -3,7 +3,10 @@ import { readFileSync } from 'node:fs';
 import { parseCertificates } from '../../lib/tls/pem.ts';
 import type { AgentConfig } from '../../node-agent/config.ts';
 
-/** `authorities`: of the cluster that is joined. Their file is shared, so another cluster's would cut the node off. */
+/**
+ * `authorities` are the CAs of the cluster being joined. The master and the node share the CA file, so another
+ * cluster's CA would cut the node off.
+ */
 export function otherClusterProblem({ tls }: Pick<AgentConfig, 'tls'>, authorities: string): string | undefined {
   const chain = parseCertificates(readFileSync(tls.certFile));
   const trusted = parseCertificates(authorities);

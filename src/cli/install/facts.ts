@@ -1,4 +1,4 @@
-/** What this machine is like: read once, before anything is changed. `judge.ts` says what of it stands in the way. */
+/** The facts about this host, read once before anything is changed. `preflight-rules.ts` checks them. */
 import { existsSync, readFileSync, statfsSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { hostname } from 'node:os';
@@ -16,18 +16,21 @@ export interface MachineFacts {
   readonly isRoot: boolean;
   readonly hostName: string;
   readonly addresses: readonly OwnAddress[];
-  /** Ranges that its addresses and routes cover. */
+  /** The ranges that the host's addresses and routes cover. */
   readonly occupied: readonly string[];
   readonly isMaster: boolean;
   readonly isWorker: boolean;
-  /** Where data goes. */
+  /** The free space in the state directory. */
   readonly freeBytes: number;
   readonly stateDir: string;
-  /** By program: the Debian package that has it. */
+  /** Maps each missing program to the Debian package that provides it. */
   readonly missing: Readonly<Record<string, string>>;
 }
 
-/** What a worker needs, by program. The CNI plugins lie outside of PATH. */
+/**
+ * The programs that a worker needs, with their Debian packages. The CNI plugins are not on PATH and are checked
+ * separately.
+ */
 const workerPrograms = {
   containerd: 'containerd',
   runc: 'runc',
@@ -49,7 +52,7 @@ export async function readFacts(paths: MachinePaths): Promise<MachineFacts> {
     hostName: hostname(),
     addresses: ownAddresses(),
     occupied: findProgram('ip') ? await occupiedRanges() : [],
-    // Whoever may not look into the folder is told about that first.
+    // A non-root user cannot read the directory, and gets an error about that first.
     isMaster: isRoot && paths.isMaster,
     isWorker: isRoot && paths.isWorker,
     freeBytes: freeBytes(paths.stateDir),
@@ -62,7 +65,7 @@ function missingPrograms(): Record<string, string> {
   const missing: Record<string, string> = {};
   for (const [program, debian] of Object.entries(workerPrograms)) if (!findProgram(program)) missing[program] = debian;
   if (!existsSync(`${cniBinDir()}/ptp`)) missing['the CNI plugins'] = 'containernetworking-plugins';
-  // A dynamic busybox would not run in an image of its own.
+  // A dynamically linked busybox would not run alone in an image.
   if (existsSync('/var/lib/dpkg/info') && !existsSync('/var/lib/dpkg/info/busybox-static.list'))
     missing['a static busybox'] = 'busybox-static';
   return missing;
@@ -74,7 +77,7 @@ function freeBytes(folder: string): number {
   return bavail * bsize;
 }
 
-/** Those on which somebody listens already. `listen`: where a master is to have its ports, as its configuration names it. */
+/** Returns the ports that are already in use. `listen` is the master's listen address, as in its configuration. */
 export async function busyPorts(address: string, ports: readonly number[], listen: string): Promise<number[]> {
   const found = await Promise.all(
     ports.map(async (port) => {

@@ -1,18 +1,19 @@
-/** Before the cluster counts on this machine, a master tries its ports: for that time somebody has to listen there. */
+/** Before a host joins, a master probes its ports. This module listens on them during the probe. */
 import { randomBytes } from 'node:crypto';
 import { createServer, type Server, type Socket } from 'node:net';
 import type { ReachAnswer } from '../../server/join/types.ts';
 import { CliError } from '../cli-error.ts';
 import type { Contact } from './contact.ts';
 
-/** @throws CliError that names the closed ports and who tried */
+/** @throws CliError that names the closed ports and the probing master */
 export async function checkReachable(
   contact: Contact,
   address: string,
   ports: readonly number[],
 ): Promise<ReachAnswer> {
   const greeting = randomBytes(16).toString('hex');
-  // Masters that knew an earlier machine of this address go on speaking to it: nobody waits for them to end.
+  // Masters that knew an earlier host at this address may connect too, so connections are destroyed rather than
+  // awaited.
   const sockets = new Set<Socket>();
   const servers = await Promise.all(ports.map((port) => greetOn(address, port, greeting, sockets)));
   try {

@@ -37,7 +37,7 @@ rules:
 
 const auditPolicyFile = (paths: MachinePaths) => join(paths.configDir, 'audit-policy.yaml');
 
-/** `base`: the settings of a restored cluster. Its own audit, Pod Security and rate limits stay. */
+/** `base` holds the settings of a restored cluster, whose audit, Pod Security and rate limit settings are kept. */
 export function hardenedMaster(paths: MachinePaths, base: Partial<MasterConfig>): Partial<MasterConfig> {
   const { apiServer = {} } = base;
   const log = { path: join(paths.logsDir, 'audit/audit.log'), maxSizeMb: 100, maxBackups: 10, maxAgeDays: 30 };
@@ -63,13 +63,13 @@ export function hardenedMaster(paths: MachinePaths, base: Partial<MasterConfig>)
   };
 }
 
-/** A policy that is there stays. */
+/** Keeps an existing policy file. */
 export function writeAuditPolicy(paths: MachinePaths, { apiServer }: MasterConfig): void {
   const file = auditPolicyFile(paths);
   if (apiServer?.audit?.policyFile === file && !existsSync(file)) writeAtomically(file, auditPolicy, 0o600);
 }
 
-/** What a new worker takes from its cluster. `own`, from `--agent-config`, overrides it. */
+/** Returns the settings that a new worker inherits from its cluster. `own`, from `--agent-config`, overrides them. */
 export function inheritedSettings(
   { tlsPolicy, hardened }: Pick<WorkerAnswer, 'tlsPolicy' | 'hardened'>,
   own: AgentSettings | undefined,
@@ -77,7 +77,7 @@ export function inheritedSettings(
   return { ...(tlsPolicy && { tlsPolicy }), ...(hardened && { streamIdleTimeoutMs }), ...own };
 }
 
-/** The benchmark wants unit files that only root can read. */
+/** The CIS benchmark requires unit files that only root can read. */
 export function closeUnitFiles(): void {
   for (const file of serviceNames.map(unitFile)) if (existsSync(file)) chmodSync(file, 0o600);
 }

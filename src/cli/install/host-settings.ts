@@ -5,13 +5,13 @@ import { makeDirectorySync } from '../../lib/fs/durable-file.ts';
 import { readKept, writeKept } from '../../lib/fs/state-file.ts';
 import type { MachinePaths } from './machine-paths.ts';
 
-/** Forwarding is not among them: other programs may have come to depend on it. */
+/** IP forwarding is not restored, because other programs may have come to depend on it. */
 const name = 'ip_nonlocal_bind';
 const settings = ['ipv4', 'ipv6'].map((family) => `proc/sys/net/${family}/${name}`);
 
 const noteFile = (paths: MachinePaths): string => join(paths.configDir, 'host-settings.json');
 
-/** Before the agent's first start. */
+/** Call this before the agent's first start. */
 export function noteHostSettings(paths: MachinePaths): void {
   if (existsSync(noteFile(paths))) return;
   const isOff = (file: string) => existsSync(file) && readFileSync(file, 'utf8').trim() === '0';
@@ -22,7 +22,10 @@ export function noteHostSettings(paths: MachinePaths): void {
   );
 }
 
-/** After the agent has stopped. What the administrator has configured since, as for keepalived, stays. */
+/**
+ * Call this after the agent has stopped. It keeps a setting that the administrator has configured since, for example
+ * for keepalived.
+ */
 export function restoreHostSettings(paths: MachinePaths): void {
   const wereOff = readKept(noteFile(paths));
   if (!Array.isArray(wereOff) || isConfigured(paths)) return;

@@ -1,4 +1,7 @@
-/** One master more: it gets what all masters have, is taken in as a learner, and votes when it has caught up. */
+/**
+ * Adds this host as a master. It receives the shared configuration, joins as a learner, and becomes a voter once it has
+ * caught up.
+ */
 
 import { dirname, resolve } from 'node:path';
 import { Member_Role } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
@@ -33,11 +36,11 @@ export interface NewMaster {
   readonly services: Services;
   readonly contact: Contact;
   readonly place: Place;
-  /** As in the configuration. */
+  /** The master's listen address. */
   readonly listen: string;
   readonly progress: Progress;
   readonly worker: boolean;
-  /** Of the worker. */
+  /** The agent's settings, if the host is also a worker. */
   readonly settings?: AgentSettings | undefined;
   /** Called just before the configuration is written that makes this host a master. */
   readonly beforeConfig?: () => void;
@@ -66,7 +69,7 @@ export async function joinAsMaster(request: NewMaster): Promise<void> {
   await finishJoinAsMaster(request, config!);
 }
 
-/** The keys and the configuration are on disk. Every step can be repeated. */
+/** Completes the join once the keys and the configuration are on disk. Every step can be repeated. */
 export async function finishJoinAsMaster(
   request: Omit<NewMaster, 'contact' | 'listen'>,
   config: MasterConfig,
@@ -114,7 +117,7 @@ function writeFiles(paths: MachinePaths, { files }: MasterAnswer): void {
   }
 }
 
-/** Returns how many vote then. */
+/** Waits until this master is a voter, and returns the number of voters. */
 async function waitForVote(config: MasterConfig, services: Services): Promise<number> {
   return waitFor(
     async () => {

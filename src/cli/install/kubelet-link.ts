@@ -7,7 +7,7 @@ import type { MachinePaths } from './machine-paths.ts';
 
 const linkOf = (paths: MachinePaths): string => join(paths.root, 'var/lib/kubelet');
 
-/** Whatever is at that path already stays. */
+/** Leaves an existing file or directory at that path alone. */
 export function linkKubeletDirectory(paths: MachinePaths): void {
   const link = linkOf(paths);
   if (lstatSync(link, { throwIfNoEntry: false })) return;

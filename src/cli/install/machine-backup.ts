@@ -19,7 +19,7 @@ import type { MachinePaths } from './machine-paths.ts';
 
 export interface MachineBackup {
   readonly config: BackupConfig | undefined;
-  /** What differs from the restored cluster's schedule. */
+  /** Describes any deviation from the restored cluster's schedule. */
   readonly note?: string;
   /** Writes the files that `config` names. */
   writeFiles(): void;
@@ -29,7 +29,10 @@ export interface BackupRequest extends ScheduleOptions {
   readonly fromBackup?: string | undefined;
 }
 
-/** Changes nothing. `keys`: of the cluster that is restored. @throws CliError, BackupError */
+/**
+ * Plans the schedule without changing anything. `keys` are those of the cluster being restored. @throws CliError,
+ * BackupError
+ */
 export async function planMachineBackup(
   paths: MachinePaths,
   options: BackupRequest,
@@ -38,7 +41,7 @@ export async function planMachineBackup(
   const plain = (config: BackupConfig | undefined) => ({ config, writeFiles: () => undefined });
   const old = (keys?.config as Partial<MasterConfig> | undefined)?.backup;
   if (keys && !old && !asksForSchedule(options)) return plain(undefined);
-  // A relative directory lay in the folder of a local cluster.
+  // A relative path referred to a local cluster's directory, so the default replaces it.
   const kept = old && (isBucket(old.to) || isAbsolute(old.to) ? old : { ...old, to: paths.backupsDir });
   const config = applyScheduleOptions(kept ?? defaultBackup(paths.backupsDir, options, Date.now()), options);
   if (!config) return plain(undefined);

@@ -1,5 +1,5 @@
 /**
- * Where everything of Trimast lies on a machine of its own, which `trimast init` or `trimast join` set up. A cluster of `trimast up` lies in one folder
+ * The paths of Trimast on a host that `trimast init` or `trimast join` set up. A local cluster uses one directory
  * instead (`../local-cluster/paths.ts`).
  */
 import { existsSync } from 'node:fs';
@@ -7,14 +7,17 @@ import { join } from 'node:path';
 import { type CertificateFiles, PkiDirectory } from '../../pki/pki-directory.ts';
 
 export class MachinePaths {
-  /** `/`; tests give another folder. */
+  /** `/`, except in tests. */
   readonly root: string;
 
   constructor(root = '/') {
     this.root = root;
   }
 
-  /** 0700, as every folder below that holds keys or data; on a master also open to its group (`../master-user/`). */
+  /**
+   * Has mode 0700, like every directory here that holds keys or data. On a master it is also open to the master's group
+   * (`../master-user/`).
+   */
   get configDir(): string {
     return join(this.root, 'etc/trimast');
   }
@@ -30,11 +33,11 @@ export class MachinePaths {
   get containerdConfig(): string {
     return join(this.configDir, 'containerd.toml');
   }
-  /** The administrator's; only masters have it. */
+  /** The administrator's kubeconfig, which only masters have. */
   get kubeconfig(): string {
     return join(this.configDir, 'kubeconfig');
   }
-  /** Of the pod network, for containerd. */
+  /** The CNI configuration of the pod network, which containerd reads. */
   get cniConfDir(): string {
     return join(this.configDir, 'cni');
   }
@@ -42,7 +45,7 @@ export class MachinePaths {
   get registriesDir(): string {
     return join(this.configDir, 'registries');
   }
-  /** Pods that the worker runs by itself. */
+  /** The manifests of static pods. */
   get manifestsDir(): string {
     return join(this.configDir, 'manifests');
   }
@@ -53,22 +56,22 @@ export class MachinePaths {
   get caFile(): string {
     return join(this.pkiDir, 'ca.crt');
   }
-  /** Masters only: they sign certificates. */
+  /** The CA key, which only masters have. */
   get caKeyFile(): string {
     return join(this.pkiDir, 'ca.key');
   }
-  /** Masters only, the same on all. */
+  /** Only masters have this key, and it is the same on all. */
   get serviceAccountKeyFile(): string {
     return join(this.pkiDir, 'service-account.key');
   }
-  /** A master's identity, apart from its data: it outlives a lost disk. */
+  /** A master's identity key. It is stored apart from the data, so that it survives the loss of the data disk. */
   identityKeyFile(master: string): string {
     return join(this.pkiDir, `${master}.identity.key`);
   }
   get frontProxyDir(): string {
     return join(this.pkiDir, 'front-proxy');
   }
-  /** By which masters show aggregated API servers that they are masters; the same on all. */
+  /** The client certificate with which masters authenticate to aggregated API servers. */
   get frontProxy(): CertificateFiles {
     return new PkiDirectory(this.frontProxyDir).files('front-proxy');
   }
@@ -86,15 +89,15 @@ export class MachinePaths {
   get containerdData(): string {
     return join(this.stateDir, 'containerd');
   }
-  /** Where backups go that name no other place. */
+  /** The default backup target. */
   get backupsDir(): string {
     return join(this.stateDir, 'backups');
   }
-  /** Where collectors of logs look for those of containers. */
+  /** The standard location where log collectors find container logs. */
   get podLogsDir(): string {
     return join(this.root, 'var/log/pods');
   }
-  /** Of programs that no systemd runs. */
+  /** The logs of services that do not run under systemd. */
   get logsDir(): string {
     return join(this.root, 'var/log/trimast');
   }
@@ -104,7 +107,7 @@ export class MachinePaths {
     return join(this.root, 'var/cache/trimast/compiled/master');
   }
 
-  /** Gone with a reboot. */
+  /** Runtime files, which a reboot discards. */
   get runDir(): string {
     return join(this.root, 'run/trimast');
   }
@@ -114,16 +117,16 @@ export class MachinePaths {
   get containerdSocket(): string {
     return join(this.runDir, 'containerd.sock');
   }
-  /** Beside that folder: it outlives a reset. */
+  /** This file is outside `runDir`, so that it survives a reset. */
   get lockFile(): string {
     return join(this.root, 'run/trimast.lock');
   }
 
-  /** This machine is a master of a cluster. */
+  /** Whether this host is a master. */
   get isMaster(): boolean {
     return existsSync(this.masterConfig);
   }
-  /** This machine runs pods. */
+  /** Whether this host runs pods. */
   get isWorker(): boolean {
     return existsSync(this.agentConfig);
   }

@@ -1,4 +1,7 @@
-/** Certificates of a machine that has the authority's key: its own, the administrator's, that of etcd's clients, and the kubeconfig. */
+/**
+ * Issues the certificates on a host that has the CA key: the master's, the administrator's and the etcd client's. Also
+ * writes the kubeconfig.
+ */
 import { isIP } from 'node:net';
 import {
   adminCertificate,
@@ -26,7 +29,7 @@ export interface MasterIdentity {
 export async function issueMasterCertificates(paths: MachinePaths, master: MasterIdentity): Promise<void> {
   const { name, address, clusterId, network, apiNames } = master;
   const pki = new PkiDirectory(paths.pkiDir);
-  // Pods reach the API at the first address of the range for Services.
+  // Pods reach the API at the first address of the Service range.
   const serviceAddresses = network.serviceCidr.split(',').map((range) => hostAt(range.trim(), 1));
   const virtual = network.virtualAddress === undefined ? [] : [network.virtualAddress];
   const request = masterCertificate({
@@ -47,13 +50,13 @@ export async function issueMasterCertificates(paths: MachinePaths, master: Maste
   });
 }
 
-/** A master signs that of its own node, too. */
+/** Issues the certificate of the node on a master's own host. */
 export async function issueNodeCertificate(
   paths: MachinePaths,
   name: string,
   addresses: readonly string[],
 ): Promise<void> {
-  // A certificate from before "trimast leave" is revoked.
+  // Always reissues, because a certificate from before `trimast leave` is revoked.
   const request = agentCertificate(name, addresses);
   await new PkiDirectory(paths.pkiDir).ensure(nodeCertificateName(name), request, { force: true });
 }

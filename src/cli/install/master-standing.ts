@@ -1,4 +1,4 @@
-/** Whether the cluster still counts on this machine's master, according to the masters that answer. */
+/** Determines whether this host's master is still a member, according to the masters that respond. */
 import { ClusterService } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
 import { clientCredentials, GrpcClient } from '../../lib/grpc/service.ts';
 import { knownMembers } from '../../server/cluster/member-directory.ts';
@@ -15,9 +15,9 @@ export interface MembershipView {
 }
 
 /**
- * True only on proof that the cluster goes on without this master: it was restored or recovered into a later epoch, or
- * its most advanced master no longer lists this one. Masters that stayed in the old epoch still answer, and a restored
- * cluster may use a member ID again, so neither the first answer nor the ID alone decides. Pure.
+ * Returns true only on proof that the cluster continues without this master: it was restored or recovered into a later
+ * epoch, or its most up-to-date master no longer lists this one. Masters of the old epoch still respond, and a restored
+ * cluster may reuse a member ID, so neither the first response nor the ID alone decides. Pure.
  */
 export function isReplaced(
   own: Pick<MasterConfig, 'clusterId' | 'epoch' | 'memberId'>,
@@ -40,7 +40,7 @@ export async function askIfReplaced(config: MasterConfig): Promise<boolean> {
         const { members, ...view } = await client.unary(ClusterService.method.getCluster, {}, { deadline });
         return [{ ...view, memberIds: members.flatMap(({ record }) => record?.id ?? []) }];
       } catch {
-        // No answer is no proof.
+        // A master that does not respond proves nothing.
         return [];
       } finally {
         client.close();

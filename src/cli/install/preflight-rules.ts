@@ -1,4 +1,4 @@
-/** What stands in the way of setting this machine up, each in one line that says what to do. Pure. */
+/** Checks whether this host can be set up. Each problem is one line that says what to do. Pure. */
 import { isIP, isIPv6 } from 'node:net';
 import { rangeProblem } from '../../server/check-ranges.ts';
 import { dnsService } from '../../server/dns-service.ts';
@@ -7,7 +7,10 @@ import { overlap, parseCidr } from '../host/cidr.ts';
 import type { MachineFacts } from './facts.ts';
 
 const gib = 2 ** 30;
-/** Log, snapshots and values of a small cluster; images and writable layers. */
+/**
+ * A master needs space for the log, snapshots and values of a small cluster, and a worker for images and writable
+ * layers.
+ */
 const neededBytes = { master: 2 * gib, worker: 4 * gib } as const;
 export const nodeMaskSize = { ipv4: 24 } as const;
 
@@ -16,14 +19,14 @@ export interface Roles {
   readonly worker: boolean;
 }
 
-/** For every command that changes the machine. */
+/** Checks the platform and root privileges, for every command that changes the host. */
 export function rightsProblem({ platform, isRoot }: Pick<MachineFacts, 'platform' | 'isRoot'>, command: string) {
   if (platform !== 'linux')
     return `this is ${platform}: machines of a cluster run Linux; "trimast up" makes a cluster for trying out here`;
   return isRoot ? undefined : `only root may set up a machine: sudo trimast ${command}`;
 }
 
-/** `launcher`: what systemd is to start. */
+/** `launcher` is the path that systemd will start. */
 export function launcherProblem(launcher: string): string | undefined {
   const [, folder] = /^((?:\/var)?\/tmp)\//.exec(launcher) ?? [];
   return (
@@ -39,7 +42,7 @@ export function presentProblem({ isMaster, isWorker }: Pick<MachineFacts, 'isMas
   return undefined;
 }
 
-/** Of the machine as it is, for these roles at this address. */
+/** Checks the host's name, address, free space and tools for these roles. */
 export function machineProblem(facts: MachineFacts, roles: Roles, name: string, address: string | undefined) {
   const wrongName = nameProblem(name);
   if (wrongName !== undefined) return wrongName;
@@ -78,17 +81,17 @@ export interface Ranges {
 }
 
 const usual = { podCidr: '10.128.0.0/16', serviceCidr: '10.96.0.0/16' } as const;
-/** Where the usual ones are in use on this machine's network. */
+/** The alternatives if the default ranges are in use on this host's network. */
 const others = {
   podCidr: ['10.244.0.0/16', '10.160.0.0/16', '172.20.0.0/16', '192.168.0.0/17'],
   serviceCidr: ['10.97.0.0/16', '10.161.0.0/16', '172.21.0.0/16', '192.168.128.0/17'],
 } as const;
-/** For machines that are reached over IPv6. */
+/** The defaults for hosts with an IPv6 address. */
 const usual6 = { podCidr: 'fd00:10:128::/48', serviceCidr: 'fd00:10:96::/112' } as const;
-/** A wider route (a VPN's 10.0.0.0/8) may stay: our range is more specific and wins. */
+/** Routes this wide, such as a VPN's 10.0.0.0/8, are ignored, because the cluster's range is more specific and wins. */
 const narrowestIgnoredPrefix = 15;
 
-/** What was asked for, else what nobody uses here, of the family of the machine's address. */
+/** Returns the requested ranges, or else unused ones in the IP family of the host's address. */
 export function chooseRanges(
   occupied: readonly string[],
   asked: { readonly [Kind in keyof Ranges]?: string | undefined },
@@ -113,7 +116,7 @@ export interface NetworkRequest extends Ranges {
 const options = { podCidr: '--pod-cidr', serviceCidr: '--service-cidr', nodeCidrMaskSize: '--pod-cidr' } as const;
 const domainName = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$/;
 
-/** Of a new cluster. */
+/** Validates the network settings of a new cluster. */
 export function networkProblem(request: NetworkRequest, occupied: readonly string[]): string | undefined {
   const {
     podCidr,
@@ -138,7 +141,7 @@ export function networkProblem(request: NetworkRequest, occupied: readonly strin
   return noName === undefined ? undefined : `--san "${noName}" is neither a host name nor an IP address`;
 }
 
-/** Of a machine that is to run pods in an existing cluster. */
+/** Checks that an existing cluster's ranges do not overlap the networks of a host that will run pods. */
 export function overlapProblem(ranges: Ranges, occupied: readonly string[]): string | undefined {
   // A machine that has left this cluster may still hold its DNS address on the loopback interface.
   const own = dnsService(ranges.serviceCidr).spec!.clusterIPs!.map((address) => `${address}/32`);

@@ -14,7 +14,10 @@ import type { Progress } from '../progress.ts';
 import { type Roles, volumeToolsWarning } from './preflight-rules.ts';
 import { type Place, portsOf, refuse } from './prepare.ts';
 
-/** Prints warnings. `master`: the one that is joined. @throws CliError when the disk or the path's MTU fails */
+/**
+ * Runs the checks and prints warnings. `master` is the master being joined. @throws CliError when the disk or path MTU
+ * check fails
+ */
 export async function preflight(
   dataDir: string,
   place: Place,

@@ -1,4 +1,7 @@
-/** What `init` and `join` have in common: this machine is looked at, and refused with one line before anything is changed. */
+/**
+ * The steps that `init` and `join` share: inspect this host, and refuse with a one-line error before anything is
+ * changed.
+ */
 import { machinePorts } from '../../server/join/machine-ports.ts';
 import { CliError } from '../cli-error.ts';
 import type { Progress } from '../progress.ts';
@@ -9,13 +12,16 @@ import { machineProblem, portsProblem, type Roles } from './preflight-rules.ts';
 export interface Place {
   readonly name: string;
   readonly address: string;
-  /** The first one of the other family. */
+  /** Additional addresses of the host, for the other IP family. */
   readonly moreAddresses: readonly string[];
 }
 
 export interface ChosenPlace {
   readonly place: Place;
-  /** Of a master's configuration: every address, or only its own, for at others somebody has its ports, such as a load balancer. */
+  /**
+   * The master's listen address: the wildcard, or only the host's main address if another program, such as a load
+   * balancer, uses its ports on other addresses.
+   */
   readonly listen: string;
 }
 
@@ -30,7 +36,7 @@ export function portsOf({ master, worker }: Roles): number[] {
   return [...(master ? Object.values(ports) : []), ...(worker ? [agent] : [])];
 }
 
-/** `found`: by which address the cluster was reached. @throws CliError */
+/** `found` is the local address from which the cluster was reached. @throws CliError */
 export async function choosePlace(
   facts: MachineFacts,
   roles: Roles,

@@ -1,4 +1,7 @@
-/** `trimast member …` where masters are machines of their own: consensus is told here, programs are started and removed there. */
+/**
+ * `trimast member …` for a multi-host cluster. It changes the Raft membership, and prints what to run on the affected
+ * host.
+ */
 import { type Member, Member_Role } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
 import { CliError } from '../cli-error.ts';
 import { changeMembership, getCluster } from '../reach/call-master.ts';
@@ -31,7 +34,7 @@ export async function removeRemote(cluster: Elsewhere, name: string): Promise<vo
   if (active) say('On its machine, run "trimast reset --master-only". Pods and volumes there stay.');
 }
 
-/** Whoever joins under the name of a master that does not answer takes its place in one step. */
+/** A host that joins under the name of an unresponsive master replaces it in one step. */
 export async function replaceRemote(cluster: Elsewhere, name: string, by: string | undefined): Promise<void> {
   const { record, active } = await findMember(cluster, name);
   if (active)
@@ -54,7 +57,7 @@ export async function promoteRemote(cluster: Elsewhere, name: string): Promise<v
   say(`${record!.name} votes.`);
 }
 
-/** By name or id. @throws CliError that lists the members */
+/** Finds a member by name or ID. @throws CliError that lists the members */
 async function findMember(cluster: Elsewhere, wanted: string): Promise<Member> {
   const { members } = await getCluster(cluster);
   const found = members.find(({ record }) => record?.name === wanted || String(record?.id) === wanted);
@@ -63,7 +66,7 @@ async function findMember(cluster: Elsewhere, wanted: string): Promise<Member> {
   throw new CliError(`no master is named "${wanted}". Masters: ${names}`, { exitCode: 2 });
 }
 
-/** For the shell of the machine that is to be a master. */
+/** Returns the command to run on the host that will become a master. */
 export async function joinLine(cluster: Elsewhere, name: string | undefined): Promise<string> {
   const access = await cluster.api();
   const { token } = await createToken(access, 'master', tokenLifeMs.master);

@@ -1,6 +1,6 @@
 /**
- * Removes what `init` and `join` made on this machine, whether it works or not: programs, pods, networks, mounts, files.
- * Backups stay. Users' data stays unless `deleteData` is set.
+ * Removes what `init` and `join` created on this host, even if it is broken: services, pods, networks, mounts and
+ * files. Backups stay. Users' data stays unless `deleteData` is set.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
@@ -26,7 +26,7 @@ import type { Services } from './services.ts';
 import { findUserData } from './user-data.ts';
 
 const cgroup = 'trimast';
-/** Of every nftables table that an agent makes. */
+/** The name prefix of every nftables table that an agent creates. */
 const tablePrefix = 'trimast-';
 
 export interface RemoveOptions {
@@ -37,7 +37,7 @@ export interface RemoveOptions {
   readonly deleteData?: boolean | undefined;
 }
 
-/** Returns what was left alone: mount points that are not ours. @throws Error for what cannot be removed */
+/** Returns the foreign mount points that were left alone. @throws Error if something cannot be removed */
 export async function removeMachine(
   paths: MachinePaths,
   services: Services,
@@ -65,7 +65,8 @@ export async function removeMachine(
   unlinkKubeletDirectory(paths);
   for (const problem of await removeFirewallRules()) note(`firewall rules for pods may be left: ${problem}`);
   note('programs, pods and networks removed');
-  // What is mounted there is the pods' and containerd's. Disks of the administrator's are mounted at or above these folders.
+  // Mounts in these subdirectories belong to pods and containerd. The administrator's disks are mounted at or above the
+  // data directories.
   const data = findUserData(paths);
   const holdsNoData = (folder: string) => !data.some(({ directory }) => `${directory}/`.startsWith(`${folder}/`));
   await removeMounts([
@@ -74,7 +75,7 @@ export async function removeMachine(
   ]);
   await detachVolumes(paths.agentData);
   await removePodLogs(paths.podLogsDir, podIds);
-  // Before the configuration, which says where data lies.
+  // The state is removed before the configuration, which says where data is stored.
   const kept = removeState(paths, { deleteData, spared });
   for (const folder of [paths.runDir, paths.configDir, paths.logsDir])
     kept.push(...removeTree(folder, undefined, spared));
@@ -91,17 +92,17 @@ function subfolders(folder: string): string[] {
     .map((entry) => join(folder, entry.name));
 }
 
-/** At which the agent answers for the cluster's names. */
+/** Returns the addresses at which the agent serves cluster DNS. */
 function dnsAddresses(paths: MachinePaths): readonly string[] {
   try {
     return (JSON.parse(readFileSync(paths.agentConfig, 'utf8')) as Partial<AgentConfig>).clusterDns ?? [];
   } catch {
-    // No worker, or one that was half set up.
+    // The host is not a worker, or its setup is incomplete.
     return [];
   }
 }
 
-/** By the names and marks that only our agent gives. */
+/** Removes addresses, routes, devices and nftables tables, identified by names and marks that only the agent uses. */
 async function removeNetwork(loopbackAddresses: readonly string[]): Promise<void> {
   if (findProgram('ip')) {
     for (const address of loopbackAddresses)

@@ -10,8 +10,8 @@ import { clusterKeysName, exportKeys } from '../recovery/keys-file.ts';
 import type { MachinePaths } from './machine-paths.ts';
 
 /**
- * The files in the configuration directory that only a master may have, above all the CA key. A file that the agent's
- * configuration names too is not among them.
+ * Returns the files in the configuration directory that only a master may have, above all the CA key. Files that the
+ * agent's configuration also names are excluded.
  */
 export function masterFiles(paths: MachinePaths, config: MasterConfig): string[] {
   const shared = sharedConfiguration(config).files.map(({ path }) => join(paths.configDir, path));
@@ -19,7 +19,7 @@ export function masterFiles(paths: MachinePaths, config: MasterConfig): string[]
     (end) => `${config.name}.${end}`,
   );
   const names = [...own, 'ca.key', ...['admin', 'etcd-client'].flatMap((name) => [`${name}.crt`, `${name}.key`])];
-  // With what a renewal or a CA rotation keeps beside them, such as `ca.key.next-…`.
+  // Includes the files that a renewal or CA rotation keeps next to them, such as `ca.key.next-…`.
   const inPki = readdirSync(paths.pkiDir)
     .filter((file) => names.some((name) => file === name || file.startsWith(`${name}.`)))
     .map((file) => join(paths.pkiDir, file));
@@ -33,12 +33,15 @@ export function removeFiles(files: readonly string[]): void {
   for (const file of files) removeDurablySync(file);
 }
 
-/** For a master that may be the last: backups and set-aside data are useless without its keys. Returns the file. */
+/**
+ * Saves the keys of a master that may be the last one, since backups and set-aside data are useless without them.
+ * Returns the file.
+ */
 export function keepKeys(paths: MachinePaths, config: MasterConfig): string {
   makeDirectorySync(paths.backupsDir);
   const file = join(paths.backupsDir, clusterKeysName(config.clusterId));
   const { text } = exportKeys(config);
-  // Older backups may need the keys that are there.
+  // Keeps a copy of a different existing keys file, which older backups may need.
   if (existsSync(file) && readFileSync(file, 'utf8') !== text)
     writeAtomically(`${file}.${Date.now()}`, readFileSync(file, 'utf8'), 0o600);
   writeAtomically(file, text, 0o600);

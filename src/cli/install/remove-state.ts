@@ -1,4 +1,4 @@
-/** Empties a machine's state directory, except for backups and users' data. Nothing of pods is mounted any more. */
+/** Empties a host's state directory, except for backups and users' data. Pod mounts must already be removed. */
 
 import { existsSync, lstatSync, readdirSync, rmdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -36,7 +36,7 @@ export function removeState(
     writeKept(usedDisksFile(paths.agentData), disks);
     spared.add(usedDisksFile(paths.agentData));
   }
-  // Each by itself, because each may be a file system of its own, which is emptied.
+  // Each subdirectory is removed separately, because it may be a separate file system, which is then emptied.
   const kept = readdirSync(paths.stateDir, { withFileTypes: true })
     .filter((entry) => entry.isDirectory())
     .map(({ name }) => join(paths.stateDir, name))

@@ -8,7 +8,7 @@ import { renderUnit, serviceNames, unitName } from './systemd-units.ts';
 
 const examples = '../../../examples/systemd';
 const paths = new MachinePaths();
-/** As people write it, with short lists on one line. */
+/** Formats JSON as a person would, with short lists on one line. */
 const json = (value: object) =>
   `${JSON.stringify(value, undefined, 2).replace(/\[\s+("[^\]{}]*")\s+\]/g, (_, items: string) => `[${items.replace(/\s+/g, ' ')}]`)}\n`;
 const network = {

@@ -1,9 +1,12 @@
-/** What an image is called in the cluster's registry: `NAMESPACE/NAME:TAG`. Pure. */
+/** Derives an image's name in the built-in registry: `NAMESPACE/NAME:TAG`. Pure. */
 import { isValidReference, normalizeReference } from '../../../lib/image-reference.ts';
 import { CliError } from '../../cli-error.ts';
 import type { Destination } from './push-image.ts';
 
-/** `name`: as somebody typed it, with the registry's `host` before it or not; without a namespace it is in `namespace`. @throws CliError */
+/**
+ * `name` is the user's input, with or without the registry's `host`. If it has no namespace, `namespace` is used.
+ * @throws CliError
+ */
 export function destinationOf(name: string, host: string, namespace: string): Destination {
   const path = name.startsWith(`${host}/`) ? name.slice(host.length + 1) : name;
   const full = `${host}/${path.includes('/') ? '' : `${namespace}/`}${path}`;
@@ -18,7 +21,7 @@ export function destinationOf(name: string, host: string, namespace: string): De
   return { repository: normal.slice(0, colon), tag: normal.slice(colon + 1) };
 }
 
-/** For an image that is called so elsewhere: the last part of its name, in `namespace`. */
+/** Returns the default name for an image from elsewhere: the last part of its name, in `namespace`. */
 export function usualName(name: string, namespace: string): string {
   const tagged = normalizeReference(name).replace(/@.*$/, '');
   return `${namespace}/${tagged.slice(tagged.lastIndexOf('/') + 1)}`;

@@ -1,4 +1,4 @@
-/** An image that the containerd of a node on this machine has. */
+/** Reads an image from the containerd of a node on this host. */
 import { status } from '@grpc/grpc-js';
 import { Content } from '../../../gen/containerd/services/content/v1/content_pb.ts';
 import { Images } from '../../../gen/containerd/services/images/v1/images_pb.ts';

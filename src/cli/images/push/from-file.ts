@@ -1,11 +1,11 @@
-/** Images of a file that `docker save` or `skopeo` has made, gzipped or not, or of a folder in the OCI layout. */
+/** Reads images from a `docker save` or `skopeo` archive, gzipped or not, or from a directory in the OCI layout. */
 import { createReadStream, existsSync, statSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CliError } from '../../cli-error.ts';
 import type { Descriptor, ImageSource } from './image-source.ts';
 
-/** @throws Error that says what is wrong with it */
+/** @throws Error if the file is not a valid image archive or layout */
 export async function openFile(path: string): Promise<ImageSource> {
   return statSync(path).isDirectory() ? openLayout(path) : openArchive(path);
 }
@@ -36,7 +36,7 @@ async function openLayout(path: string): Promise<ImageSource> {
   };
 }
 
-/** The standard annotation often has a tag only. */
+/** The standard annotation often holds only a tag, which is not a usable name. */
 function nameOf({ annotations = {} }: Descriptor): string[] {
   const name = annotations['io.containerd.image.name'] ?? annotations['org.opencontainers.image.ref.name'] ?? '';
   return /[/:]/.test(name) ? [name] : [];

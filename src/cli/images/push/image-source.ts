@@ -1,4 +1,4 @@
-/** Images that are to be pushed, wherever they are: each blob by its digest. */
+/** A source of images to push, whose blobs are read by digest. */
 
 export interface Descriptor {
   readonly mediaType: string;
@@ -8,16 +8,16 @@ export interface Descriptor {
 }
 
 export interface SourceImage {
-  /** As it is called there; none: it has to be given a name. */
+  /** The image's names in the source. If empty, the user must give a name. */
   readonly names: readonly string[];
   readonly target: Descriptor;
 }
 
 export interface ImageSource {
   readonly images: readonly SourceImage[];
-  /** An index often names images of platforms that are not here. */
+  /** Whether the source has the blob. An index often lists platforms whose images are absent. */
   has(digest: string): Promise<boolean>;
-  /** From byte `offset` on. @throws Error */
+  /** Reads a blob from byte `offset` on. @throws Error */
   read(digest: string, offset: number): AsyncIterable<Uint8Array>;
   close(): Promise<void>;
 }

@@ -33,7 +33,7 @@ function clientAt(port: number): RegistryClient {
 const digestOf = (content: Uint8Array) => `sha256:${createHash('sha256').update(content).digest('hex')}`;
 const quiet = { onSent: () => undefined, onBlob: () => undefined };
 
-/** A layout in memory: an image with this layer, in an index that names another platform, too. */
+/** Builds an in-memory image with this layer, in an index that also lists another platform. */
 function imageWith(layer: Buffer, onRead: (offset: number) => void = () => undefined) {
   const all = new Map<string, Buffer>();
   const add = (content: Buffer, mediaType: string): Descriptor => {
@@ -117,7 +117,7 @@ test('the node that an upload goes to is killed: it begins anew at another', asy
   const earlier = new Set(cluster.nodes.flatMap(uploadsOf));
   const isLayer = (path: string) =>
     !earlier.has(path) && (statSync(path, { throwIfNoEntry: false })?.size ?? 0) > 500_000;
-  // Which node has the most space is chance: they share a disk that others write to.
+  // The receiving node is unpredictable, because the nodes share a disk whose free space changes.
   const receiver = () => cluster.nodes.find((node) => uploadsOf(node).some(isLayer));
   let isKilled = false;
   async function* read(digest: string, offset: number) {

@@ -1,4 +1,4 @@
-/** One image with all that belongs to it: layers first, then manifests, from the inside out. */
+/** Pushes one image: layers first, then manifests, then the index that lists them. */
 import { createHash } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 import { maxManifestBytes } from '../../../api/image-registry/types.ts';
@@ -18,7 +18,7 @@ interface Manifest {
 }
 
 export interface PushProgress {
-  /** Of a blob, `sent` of its `size` bytes have gone out. */
+  /** Reports that `sent` bytes of a blob have been sent. */
   onSent(blob: Descriptor, sent: number): void;
   onBlob(blob: Descriptor, wasThere: boolean): void;
 }
@@ -29,7 +29,7 @@ export interface Destination {
   readonly tag: string;
 }
 
-/** Returns the digest for which the tag stands then. @throws CliError */
+/** Returns the digest that the tag then points to. @throws CliError */
 export async function pushImage(
   source: ImageSource,
   target: Descriptor,
@@ -57,7 +57,10 @@ export async function pushImage(
     return push;
   };
 
-  /** What stands for it in the registry: of an index of which one platform is here, that platform. */
+  /**
+   * Returns the descriptor of the pushed manifest. If only one platform of an index is available, that platform's
+   * manifest replaces the index.
+   */
   const pushManifest = async (manifest: Descriptor, reference: string | undefined): Promise<Descriptor> => {
     if (manifest.size > maxManifestBytes) throw new CliError(`${manifest.digest} is too large for a manifest`);
     const content = await buffer(source.read(manifest.digest, 0));

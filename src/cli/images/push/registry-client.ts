@@ -1,6 +1,6 @@
 /**
- * Pushes to the cluster's own registry, as whom the cluster's API is asked. A master or node that goes away in the middle costs only what had not arrived:
- * the upload goes on where it ended, through another master, or begins anew where its node is gone.
+ * Pushes to the built-in registry with the credentials for the cluster's API. If a master fails, the upload resumes at
+ * its last offset through another master. If the receiving node fails, the blob's upload restarts.
  */
 import type { IncomingMessage } from 'node:http';
 import { Agent, request } from 'node:https';
@@ -11,7 +11,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { ClusterAccess } from '../../../client/kubeconfig.ts';
 import { CliError } from '../../cli-error.ts';
 
-/** Without a byte more of the same blob; a new leader is there within seconds. */
+/** The number of attempts without progress on a blob. A new leader is elected within seconds. */
 const maxTries = 8;
 const firstPauseMs = 250;
 const maxPauseMs = 8_000;
@@ -22,13 +22,13 @@ const connectLimitMs = 10_000;
 export interface PushedBlob {
   readonly digest: string;
   readonly size: number;
-  /** From byte `offset` on. */
+  /** Reads the blob from byte `offset` on. */
   read(offset: number): AsyncIterable<Uint8Array>;
 }
 
-/** What may go well when it is tried again. */
+/** A transient error, after which a retry may succeed. */
 class PassingError extends Error {}
-/** The node of the upload is gone, or has more or less of it than we believed. */
+/** The upload's node is gone, or its offset differs from the client's. */
 class LostUploadError extends PassingError {}
 
 export class RegistryClient {
@@ -46,7 +46,7 @@ export class RegistryClient {
     this.#agent.destroy();
   }
 
-  /** False: the registry had it already. `onSent`: how much of it has gone out so far. @throws CliError */
+  /** Returns false if the registry already had the blob. `onSent` receives the bytes sent so far. @throws CliError */
   async pushBlob(repository: string, blob: PushedBlob, onSent: (bytes: number) => void): Promise<boolean> {
     const { digest } = blob;
     let upload: string | undefined;
@@ -73,7 +73,7 @@ export class RegistryClient {
     return !isThere;
   }
 
-  /** `reference`: a tag or its digest. @throws CliError */
+  /** `reference` is a tag or the manifest's digest. @throws CliError */
   async putManifest(repository: string, reference: string, mediaType: string, content: Uint8Array): Promise<void> {
     const headers = { 'content-type': mediaType };
     const path = `/v2/${repository}/manifests/${reference}`;
@@ -99,7 +99,7 @@ export class RegistryClient {
     await this.#ask('PATCH', upload, [202], { headers, body: body() });
   }
 
-  /** Tries again what may go well then. `progressed`: it has come further, so it is worth more tries. */
+  /** Retries `work` on transient errors. `work` calls `progressed` to reset the attempt count. */
   async #persist(what: string, work: (progressed: () => void) => Promise<void>): Promise<void> {
     let tries = 0;
     for (;;) {
@@ -115,7 +115,10 @@ export class RegistryClient {
     }
   }
 
-  /** The answer, without a body. @throws PassingError, or CliError with what the registry says */
+  /**
+   * Sends a request and returns the response, with its body consumed. @throws PassingError, or CliError with the
+   * registry's message
+   */
   async #ask(
     method: string,
     path: string,
@@ -141,7 +144,7 @@ export class RegistryClient {
     asked.on('timeout', () => asked.destroy(new Error(`silent for ${silenceLimitMs / 1_000} s`)));
     asked.on('response', resolve);
     asked.on('error', reject);
-    // An answer that comes before the end of what is sent says more than the broken connection.
+    // Defers the rejection, because an early response explains more than the broken connection does.
     if (body) pipeline(Readable.from(body), asked).catch((error: Error) => setImmediate(reject, error));
     else asked.end();
     const answer = await promise.catch((cause: Error) => {
@@ -164,7 +167,7 @@ function locationIn({ headers }: IncomingMessage): string {
   return headers.location ?? '';
 }
 
-/** `Range: 0-LAST`; of one that has nothing or a single byte it says the same. */
+/** Returns the next offset from `Range: 0-LAST`. That header is the same for zero bytes and one byte. */
 function nextByte({ headers }: IncomingMessage): number {
   const last = Number(/-(\d+)$/.exec(headers.range ?? '')?.[1] ?? 0);
   return last === 0 ? 0 : last + 1;
