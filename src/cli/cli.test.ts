@@ -26,7 +26,7 @@ function trimast(...args: string[]): Promise<{ code: number; stdout: string; std
 }
 
 describe('trimast', () => {
-  it('ends with 2 and a hint for a command or an option that does not exist', async () => {
+  it('exits with 2 and a hint for an unknown command or an invalid option value', async () => {
     const [command, option] = await Promise.all([trimast('frobnicate'), trimast('up', '--masters', 'many')]);
     expect(command.code).toBe(2);
     expect(command.stderr).toContain('frobnicate');
@@ -34,14 +34,14 @@ describe('trimast', () => {
     expect(option.stderr).toContain('whole number');
   });
 
-  it('says its version', async () => {
+  it('prints its version', async () => {
     const { version } = JSON.parse(readFileSync(join(import.meta.dirname, '../../package.json'), 'utf8'));
     const [option, command] = await Promise.all([trimast('--version'), trimast('version')]);
     expect(option).toEqual({ code: 0, stdout: `trimast ${version}\n`, stderr: '' });
     expect(command.stdout).toContain(`trimast ${version}\nNode.js `);
   });
 
-  it('says where it looked when there is no cluster; down has nothing to do', async () => {
+  it('without a cluster, status names the directory that it searched and down succeeds', async () => {
     const [status, down] = await Promise.all([trimast('status', '--dir', folder), trimast('down', '--dir', folder)]);
     expect(status.code).toBe(1);
     expect(status.stderr).toContain(new ClusterPaths(folder).dir);
@@ -49,7 +49,7 @@ describe('trimast', () => {
     expect(down.code).toBe(0);
   });
 
-  it('lists the members when none has the name, and reports them as down', async () => {
+  it('lists the members when the given name is unknown', async () => {
     const dir = mkdtempSync(join(folder, 'c-'));
     const paths = new ClusterPaths(dir);
     const shape = { masters: 1, workers: 1, hollow: 0, runtime: 'hollow', occupied: [] } as const;
@@ -59,7 +59,7 @@ describe('trimast', () => {
     expect(kill.stderr).toMatch(/master-9.*Members: lb, master-1, worker-1/);
   });
 
-  it('refuses settings of agents that there are not, before it makes a cluster', async () => {
+  it('rejects invalid agent settings before it creates a cluster', async () => {
     const file = join(folder, 'agent-settings.json');
     for (const [settings, problem] of [
       [{ overlays: 'always' }, 'there is no field overlays in this version'],
@@ -71,7 +71,7 @@ describe('trimast', () => {
     }
   });
 
-  it('stops no member that would not start again', async () => {
+  it('restart does not stop a member that could not start again', async () => {
     const dir = mkdtempSync(join(folder, 'c-'));
     const paths = new ClusterPaths(dir);
     const shape = { masters: 1, workers: 1, hollow: 0, runtime: 'hollow', occupied: [] } as const;
@@ -81,7 +81,7 @@ describe('trimast', () => {
     expect(stderr).toMatch(/master-1 would not start again, so nothing was stopped: .*ca\.crt, which does not exist/);
   });
 
-  it('refuses a configuration by file and field', async () => {
+  it('rejects an invalid configuration, naming the file and the field', async () => {
     const file = join(folder, 'lb.json');
     writeFileSync(file, '{"listen":"127.0.0.1:0","backends":[]}');
     const result = await trimast('lb', '--config', file);
@@ -99,7 +99,7 @@ describe('readConfigFile', () => {
     expect(config).toEqual({ tls: { caFile: join(folder, 'pki/ca.crt'), keyFile: '/abs/key' }, name: 'pki' });
   });
 
-  it('names the file when it is no JSON object', () => {
+  it('names the file when it is not a JSON object', () => {
     const file = join(folder, 'wrong.json');
     writeFileSync(file, '[]');
     expect(() => readConfigFile(file, { required: [], paths: [] })).toThrow(file);
@@ -107,7 +107,7 @@ describe('readConfigFile', () => {
 });
 
 describe('lastLines', () => {
-  it('gives the last lines of a log that is larger than what it reads', () => {
+  it('returns the last lines of a large log, and nothing for a missing file', () => {
     const file = join(folder, 'big.log');
     const lines = Array.from({ length: 20_000 }, (_, index) => `line ${index}`);
     writeFileSync(file, `${lines.join('\n')}\n`);
@@ -126,14 +126,14 @@ describe('readable', () => {
 });
 
 describe('describeError', () => {
-  it('tells the whole chain of causes once', () => {
+  it('joins the messages of the whole cause chain', () => {
     const error = new Error('start x', { cause: new Error('listen', { cause: new Error('EADDRINUSE') }) });
     expect(describeError(error)).toBe('start x: listen: EADDRINUSE');
   });
 });
 
 describe('renderStatus', () => {
-  it('shows who leads, and a dash for what is not known', () => {
+  it('shows the leader, and a dash for unknown values', () => {
     const text = renderStatus({
       id: 'abc123',
       dir: '/d',

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { chooseAddons } from './defaults.ts';
 
-it('init enables ingress unless told not to, its ports are taken, or it restores a cluster', () => {
+it('init enables ingress unless the user opts out, its ports are in use, or it restores a cluster', () => {
   expect(chooseAddons(undefined, false, [])).toEqual({ names: ['ingress', 'helm'] });
   expect(chooseAddons(undefined, false, [443])).toEqual({
     names: ['helm'],

@@ -17,12 +17,12 @@ test.each([
   expect(moveMaster(master(from, from), { from: [from], to })).toEqual(master(to, to));
 });
 
-test('a host name stays', () => {
+test('keeps host names unchanged', () => {
   expect(configuredAddresses(master('m1.example'), { address: '10.0.0.1', masters: [] })).toEqual(move.from);
   expect(moveMaster(master('m1.example'), move)).toEqual(master('m1.example'));
 });
 
-test('moveAgent follows the master of the same machine, and adds others', () => {
+test('moveAgent updates the address of the master on the same host, and adds further masters', () => {
   const agent = { address: '10.0.0.1', masters: ['10.0.0.1:6444', '10.0.0.11:6444'] };
   expect(moveAgent(agent, move, ['m3:6444'])).toEqual({
     address: '10.0.0.9',

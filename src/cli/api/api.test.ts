@@ -9,16 +9,16 @@ import { parseTarget } from './target.ts';
 describe('applyPatch', () => {
   const live = { spec: { replicas: 3, paused: true, extra: 'theirs', list: [{ name: 'a', defaulted: 1 }] } };
 
-  it('is nothing when the server has all that is wanted, defaults included', () => {
+  it('returns no patch when the live object already matches, ignoring server defaults', () => {
     const wanted = { spec: { replicas: 3, list: [{ name: 'a' }] } };
     expect(applyPatch(wanted, wanted, live)).toBeUndefined();
   });
 
-  it('changes only what differs', () => {
+  it('patches only the fields that differ', () => {
     expect(applyPatch(undefined, { spec: { replicas: 5, paused: true } }, live)).toEqual({ spec: { replicas: 5 } });
   });
 
-  it('removes what was applied before and is not any more, and leaves what others own', () => {
+  it('removes fields that were dropped from the manifest, and keeps fields that others set', () => {
     const last = { spec: { replicas: 3, paused: true } };
     expect(applyPatch(last, { spec: { replicas: 3 } }, live)).toEqual({ spec: { paused: null } });
   });
@@ -28,13 +28,13 @@ describe('applyPatch', () => {
     expect(applyPatch(undefined, { spec: { list } }, live)).toEqual({ spec: { list } });
   });
 
-  it('removes nothing that is gone already', () => {
+  it('does not remove a field that is already gone', () => {
     expect(applyPatch({ spec: { gone: 1 } }, { spec: {} }, live)).toBeUndefined();
   });
 });
 
 describe('parseManifests', () => {
-  it('takes lists of a kind, merge keys and numbers as kubectl does', () => {
+  it('parses typed lists, merge keys and numbers as kubectl does', () => {
     const list =
       'apiVersion: v1\nkind: ConfigMapList\nitems:\n- {apiVersion: v1, kind: ConfigMap, metadata: {name: l1}}';
     expect(parseManifests(list, 'f').map(({ kind, metadata }) => [kind, metadata.name])).toEqual([['ConfigMap', 'l1']]);
@@ -49,7 +49,7 @@ describe('parseManifests', () => {
     expect(parseManifests(text, 'f').map((object) => object.metadata.name)).toEqual(['a', 'b', 'c']);
   });
 
-  it('says what is wrong and in which file', () => {
+  it('reports the error and the file name', () => {
     expect(() => parseManifests('kind: Pod\nmetadata: { name: a }\n', 'x.yaml')).toThrow(
       'x.yaml: apiVersion is missing',
     );
@@ -67,7 +67,7 @@ describe('readManifests', () => {
     return path;
   };
 
-  it('reads what Windows saves', () => {
+  it('reads files with a BOM and CRLF, in UTF-8 and UTF-16', () => {
     const text = '\ufeffapiVersion: v1\r\nkind: ConfigMap\r\nmetadata: {name: ä}\r\n';
     for (const content of [text, Buffer.from(text, 'utf16le')])
       expect(readManifests([file(content)])).toEqual([
@@ -75,13 +75,13 @@ describe('readManifests', () => {
       ]);
   });
 
-  it('a file without any object is no success', () => {
+  it('fails for a file without objects', () => {
     for (const content of ['', '---\n', '# later\n'])
       expect(() => readManifests([file(content)])).toThrow(/there is no object in .*x\.yaml/);
   });
 });
 
-it('placedIn: an object of the whole cluster has no namespace, whatever its file says', () => {
+it('placedIn sets the namespace, and removes it for a cluster-scoped object', () => {
   const role = {
     apiVersion: 'rbac.authorization.k8s.io/v1',
     kind: 'ClusterRole',
@@ -92,7 +92,7 @@ it('placedIn: an object of the whole cluster has no namespace, whatever its file
 });
 
 describe('parseTarget', () => {
-  it('reads both ways of naming an object', () => {
+  it('accepts both RESOURCE/NAME and RESOURCE NAME', () => {
     expect(parseTarget('deployment/hello', undefined)).toEqual({ resource: 'deployment', name: 'hello' });
     expect(parseTarget('pods', 'a')).toEqual({ resource: 'pods', name: 'a' });
     expect(() => parseTarget('pod/a', 'b')).toThrow('once');

@@ -68,7 +68,7 @@ describe('delete', () => {
   });
 });
 
-it('apply removes what was taken out of an item of a list, and keeps the items that others added', async () => {
+it('apply removes fields that were dropped from a list item, and keeps list items that others added', async () => {
   const templates = { group: '', version: 'v1', resource: 'podtemplates' };
   const key = { namespace: 'default', name: 'web' };
   const applyWith = (container: object, toleration: object) => {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { readManifests } from './read-manifests.ts';
 
-test('a .skip file switches off a manifest of a directory, for callers that ask for it', () => {
+test('a .skip file excludes a manifest in a directory, if the caller opts in', () => {
   const directory = mkdtempSync(join(tmpdir(), 'trimast-manifests-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   for (const name of ['a', 'b'])

@@ -3,7 +3,7 @@ import { schedulerRules } from './scheduler-rules.ts';
 
 const kind = 'apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n';
 
-test('the rules are those that a master has, or the default ones, and then somebody who may not ask is told', async () => {
+test('uses the scheduler configuration of a master, and falls back to the default with a note if reading it is forbidden', async () => {
   const notes: string[] = [];
   const ask = (answer: () => string) => schedulerRules({ raw: async () => answer() }, (note) => void notes.push(note));
   const own = await ask(() =>

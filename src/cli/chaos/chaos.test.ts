@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { parseDuration } from '../commands/chaos.ts';
 import { encodeFaults, writeFaults } from './faults-file.ts';
 
-test('the control file has the bytes that the library reads', () => {
+test('encodes the control file in the layout that the fault library reads', () => {
   expect(encodeFaults({ clockOffsetMs: 0, disk: undefined })).toEqual(Buffer.alloc(24));
   const moved = encodeFaults({ clockOffsetMs: -1_000, disk: { type: 'full' } });
   expect([moved.readBigInt64LE(0), moved.readInt32LE(8), moved.readInt32LE(12)]).toEqual([-1_000_000_000n, 28, 0]);
@@ -15,7 +15,7 @@ test('the control file has the bytes that the library reads', () => {
   expect([slow.readInt32LE(8), slow.readInt32LE(12), slow.readInt32LE(16)]).toEqual([0, 0, 20_000]);
 });
 
-test('the file is changed in place: whoever has it mapped sees it', () => {
+test('rewrites the control file, and creates its directory', () => {
   const folder = mkdtempSync(join(tmpdir(), 'trimast-faults-'));
   try {
     const file = join(folder, 'sub/master-1.faults');
@@ -27,7 +27,7 @@ test('the file is changed in place: whoever has it mapped sees it', () => {
   }
 });
 
-test('durations', () => {
+test('parseDuration accepts durations with a unit and rejects a bare number', () => {
   expect(parseDuration('--every', '500ms')).toBe(500);
   expect(parseDuration('--duration', '1.5m')).toBe(90_000);
   expect(parseDuration('--duration', '1h')).toBe(3_600_000);

@@ -22,7 +22,7 @@ afterAll(() => {
   rmSync(pki, { recursive: true });
 });
 
-it('a kubeconfig never has other groups than those asked for', async () => {
+it('a kubeconfig has exactly the requested groups', async () => {
   await pkiIssueUser('bob', { ...options, group: ['system:masters', 'a, b'] });
   await pkiIssueUser('bob', { ...options, group: ['a, b', 'system:masters'] });
   const viewer = { ...options, group: ['viewers'], server: '127.0.0.1:6443' };
@@ -37,7 +37,7 @@ it('a certificate that outlives --days is not reused', async () => {
   await expect(pkiIssueUser('carol', { ...options, days: 7 })).rejects.toThrow('longer than 7 days');
 });
 
-it.each(['admin', 'service-account', 'ca'])('the key "%s" is neither handed out nor replaced', async (name) => {
+it.each(['admin', 'service-account', 'ca'])('the key "%s" is neither issued to a user nor replaced', async (name) => {
   const key = read(`${name}.key`);
   for (const force of [false, true])
     await expect(pkiIssueUser(name, { ...options, force })).rejects.toThrow('another name');

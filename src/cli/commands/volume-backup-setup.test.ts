@@ -91,7 +91,7 @@ afterEach(() => {
   vi.restoreAllMocks();
 });
 
-test("the state backups' keys come with a warning, and limited keys keep the endpoint and CA", async () => {
+test("warns when it reuses the state backups' keys, and keeps the endpoint and CA when given limited keys", async () => {
   expect(printed).toContain('also reach the state backups');
   const before = repository();
   expect(before).toMatchObject({ url: `s3:${server.endpoint}/bucket/prod/volumes`, ca: 'CA' });

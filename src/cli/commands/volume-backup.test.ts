@@ -113,7 +113,7 @@ afterEach(() => {
   vi.restoreAllMocks();
 });
 
-test('status has the times of checks on a line of their own', () => {
+test('status prints the times of the last check and trial restore on a separate line', () => {
   const health = { to: '/b', schedule: '24h', claims: 2, backedUp: 1, problems: [], checkedAt: 'then' };
   expect(renderBackupHealth(health).split('\n').slice(1, 3)).toEqual([
     'volume backups: 1 of 2 claims have a backup in /b (schedule: 24h)',
@@ -126,7 +126,7 @@ test('status prints notes', () => {
   expect(renderBackupHealth(health)).toContain('\ninherited\n');
 });
 
-test('list keeps its columns, notes doubtful backups on standard error, and has more with -o wide', async () => {
+test('list keeps its columns, notes doubtful backups on standard error, and adds columns with -o wide', async () => {
   const ids = [backUp(4, 'unverified'), backUp(3, { consistency: 'live' }), backUp(2, { cluster: 'prod#9/r' })];
   const plain = backUp(1);
   await volumeBackupList([], {});
@@ -163,7 +163,7 @@ test('a backup of a re-created claim is compared with the measured size of an un
   expect(restored()).toEqual([id]);
 });
 
-test("another cluster's backup is no default while this cluster has its own", async () => {
+test("another cluster's backup is not chosen by default while this cluster has its own", async () => {
   const foreign = backUp(1, { cluster: 'prod#9/rehearsal' });
   await volumeBackupRestore([], { allNamespaces: true });
   const own = backUp(5);
@@ -183,7 +183,7 @@ test('a claim that was emptied and kept its UID is restored only by an ID', asyn
   expect(restored()).toEqual([shrunk]);
 });
 
-test('data without a record is named, and restored by its ID with --allow-damaged', async () => {
+test('data without a record is reported, and is restored by its ID with --allow-damaged', async () => {
   const older = backUp(9);
   const snapshot = backUp(1, 'unrecorded');
   world.resticWarning = 'could not load snapshot 77';
@@ -194,7 +194,7 @@ test('data without a record is named, and restored by its ID with --allow-damage
   expect(restored()).toEqual([older, snapshot]);
 });
 
-test('the restore of one directory says so, and holds the backups of the claim', async () => {
+test("restoring a backup of one directory prints a notice and suspends the claim's backups", async () => {
   backUp(9);
   await volumeBackupRestore(['a'], {});
   backUp(1, { consistency: 'live', directory: 'dump', dataBytes: mib });
@@ -205,7 +205,7 @@ test('the restore of one directory says so, and holds the backups of the claim',
   expect(world.err).toContain('kubectl annotate pvc a -n shop backup.trimast.io/skip- backup.trimast.io/held-');
 });
 
-test('status names a claim whose backups a restore holds, and none that the user skips', async () => {
+test('status reports a claim whose backups a restore suspended, but not a claim that the user skips', async () => {
   const annotated = (name: string, annotations: Record<string, string>) => ({
     metadata: { ...claim(name).metadata, annotations },
   });
@@ -225,7 +225,7 @@ test("--from in the cluster's bucket keeps that bucket's endpoint", async () => 
   expect(world.url).toBe('s3:https://store.test/bucket/old/volumes');
 });
 
-test('a claim whose data shrank is restored with a warning, unless its backup is live and the fall is recent', async () => {
+test('a claim whose data shrank is restored with a warning, unless its backup is live and the drop is recent', async () => {
   const large = backUp(9);
   const small = backUp(8, { dataBytes: 100_000 });
   await volumeBackupRestore([], { allNamespaces: true, yes: true });
@@ -237,7 +237,7 @@ test('a claim whose data shrank is restored with a warning, unless its backup is
   expect(restored()).toEqual([small, later]);
 });
 
-test('the backup of a recovered copy of this cluster is no default', async () => {
+test('a backup by a recovered copy of this cluster is not chosen by default', async () => {
   backUp(5, { cluster: 'prod#2' });
   const copy = backUp(1, { cluster: 'prod#3' });
   await expect(volumeBackupRestore(['a'], { yes: true })).rejects.toThrow('--snapshot');
@@ -245,7 +245,7 @@ test('the backup of a recovered copy of this cluster is no default', async () =>
   expect(world.err).toMatch(new RegExp(`another cluster.*${copy}`));
 });
 
-test('a backup of an earlier epoch, which may be a recovered copy, causes a warning if another one wrote too', async () => {
+test('warns about a backup from an earlier epoch, which may be a recovered copy, if another epoch also wrote backups', async () => {
   const original = backUp(5, { cluster: 'prod#0' });
   await volumeBackupRestore(['a'], { yes: true });
   expect(world.err).toBe('');
@@ -264,14 +264,17 @@ test('a cluster without a backup of its own warns when several clusters wrote th
   expect(restored()).toEqual([original, rehearsal]);
 });
 
-test.each(['annotation', 'other backup'])('data without a record is held if an %s names a directory', async (sign) => {
-  const options = { snapshot: backUp(1, 'unrecorded'), allowDamaged: true };
-  await volumeBackupRestore(['a'], options);
-  const annotations = { 'backup.trimast.io/live-directory': 'dump' };
-  if (sign === 'annotation') world.claims = [{ ...claim('a'), metadata: { ...claim('a').metadata, annotations } }];
-  else backUp(5, { consistency: 'live', directory: 'dump' });
-  await volumeBackupRestore(['a'], options);
-  await volumeBackupRestore(['a'], { snapshot: backUp(9, 'unverified'), allowDamaged: true });
-  expect(world.transfers.map(({ restore }) => restore?.holdBackups)).toEqual([undefined, true, undefined]);
-  expect(world.patches).toHaveLength(1);
-});
+test.each(['annotation', 'other backup'])(
+  'restoring data without a record suspends backups if an %s names a directory',
+  async (sign) => {
+    const options = { snapshot: backUp(1, 'unrecorded'), allowDamaged: true };
+    await volumeBackupRestore(['a'], options);
+    const annotations = { 'backup.trimast.io/live-directory': 'dump' };
+    if (sign === 'annotation') world.claims = [{ ...claim('a'), metadata: { ...claim('a').metadata, annotations } }];
+    else backUp(5, { consistency: 'live', directory: 'dump' });
+    await volumeBackupRestore(['a'], options);
+    await volumeBackupRestore(['a'], { snapshot: backUp(9, 'unverified'), allowDamaged: true });
+    expect(world.transfers.map(({ restore }) => restore?.holdBackups)).toEqual([undefined, true, undefined]);
+    expect(world.patches).toHaveLength(1);
+  },
+);

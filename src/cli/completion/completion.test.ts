@@ -22,7 +22,7 @@ test.each([
   ['help sca', ['scale']],
   ['downg', ['downgrade-log']],
   ['nodes ls --show', ['--show-labels']],
-])('trimast %s', (line, expected) => {
+])('completes "trimast %s"', (line, expected) => {
   const words = ['trimast', ...line.split(' ')];
   const setup = `COMP_WORDS=(${words.map(quote).join(' ')}) COMP_CWORD=${words.length - 1}`;
   const input = `${script}\n${setup}\n_trimast\necho "\${COMPREPLY[*]}"`;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { openerOf } from './open-browser.ts';
 
-test('the browser that is chosen, else that of the desktop, if there is one', () => {
+test("uses $BROWSER if set, else the desktop's opener, else none", () => {
   expect(openerOf({ BROWSER: ':firefox:w3m', DISPLAY: ':0' }, 'linux')).toBe('firefox');
   expect(openerOf({ WAYLAND_DISPLAY: 'wayland-0' }, 'linux')).toBe('xdg-open');
   expect(openerOf({}, 'linux')).toBeUndefined();

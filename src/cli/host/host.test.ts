@@ -28,7 +28,7 @@ async function startSleeper(): Promise<{ pid: number; end: () => Promise<void> }
 }
 
 describe('runningProcess', () => {
-  it('finds the process that was recorded, until it ends', async () => {
+  it('finds the recorded process until it exits', async () => {
     const sleeper = await startSleeper();
     writePidFile(folder, 'm', inspectProcess(sleeper.pid)!);
     expect(runningProcess(folder, 'm')).toMatchObject({ pid: sleeper.pid, state: 'running' });
@@ -36,7 +36,7 @@ describe('runningProcess', () => {
     expect(runningProcess(folder, 'm')).toBeUndefined();
   });
 
-  it('does not take a recycled pid for the member', async () => {
+  it('does not mistake a recycled PID for the member', async () => {
     const sleeper = await startSleeper();
     const { startTime } = inspectProcess(sleeper.pid)!;
     writePidFile(folder, 'm', { pid: sleeper.pid, startTime: `${startTime}0` });
@@ -46,14 +46,14 @@ describe('runningProcess', () => {
     await sleeper.end();
   });
 
-  it('says that a member does not run when its file is missing or damaged', () => {
+  it('reports no process when the PID file is missing or damaged', () => {
     expect(runningProcess(folder, 'none')).toBeUndefined();
     writeFileSync(join(folder, 'broken.pid'), '{"pid":');
     expect(runningProcess(folder, 'broken')).toBeUndefined();
     removePidFile(folder, 'none');
   });
 
-  it('tells a paused process from a running one', async () => {
+  it('distinguishes a paused process from a running one', async () => {
     const sleeper = await startSleeper();
     const identity = inspectProcess(sleeper.pid)!;
     writePidFile(folder, 'p', identity);
@@ -65,7 +65,7 @@ describe('runningProcess', () => {
 });
 
 describe('waitForExit', () => {
-  it('resolves true for a process that has ended and false for one that goes on', async () => {
+  it('resolves true for a process that has exited and false for one that still runs', async () => {
     const sleeper = await startSleeper();
     const identity = inspectProcess(sleeper.pid)!;
     expect(await waitForExit(identity, 1)).toBe(false);
@@ -79,7 +79,7 @@ describe('parseProcStat', () => {
   const line = (state: string, threads: number) =>
     `4711 (node (x) y) ${state} 1 4711 4711 0 -1 4194560 9 0 1 0 5 6 0 0 20 0 ${threads} 0 8271 0 0 18446744073709551615 0 0`;
 
-  it('tells a process that is being killed and waits for its disk from its corpse', () => {
+  it('distinguishes a killed process with remaining threads from a zombie', () => {
     expect(parseProcStat(line('Z', 2))).toEqual({ state: 'ending', startTicks: '8271' });
     expect(parseProcStat(line('Z', 1))).toBeUndefined();
     expect(parseProcStat(line('S', 12))).toEqual({ state: 'running', startTicks: '8271' });
@@ -121,7 +121,7 @@ describe('withLock', () => {
 });
 
 describe('mountsBelow', () => {
-  it('lists what lies below, latest first, and nothing beside it', () => {
+  it('lists the mounts at or below a directory, latest first, and ignores siblings', () => {
     const mountinfo = [
       '1 0 0:1 / / rw - ext4 /dev/vda rw',
       '2 1 0:2 / /srv/a rw - tmpfs tmpfs rw',

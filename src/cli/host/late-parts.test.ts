@@ -17,7 +17,7 @@ function withImports(files: readonly string[]): Set<string> {
   return all;
 }
 
-test.each(['master', 'agent', 'lb'])('%s: whatever it imports later is among its late parts', (kind) => {
+test.each(['master', 'agent', 'lb'])('%s: every dynamically imported module is preloaded by loadLateParts', (kind) => {
   const command = join(commands, `${kind}.ts`);
   const atStart = withImports([command]);
   expect(atStart.size).toBeGreaterThan(10);

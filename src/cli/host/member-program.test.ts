@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { memberProgram, narrow, placesInSources } from './member-program.ts';
 
-test('the program is made once, and read back until a source changes', async () => {
+test('builds the bundle once, and reuses it until a source changes', async () => {
   const cache = mkdtempSync(join(tmpdir(), 'trimast-program-'));
   try {
     // An index written by another checkout that shares node_modules.
@@ -20,7 +20,7 @@ test('the program is made once, and read back until a source changes', async () 
   }
 });
 
-test('modules go on finding the files beside them', () => {
+test('rewrites import.meta paths, so that bundled modules find the files next to their sources', () => {
   const code = "readFileSync(new URL('./data.json', import.meta.url)); join(import.meta.dirname, 'x');";
   expect(placesInSources(code, '/src/a b/c.ts')).toBe(
     'readFileSync(new URL(\'./data.json\', "file:///src/a%20b/c.ts")); join("/src/a b", \'x\');',
@@ -29,7 +29,7 @@ test('modules go on finding the files beside them', () => {
   expect(placesInSources('import.meta.url', '/node_modules/p/a.js')).toBeUndefined();
 });
 
-test('characters beyond ASCII become escapes of the same meaning', () => {
+test('escapes non-ASCII characters without changing their meaning', () => {
   const text = 'é → 😀';
   const code = narrow(JSON.stringify(text));
   expect(code).toBe('"\\u00e9 \\u2192 \\ud83d\\ude00"');

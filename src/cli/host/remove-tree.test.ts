@@ -18,27 +18,27 @@ afterEach(() => rmSync(folder, { recursive: true, force: true }));
 /** A line of /proc/self/mountinfo. */
 const mount = (path: string) => `36 35 8:1 / ${join(folder, path)} rw - ext4 /dev/sda1 rw\n`;
 
-test('everything goes, but not what a link leads to', () => {
+test('removes the whole tree without following symbolic links', () => {
   expect(removeTree(join(folder, 'state'), '')).toEqual([]);
   expect(existsSync(join(folder, 'state'))).toBe(false);
   expect(readFileSync(join(folder, 'elsewhere/mine'), 'utf8')).toBe('text');
   expect(removeTree(join(folder, 'state'), '')).toEqual([]);
 });
 
-test('what is mounted below stays, also of the same disk, and is named', () => {
+test('keeps and reports mount points below, including bind mounts of the same device', () => {
   const point = join(folder, 'state/pods/a/volume');
   expect(removeTree(join(folder, 'state'), mount('state/pods/a/volume'))).toEqual([point]);
   expect(existsSync(join(point, 'precious'))).toBe(true);
   expect(existsSync(join(folder, 'state/images'))).toBe(false);
 });
 
-test('a folder with a disk of its own is emptied and stays', () => {
+test('empties but keeps a directory that is itself a mount point', () => {
   expect(removeTree(join(folder, 'state'), mount('state'))).toEqual([]);
   expect(existsSync(join(folder, 'state'))).toBe(true);
   expect(existsSync(join(folder, 'state/images'))).toBe(false);
 });
 
-test('what is to be spared stays, with the folders on the way to it', () => {
+test('keeps spared paths and their parent directories', () => {
   const precious = join(folder, 'state/pods/a/volume/precious');
   expect(removeTree(join(folder, 'state'), '', new Set([precious]))).toEqual([]);
   expect(readFileSync(precious, 'utf8')).toBe('text');

@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
 import { run, tryRun } from './run.ts';
 
-test('a program that is ended because it takes too long is told from one that somebody else ends', async () => {
+test('distinguishes a timeout from a kill by another process', async () => {
   const slow = await tryRun('sleep', ['300'], '', 10);
   expect(slow).toMatchObject({ exitCode: 128, stderr: 'did not end within 0.01 s' });
   const killed = await tryRun('sh', ['-c', 'echo no >&2; kill -KILL $$']);
   expect(killed).toMatchObject({ exitCode: 128, stderr: 'no\nended by SIGKILL' });
 });
 
-test('what failed is named with what it said', async () => {
+test('the error names the command and includes its output', async () => {
   await expect(run('sh', ['-c', 'echo why >&2; exit 3'])).rejects.toThrow(
     'sh -c echo why >&2; exit 3 failed with 3: why',
   );

@@ -8,7 +8,7 @@ const node = (name: string, ...images: string[][]): Node => ({
 });
 const [one, two] = ['1', '2'].map((digit) => `docker.io/library/app@sha256:${digit.repeat(64)}`) as [string, string];
 
-it('an image is one row whatever it is called where, and a tag that has moved is two', () => {
+it('shows one row per image whatever its names, and two rows for a tag that points to different images', () => {
   const tag = 'docker.io/library/app:1';
   const rows = imageRows([node('b', [one, tag]), node('a', [one]), node('c', [two, tag]), node('d', ['loaded:1'])]);
   expect(imageTable(rows, 4)).toEqual([
@@ -22,6 +22,6 @@ it('an image is one row whatever it is called where, and a tag that has moved is
   expect(rowsNamed(rows, 'app')).toEqual([]);
 });
 
-it('says "all" when no node lacks it', () => {
+it('shows "all" when every node has the image', () => {
   expect(imageTable(imageRows([node('a', ['x:1']), node('b', ['x:1'])]), 2)[1]).toEqual(['x:1', '1.0 MiB', 'all 2']);
 });

@@ -12,7 +12,7 @@ const interfaces = {
 };
 const own = ownAddresses(interfaces);
 
-test('loopback and link-local addresses are nobody to join at', () => {
+test('omits loopback and link-local addresses', () => {
   expect(own.map(({ address }) => address)).toEqual([
     '172.17.0.1',
     '10.0.0.11',
@@ -34,11 +34,11 @@ test.each([
     '10.0.0.11',
   ],
   ['of none', [], undefined],
-])('the address is that %s', (_, routes, expected) => {
+])('picks the address %s', (_, routes, expected) => {
   expect(addressOfRoute(JSON.stringify(routes), own, isIPv4)).toBe(expected);
 });
 
-test('where there is IPv6 only, it is that', () => {
+test('picks the IPv6 address on an IPv6-only host', () => {
   expect(addressOfRoute('[{"dev":"eth0"}]', own, isIPv6)).toBe('fd00::11');
   expect(addressOfRoute('', own, isIPv6)).toBeUndefined();
 });

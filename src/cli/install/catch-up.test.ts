@@ -33,7 +33,7 @@ function oldWorker(containerd: (text: string) => string): AgentConfig {
 }
 const current = /config_path = .*/;
 
-test('a node of an earlier version is brought up to date, once', async () => {
+test('updates the configuration of a node from an earlier version, once', async () => {
   const config = oldWorker((text) => text.replace(current, `config_path = "${paths.registriesDir}"`));
   expect(await catchUp(paths.agentConfig, config, logger, paths, restart)).toBe(true);
   expect(calls).toEqual(['restart']);
@@ -43,7 +43,7 @@ test('a node of an earlier version is brought up to date, once', async () => {
   expect(await catchUp(paths.agentConfig, now, logger, paths, restart)).toBe(false);
 });
 
-test('what somebody has set up in another way stays, and the log says what to do', async () => {
+test('keeps custom registry settings, and logs what to do', async () => {
   const own = (text: string) => text.replace(current, 'config_path = "/srv/registries"');
   const config = oldWorker(own);
   expect(await catchUp(paths.agentConfig, config, logger, paths, restart)).toBe(false);
@@ -52,6 +52,6 @@ test('what somebody has set up in another way stays, and the log says what to do
   expect(readFileSync(paths.containerdConfig, 'utf8')).toContain('"/srv/registries"');
 });
 
-test('a configuration without registries gets them', () => {
+test('adds the registry section to a configuration without one', () => {
   expect(withRegistries('version = 2\n', '/old', '/new')).toMatch(/cri"\.registry\]\nconfig_path = "\/new"\n$/);
 });

@@ -52,7 +52,7 @@ const introduction = () => ({ nowMs: Date.now(), authorities: readFileSync(ours.
 const tokenOf = (pki: PkiDirectory) =>
   formatJoinToken(createJoinToken('worker', authorityHash(new X509Certificate(readFileSync(pki.caFile)))));
 
-test('a master of the right cluster is told the token, over a connection that the authority vouches for', async () => {
+test('sends the token to a master of the right cluster, over a connection verified by its CA', async () => {
   const port = await serve('m1', (body) => (body === '' ? introduction() : { hello: JSON.parse(body).name }));
   const contact = await contactMaster({ host: '127.0.0.1', port }, ` ${tokenOf(ours)}\n`);
   expect(contact.localAddress).toBe('127.0.0.1');
@@ -60,7 +60,7 @@ test('a master of the right cluster is told the token, over a connection that th
   expect(JSON.parse(received.pop()!)).toEqual({ name: 'w9', token: expect.stringMatching(/^worker\.\S+$/) });
 });
 
-test('nothing secret goes to another cluster, nor to a node that plays the master', async () => {
+test('sends no secret to another cluster, or to a node that poses as a master', async () => {
   received.length = 0;
   const other = await serve('m1', introduction);
   await expect(contactMaster({ host: '127.0.0.1', port: other }, tokenOf(theirs))).rejects.toThrow(
@@ -72,7 +72,7 @@ test('nothing secret goes to another cluster, nor to a node that plays the maste
   expect(received).toEqual([]);
 });
 
-test('clocks that differ are both shown', async () => {
+test('shows both times when the clocks differ', async () => {
   const port = await serve('m1', introduction);
   const wrongMs = Date.parse('2020-01-01T00:00:00Z');
   await expect(contactMaster({ host: '127.0.0.1', port }, tokenOf(ours), wrongMs)).rejects.toThrow(
@@ -80,7 +80,7 @@ test('clocks that differ are both shown', async () => {
   );
 });
 
-test('what does not answer as a master is named', async () => {
+test('reports a peer that is not a master, and a closed port', async () => {
   const silent = createPlainServer((socket) => socket.resume().end('hello\n'));
   const port = await freePort('127.0.0.1');
   await new Promise<void>((resolve) => silent.listen(port, '127.0.0.1', resolve));
@@ -101,9 +101,9 @@ test.each([
   ['https://master-1.example:7443/', { host: 'master-1.example', port: 7443 }],
   ['fd00::1', { host: 'fd00::1', port: 6443 }],
   ['[fd00::1]:7443', { host: 'fd00::1', port: 7443 }],
-])('%s is where a master may be', (text, target) => expect(parseTarget(text)).toEqual(target));
+])('parses the master address %s', (text, target) => expect(parseTarget(text)).toEqual(target));
 
-test('an address that is none is refused', () => {
+test('rejects invalid addresses', () => {
   for (const text of ['', 'a b', '10.0.0.11:99999', 'http://x/y'])
     expect(() => parseTarget(text)).toThrow('no address of a master');
 });
@@ -114,7 +114,7 @@ test.each([
   ['ETIMEDOUT', /no answer from port 6443 of m1.*firewall/],
   ['EHOSTUNREACH', /not reached/],
   ['ENETUNREACH', /no route/],
-])('%s says what to look at', (code, expected) => {
+])('explains the connection error %s', (code, expected) => {
   const cause = Object.assign(new Error(code), { code });
   expect(explainConnection({ host: 'm1', port: 6443 }, cause).message).toMatch(expected);
 });

@@ -2,7 +2,7 @@ import { createServer } from 'node:net';
 import { expect, test } from 'vitest';
 import { busyPorts } from './facts.ts';
 
-test('busyPorts: who has a port at another address of the machine stands in the way of every address, not of the own one', async () => {
+test('busyPorts: a listener on another address blocks the wildcard address, but not a specific one', async () => {
   const server = createServer();
   await new Promise<void>((resolve) => server.listen({ host: '127.0.0.2', port: 0 }, resolve));
   const { port } = server.address() as { port: number };

@@ -7,7 +7,7 @@ import { checkReachable } from './greeting.ts';
 
 const contactThat = (ask: () => Promise<object>) => ({ ask }) as unknown as Contact;
 
-test('ends although a master of old still speaks to the machine that was here before', async () => {
+test('returns although a master keeps a connection open that was meant for a previous host', async () => {
   const port = await freePort();
   let peer: Socket | undefined;
   const contact = contactThat(async () => {
@@ -21,7 +21,7 @@ test('ends although a master of old still speaks to the machine that was here be
   peer!.destroy();
 });
 
-test('names the closed ports and who tried', async () => {
+test('names the closed ports and the master that probed them', async () => {
   const port = await freePort();
   const contact = contactThat(async () => ({ from: '10.0.0.11', problems: { [port]: 'no answer' } }));
   await expect(checkReachable(contact, ownHost, [port])).rejects.toThrow(

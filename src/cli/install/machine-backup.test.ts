@@ -46,7 +46,7 @@ test.each([
   [{ backupTo: 's3:/bucket' }, 'expected a directory'],
   [{ backupTo: 's3://bucket' }, 'credentials are missing'],
   [{ backupSchedule: 'often' }, 'expected an interval'],
-])('%j is refused', (options, message) => expect(planMachineBackup(paths, options)).rejects.toThrow(message));
+])('rejects the options %j', (options, message) => expect(planMachineBackup(paths, options)).rejects.toThrow(message));
 
 test('a bucket is checked, and credentials from the environment are stored for the service', async () => {
   for (const [name, value] of Object.entries(s3.environment)) vi.stubEnv(name, value);

@@ -49,7 +49,7 @@ const machine = (
 const net = (change: Partial<NetworkRequest>, occupied = good.occupied) =>
   networkProblem({ ...network, ...change }, occupied);
 
-describe('each mistake is one line that says what to do', () => {
+describe('each problem is reported in one line that says what to do', () => {
   test.each<[string, string | undefined, RegExp]>([
     ['no root', rightsProblem({ platform: 'linux', isRoot: false }, 'init'), /sudo trimast init/],
     ['no Linux', rightsProblem({ platform: 'darwin', isRoot: true }, 'init'), /run Linux.*trimast up/],
@@ -96,7 +96,7 @@ describe('each mistake is one line that says what to do', () => {
     expect(problem).not.toContain('\n');
   });
 
-  test('nothing is wrong with a good machine', () => {
+  test('a correctly prepared host has no problems', () => {
     expect(rightsProblem(good, 'init')).toBeUndefined();
     expect(presentProblem(good, both)).toBeUndefined();
     expect(machine({}, both)).toBeUndefined();
@@ -109,7 +109,7 @@ describe('each mistake is one line that says what to do', () => {
   });
 });
 
-test('ranges are the usual ones, those that were asked for, or others where the usual are in use', () => {
+test('chooseRanges uses the requested ranges, else the defaults, else alternatives when the defaults are in use', () => {
   expect(chooseRanges([], {}, '10.0.0.1')).toEqual({ podCidr: '10.128.0.0/16', serviceCidr: '10.96.0.0/16' });
   expect(chooseRanges(['10.128.7.0/24', '10.0.0.0/8'], { serviceCidr: '10.9.0.0/16' }, '10.0.0.1')).toEqual({
     podCidr: '10.244.0.0/16',
@@ -121,7 +121,7 @@ test('ranges are the usual ones, those that were asked for, or others where the 
   });
 });
 
-test('launcherProblem: a program that systemd would not find', () => {
+test('launcherProblem rejects an installation in a temporary directory, which systemd would not see', () => {
   expect(launcherProblem('/tmp/trimast-0.2.0/trimast')).toMatch(/^trimast lies in \/tmp, .* \/opt$/);
   expect(launcherProblem('/var/tmp/x/trimast')).toContain('/var/tmp');
   expect(launcherProblem('/opt/tmp/trimast')).toBeUndefined();

@@ -50,7 +50,7 @@ test('keys that are kept beside backups never replace other keys', () => {
   expect(readFileSync(join(paths.backupsDir, older), 'utf8')).toContain(btoa('first'));
 });
 
-test('a worker that fails to become a master stays the worker that it was', async () => {
+test('a worker that fails to become a master keeps its worker files and no master keys', async () => {
   const own = [paths.agentConfig, paths.caFile, join(paths.agentData, 'wanted.json')].map((file) => put(file));
   const configure = async () => Promise.reject(new Error(put(paths.caKeyFile)));
   await expect(undoMasterOnFailure(paths, configure)).rejects.toThrow('ca.key');

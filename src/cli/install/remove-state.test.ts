@@ -39,7 +39,7 @@ it('keeps volumes, snapshots and layers, also without records, until told to del
   expect(existsSync(paths.stateDir)).toBe(false);
 });
 
-it('leaves nothing of a machine without data, whatever pods named their files', () => {
+it('removes everything from a host without user data, including files with non-UTF-8 names', () => {
   for (const file of state) put(file);
   mkdirSync(at('agent/disk/volumes'), { recursive: true });
   put('agent/used-disks.json', JSON.stringify([at('agent/disk')]));
@@ -66,7 +66,7 @@ it('keeps a link that leads to volumes', () => {
   expect(existsSync(at('agent/disk/volumes/a/image'))).toBe(true);
 });
 
-it('leaves no backup directory that never got a backup', () => {
+it('removes an empty backup directory', () => {
   mkdirSync(at('backups'), { recursive: true });
   removeState(paths);
   expect(existsSync(paths.stateDir)).toBe(false);

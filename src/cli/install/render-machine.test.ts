@@ -18,7 +18,7 @@ const network = {
   clusterDomain: 'cluster.local',
 };
 
-test('examples are what init and join write', async () => {
+test('the example files match what init and join write', async () => {
   const founder = renderFounder(paths, {
     clusterId: 'a1b2c3',
     name: 'master-1',

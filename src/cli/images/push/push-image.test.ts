@@ -63,7 +63,7 @@ function imageWith(layer: Buffer, onRead: (offset: number) => void = () => undef
   return { source, target, image, layer: layers[0]!.digest };
 }
 
-test('an archive is pushed, and a second time nothing has to be sent', async () => {
+test('pushes an archive, and sends no blobs on a second push', async () => {
   const file = join(folder, 'app.tar');
   const files = [{ kind: 'file', name: 'hello', data: randomBytes(100_000) }] as const;
   writeFileSync(file, buildImage({ reference: 'example.test/some/app:3', files }));
@@ -81,7 +81,7 @@ test('an archive is pushed, and a second time nothing has to be sent', async () 
   client.close();
 });
 
-test('a connection that breaks costs only what had not arrived; of an index the platform that is there is pushed', async () => {
+test('resumes an upload after a broken connection, and pushes only the available platform of an index', async () => {
   const offsets: number[] = [];
   const { source, target, image, layer } = imageWith(randomBytes(6_000_000), (offset) => offsets.push(offset));
   let left = 2;
@@ -109,7 +109,7 @@ test('a connection that breaks costs only what had not arrived; of an index the 
   expect(digestOf(bytes)).toBe(layer);
 });
 
-test('the node that an upload goes to is killed: it begins anew at another', async () => {
+test('restarts an upload on another node when its node is killed', async () => {
   let reads = 0;
   const { source, target, layer } = imageWith(randomBytes(8_000_000), () => reads++);
   const uploadsOf = ({ folder }: TestNode) =>
@@ -138,11 +138,12 @@ test('the node that an upload goes to is killed: it begins anew at another', asy
   expect(digestOf(bytes)).toBe(layer);
 });
 
-test.each(['a/b@sha256:00', 'Team/app', 'docker.io/library/app:1', 'app:1:2'])('"%s" is no name here', (name) =>
-  expect(() => destinationOf(name, '10.0.0.1:6443', 'default')).toThrow('can be no image'),
+test.each(['a/b@sha256:00', 'Team/app', 'docker.io/library/app:1', 'app:1:2'])(
+  'rejects "%s" as a destination name',
+  (name) => expect(() => destinationOf(name, '10.0.0.1:6443', 'default')).toThrow('can be no image'),
 );
 
-test('names with and without registry and namespace', () => {
+test('accepts names with and without the registry host and namespace', () => {
   const of = (name: string) => destinationOf(name, '10.0.0.1:6443', 'mine');
   expect(of('10.0.0.1:6443/team/app')).toEqual({ repository: 'team/app', tag: 'latest' });
   expect(of('app:2')).toEqual({ repository: 'mine/app', tag: '2' });
