@@ -63,7 +63,8 @@ export function readConfigFile<T>(file: string, shape: ConfigShape): T {
     const [parent, field] = locate(config, path);
     const value = parent?.[field];
     if (parent === undefined || value === undefined) continue;
-    if (typeof value !== 'string') throw new CliError(`configuration ${file}: ${path} is no text`, { exitCode: 2 });
+    if (typeof value !== 'string')
+      throw new CliError(`configuration ${file}: ${path} must be a string`, { exitCode: 2 });
     parent[field] = resolve(folder, value);
   }
   return config as T;

@@ -50,13 +50,13 @@ export async function agent(options: { config: string }): Promise<void> {
     process.once('SIGTERM', resolve);
     process.once('SIGINT', resolve);
     beginAgain = () => {
-      logger.info('told to begin again');
+      logger.info('restart requested');
       restarts = true;
       setTimeout(resolve, answerMs);
     };
   });
   unwatch();
-  logger.info('stopping; pods go on');
+  logger.info('stopping; pods keep running');
   await running.stop();
   if (restarts) beginAnew();
   flushLog();

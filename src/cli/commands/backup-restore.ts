@@ -45,7 +45,7 @@ export async function backupRestore(source: string, options: RestoreOptions): Pr
     const [ownId, ownEpoch] = own ? [own.id, own.epoch ?? 1] : [];
     const { file, manifest, state, keys } = await findBackupAndKeys(source, options, progress, ownId, ownEpoch);
     if (ownId !== undefined && options.keys !== undefined && manifest.clusterId !== ownId)
-      throw new CliError(`the cluster in ${paths.dir} has keys of its own: restore into a new one with --dir`);
+      throw new CliError(`the cluster in ${paths.dir} has its own keys: restore into a new cluster with --dir`);
 
     const { cluster: before, isNew } = await makeCluster(paths, options);
     if (keys && isNew) {

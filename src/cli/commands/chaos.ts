@@ -202,9 +202,7 @@ async function untilAllServe(target: ChaosTarget): Promise<void> {
   const silent: string[] = [];
   for (const master of target.masters) if (!(await target.state(master))) silent.push(master);
   if (silent.length > 0)
-    throw new CliError(
-      `${silent.join(', ')} does not answer: start it first ("trimast up" where that made the cluster)`,
-    );
+    throw new CliError(`${silent.join(', ')} does not answer: start it first (in a local cluster, with "trimast up")`);
 }
 
 async function untilServing(target: ChaosTarget, master: string): Promise<void> {

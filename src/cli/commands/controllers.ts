@@ -44,7 +44,7 @@ export async function controllers(options: ControllersOptions): Promise<void> {
       standsFor: 'kube-controller-manager',
       ownAccounts: options.useServiceAccountCredentials,
       async start({ client, signal, ...context }, clients, logger) {
-        if (missing.length > 0) logger.warn({ missing }, 'these controllers are not here');
+        if (missing.length > 0) logger.warn({ missing }, 'these controllers are not implemented');
         const informers = new InformerSet({ client, signal, logger, keep: keptParts });
         const authorizer = accessReviews(clients.clientOf('certificate-controller'));
         const parts: ControllerOptions = {
@@ -73,7 +73,7 @@ function selectionOf({ controllers: items, allocateNodeCidrs }: ControllersOptio
     const { disabled, missing } = selectControllers(items);
     return { disabled: [...disabled, ...ofApiServer, ...(allocateNodeCidrs ? [] : ['node-ipam'])], missing };
   } catch (cause) {
-    throw new CliError('--controllers cannot be followed', { cause, exitCode: 2 });
+    throw new CliError('--controllers is invalid', { cause, exitCode: 2 });
   }
 }
 
@@ -82,7 +82,7 @@ function fixedParts(options: ControllersOptions): Pick<ControllerOptions, 'caPem
   const { rootCaFile, serviceAccountPrivateKeyFile: keyFile, clusterCidr } = options;
   const caPem = rootCaFile ? readFileSync(rootCaFile, 'utf8') : accessOf(options).ca;
   if (!caPem)
-    throw new CliError('--root-ca-file is needed: the kubeconfig does not say who signs for the server', {
+    throw new CliError('--root-ca-file is needed: the kubeconfig has no CA certificate', {
       exitCode: 2,
     });
   if (options.allocateNodeCidrs && !clusterCidr)

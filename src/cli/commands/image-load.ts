@@ -48,7 +48,7 @@ async function machineNode(paths: MachinePaths, { nodes = [] }: LoadOptions, pus
 function localNodes(options: LoadOptions, pushAdvice: string): Target[] {
   const reached = reachCluster(options);
   if (reached.kind !== 'folder')
-    throw new CliError(`this machine runs no pods, so it has no place for images. ${pushAdvice}`, { exitCode: 2 });
+    throw new CliError(`this machine runs no pods, so it cannot store images. ${pushAdvice}`, { exitCode: 2 });
   const { cluster, paths } = reached;
   requireRights(cluster);
   const all = membersOfKind(cluster, 'containerd');

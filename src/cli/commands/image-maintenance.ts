@@ -101,7 +101,8 @@ async function run(
 /** Parses `[NAMESPACE/]NAME`, as `image push` does. */
 function placeOf(text: string, usual: string, options: ApiOptions): Query {
   const [, namespace = usual, repository] = /^(?:([^/.:@]+)\/|(?=[^/]+$))([^:@]+)$/.exec(text) ?? [];
-  if (repository === undefined) throw usage(`"${text}" is no repository: expected NAMESPACE/NAME, without host or tag`);
+  if (repository === undefined)
+    throw usage(`"${text}" is not a repository: expected NAMESPACE/NAME, without host or tag`);
   if ((options.namespace ?? namespace) !== namespace) throw usage(`${text} is not in --namespace ${options.namespace}`);
   return { namespace, repository };
 }

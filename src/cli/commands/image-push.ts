@@ -89,7 +89,7 @@ function socketOf(node: string, options: PushOptions): string {
   if (reached.kind === 'folder') {
     const socket = reached.paths.containerdSocket(node);
     if (existsSync(socket)) return socket;
-    throw new CliError(`"${node}" is no running worker of this cluster`, { exitCode: 2 });
+    throw new CliError(`"${node}" is not a running worker of this cluster`, { exitCode: 2 });
   }
   const { agentConfig, containerdSocket } = new MachinePaths();
   if (existsSync(agentConfig)) {
@@ -97,7 +97,7 @@ function socketOf(node: string, options: PushOptions): string {
     if (nodeName === node) return containerdSocket;
   }
   throw new CliError(
-    `node ${node} is another machine: run this command there, with --kubeconfig FILE where that is no master`,
+    `node ${node} is another machine: run this command there, with --kubeconfig FILE if it is not a master`,
     { exitCode: 2 },
   );
 }

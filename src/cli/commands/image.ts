@@ -51,7 +51,7 @@ export async function imageWhere(image: string, options: ImageOptions): Promise<
     const rows = rowsNamed(imageRows(nodes), image);
     if (options.output) return print(`${JSON.stringify(rows, undefined, 2)}\n`);
     const kept = await keptIn(client, image);
-    if (rows.length === 0 && !kept) throw new CliError(`no node tells of an image "${image}"`);
+    if (rows.length === 0 && !kept) throw new CliError(`no node reports an image "${image}"`);
     if (rows.length > 0) print(renderTable(imageTable(rows, nodes.length)));
     if (kept) print(`${kept}\n`);
   });
@@ -68,7 +68,7 @@ export interface PrefetchOptions extends ApiOptions {
  * image is pulled.
  */
 export async function imagePrefetch(image: string, options: PrefetchOptions): Promise<void> {
-  if (!isValidReference(image)) throw new CliError(`"${image}" is no name of an image`, { exitCode: 2 });
+  if (!isValidReference(image)) throw new CliError(`"${image}" is not a valid image name`, { exitCode: 2 });
   await withSession(options, async ({ client, namespace }) => {
     const known = (await nodesOf(client)).map(({ metadata }) => metadata!.name!);
     const unknown = options.nodes?.filter((name) => !known.includes(name)) ?? [];
@@ -92,7 +92,7 @@ export async function imagePrefetch(image: string, options: PrefetchOptions): Pr
         print(`${node}: ${image} is there\n`);
         if (waiting.size === 0) return;
       }
-      throw new CliError(`not there yet: ${[...waiting].join(', ')}`);
+      throw new CliError(`the image is not yet on these nodes: ${[...waiting].join(', ')}`);
     } finally {
       await client.deleteCollection(resources.pods, selection);
     }

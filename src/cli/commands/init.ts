@@ -91,7 +91,7 @@ export async function init(options: InitOptions): Promise<void> {
   refuse(rightsProblem(facts, 'init'));
   refuse(
     options.key !== undefined && options.fromBackup === undefined
-      ? '--key opens the Secrets of a backup: give --from-backup, too'
+      ? '--key decrypts the Secrets of a backup, so it needs --from-backup'
       : undefined,
   );
   refuse(options.keys !== undefined && options.fromBackup === undefined ? '--keys needs --from-backup' : undefined);

@@ -15,9 +15,9 @@ export async function lb(options: { config: string }): Promise<void> {
   const unwatch = watchConfig(options.config, read, ({ backends }) => {
     try {
       balancer.setBackends(backends);
-      logger.info({ backends }, 'other backends from now on');
+      logger.info({ backends }, 'backends updated');
     } catch (error) {
-      logger.warn({ error: String(error) }, 'the new configuration is not used');
+      logger.warn({ error: String(error) }, 'the new configuration is invalid and was ignored');
     }
   });
   await new Promise<void>((resolve) => {

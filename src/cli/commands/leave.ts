@@ -40,7 +40,7 @@ export async function leave(options: LeaveOptions): Promise<void> {
   const paths = new MachinePaths();
   const timeoutMs = parseLife(options.timeout);
   if (timeoutMs === undefined)
-    throw new CliError(`--timeout ${options.timeout}: expected a time such as 5m`, { exitCode: 2 });
+    throw new CliError(`--timeout ${options.timeout}: expected a duration such as 5m`, { exitCode: 2 });
   refuse(process.getuid?.() === 0 ? undefined : 'only root may do this: sudo trimast leave');
   refuse(
     paths.isMaster || paths.isWorker ? undefined : 'this machine belongs to no cluster: there is nothing to leave',
@@ -128,7 +128,7 @@ async function emptyNode(
     if (answer?.done) return progress.done(`node ${agent.nodeName} has no pods and is no longer part of the cluster`);
     if (answer && answer.unmanaged.length > 0)
       throw new CliError(
-        `nobody would make these pods again: ${answer.unmanaged.join(', ')}. Delete them, or give --force`,
+        `no controller would recreate these pods: ${answer.unmanaged.join(', ')}. Delete them, or give --force`,
       );
     if (answer && answer.pods.length !== told) progress.done(`${answer.pods.length} pods are still here`);
     told = answer?.pods.length ?? told;

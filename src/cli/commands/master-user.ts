@@ -26,7 +26,7 @@ export async function masterUser(user: User | undefined, options: { readonly for
   const progress = new Progress();
   const paths = new MachinePaths();
   refuse(process.getuid?.() === 0 ? undefined : 'only root may do this: sudo trimast master-user');
-  refuse(paths.isMaster ? undefined : `this host is no master: there is no ${paths.masterConfig}`);
+  refuse(paths.isMaster ? undefined : `this host is not a master: there is no ${paths.masterConfig}`);
   const configured = () => readUnchecked(paths.masterConfig).user ?? 'root';
   if (user === undefined) return progress.line(configured());
   await withLock(paths.lockFile, async () => {
@@ -59,7 +59,7 @@ async function requireOtherMasters(reached: MachineCluster): Promise<void> {
   const absent = others.filter(({ name }) => !answers.get(name)?.leaderId).map(({ name }) => name);
   refuse(
     absent.length > 0
-      ? `this restarts the master, and the cluster may lose its quorum without ${absent.join(', ')}. --force goes on`
+      ? `this restarts the master, and the cluster may lose its quorum without ${absent.join(', ')}. Use --force to continue`
       : undefined,
   );
 }

@@ -123,5 +123,5 @@ async function change(
 function requireMaster(cluster: Cluster, name: string): Member {
   const member = findMember(cluster, name);
   if (member.kind === 'master') return member;
-  throw new CliError(`${name} is no master`, { exitCode: 2 });
+  throw new CliError(`${name} is not a master`, { exitCode: 2 });
 }

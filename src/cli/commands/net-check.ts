@@ -22,7 +22,7 @@ export async function netCheck(options: ApiOptions): Promise<void> {
   requireRights(cluster);
   const workers = membersOfKind(cluster, 'agent').filter(({ namespace, hollowNodes }) => namespace && !hollowNodes);
   if (workers.length === 0)
-    throw new CliError('the cluster has no workers with a network of their own', { exitCode: 2 });
+    throw new CliError('the cluster has no workers with their own network namespace', { exitCode: 2 });
   await withSession(options, async ({ client }) => {
     const view = await readView(client);
     const nodes = workers.map(({ name, address, ports }) => ({ name, address, port: ports.https! }));

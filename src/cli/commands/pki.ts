@@ -92,7 +92,7 @@ async function issue(name: string, request: CertificateRequest, options: PkiOpti
     throw new CliError(`"${name}" cannot name a file: use letters, digits, "-", "." and "_"`, { exitCode: 2 });
   }
   if (options.days !== undefined && options.days < 1)
-    throw new CliError(`--days ${options.days}: a certificate lives for at least one day`, { exitCode: 2 });
+    throw new CliError(`--days ${options.days}: a certificate must be valid for at least one day`, { exitCode: 2 });
   const pki = new PkiDirectory(options.pki);
   const withDays = options.days === undefined ? request : { ...request, days: options.days };
   const problem = reissueProblem(pki.files(name), withDays, options.force ?? false);

@@ -42,7 +42,7 @@ export async function recover(options: RecoverOptions): Promise<void> {
   }
   if (reached.kind === 'kubeconfig')
     throw new CliError(
-      `a recovery begins with a master's disk: run "trimast recover" on a master of ${reached.description}`,
+      `a recovery needs a master's disk: run "trimast recover" on a master of ${reached.description}`,
       { exitCode: 2 },
     );
   const progress = new Progress();

@@ -30,7 +30,7 @@ export async function reset(options: ResetOptions): Promise<void> {
   if (options.masterOnly) return resetMaster(paths, options, progress);
   refuse(
     paths.isMaster && !options.force && !(await askIfReplaced(loadMasterConfig(paths.masterConfig)))
-      ? 'this machine is a master: "trimast leave" first, so that the others do not count on it. Is it the only one, or are the others gone? --force removes it with all that the cluster holds'
+      ? 'this machine is a master: "trimast leave" first, so that the other masters stop counting it. If it is the only master or the others are gone, --force removes it with all of the cluster\'s state'
       : undefined,
   );
   const isThere = [paths.configDir, paths.stateDir, paths.runDir].some((path) => existsSync(path));

@@ -13,7 +13,7 @@ export async function run(): Promise<void> {
   // Checks every service, because a worker that is being set up has no agent configuration yet.
   if (!serviceNames.some((service) => existsSync(configOf(paths, service))))
     throw new CliError(
-      'this machine belongs to no cluster: "trimast init" makes one, "trimast join" brings it into one',
+      'this machine belongs to no cluster: create one with "trimast init", or join one with "trimast join"',
     );
   const stop = new AbortController();
   for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => stop.abort());

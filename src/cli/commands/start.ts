@@ -21,7 +21,7 @@ const settleMs = 500;
 export async function start(name: string, options: DirOption): Promise<void> {
   const { cluster, paths } = openCluster(options);
   requireRights(cluster);
-  if (name === 'leader') throw new CliError('start leader: who leads runs already', { exitCode: 2 });
+  if (name === 'leader') throw new CliError('start leader: the leader is already running', { exitCode: 2 });
   const members = await resolveMembers(cluster, paths, name);
   await withLock(paths.lockFile, async () => {
     await Promise.all([ensureCertificates(cluster, paths), ensureNetwork(cluster)]);
@@ -41,7 +41,7 @@ async function waitUntilUp(cluster: Cluster, paths: ClusterPaths, one: EnsuredMe
   const deadlineMs = performance.now() + (member.kind === 'master' ? answerTimeoutMs : settleMs);
   try {
     while (performance.now() < deadlineMs) {
-      if (!isAlive(identity)) throw memberFailure(paths, member.name, 'its process has ended');
+      if (!isAlive(identity)) throw memberFailure(paths, member.name, 'its process has exited');
       if (member.kind === 'master' && (await client.ask(member.name))) return;
       await new Promise((resolve) => setTimeout(resolve, pollMs));
     }

@@ -11,7 +11,7 @@ export async function tokenCreate(
 ): Promise<void> {
   if (options.master && options.worker)
     throw new CliError(
-      '--master and --worker: a token is for one of them; a master that runs pods, too, joins with --worker',
+      '--master and --worker: a token is for one role; a master that also runs pods joins with --worker',
       {
         exitCode: 2,
       },
@@ -19,12 +19,12 @@ export async function tokenCreate(
   const role: JoinRole = options.master ? 'master' : 'worker';
   const lifeMs = options.ttl === undefined ? tokenLifeMs[role] : parseLife(options.ttl);
   if (lifeMs === undefined)
-    throw new CliError(`--ttl ${options.ttl}: expected a time such as 90m, 24h or 7d`, { exitCode: 2 });
+    throw new CliError(`--ttl ${options.ttl}: expected a duration such as 90m, 24h or 7d`, { exitCode: 2 });
   const cluster = reachCluster(options);
   const access = await cluster.api();
   const { token, endsMs } = await createToken(access, role, lifeMs);
   process.stdout.write(`${joinCommand(meetingPlace(cluster, access), token)}\n`);
-  const warning = role === 'master' ? '; who has it can take over the cluster' : '';
+  const warning = role === 'master' ? '; anyone who has it can take over the cluster' : '';
   process.stderr.write(`For a ${role}, until ${new Date(endsMs).toISOString()}${warning}.\n`);
 }
 

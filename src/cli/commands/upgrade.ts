@@ -14,7 +14,8 @@ export interface UpgradeOptions extends ClusterOptions {
 
 export async function upgrade({ all = false, timeout, ...options }: UpgradeOptions): Promise<void> {
   const timeoutMs = parseLife(timeout);
-  if (timeoutMs === undefined) throw new CliError(`--timeout ${timeout}: expected a time such as 5m`, { exitCode: 2 });
+  if (timeoutMs === undefined)
+    throw new CliError(`--timeout ${timeout}: expected a duration such as 5m`, { exitCode: 2 });
   const reached = reachCluster(options);
   if (reached.kind === 'folder') {
     const { restartAll } = await import('./restart.ts');

@@ -33,7 +33,7 @@ export interface UserAddOptions extends ForceOptions {
 export async function userAdd(name: string, options: UserAddOptions): Promise<void> {
   const { role, namespace: namespaces = [], group: groups = [], ttl, force = false } = options;
   const lifeMs = parseLife(ttl);
-  if (lifeMs === undefined) throw new CliError(`--ttl ${ttl}: expected a time such as 8h or 30d`, { exitCode: 2 });
+  if (lifeMs === undefined) throw new CliError(`--ttl ${ttl}: expected a duration such as 8h or 30d`, { exitCode: 2 });
   const file = resolve(options.file ?? `${name.replaceAll('/', '-')}.kubeconfig`);
   // Checks the file before the certificate is issued, because the private key is stored nowhere else.
   requireWritable(file, force);

@@ -73,7 +73,7 @@ export async function volumeBackupRestore(claims: readonly string[], options: Re
     } = planRestores(request, stored, await withSchedulerFit(client, { ...cluster, nodes }));
     for (const note of notes) printLine(note);
     const noFit =
-      unplaced && `not restored: ${unplaced.join(', ')}. Make room for their pods, or name a node with --node`;
+      unplaced && `not restored: ${unplaced.join(', ')}. Free capacity for their pods, or name a node with --node`;
     if (noFit && planned.length === 0) throw new CliError(noFit);
     const unmeasured = planned.flatMap(({ backup, rivals = [] }) =>
       rivals.filter((one) => backup.record && !one.record),

@@ -62,7 +62,7 @@ const endSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 const keepsTrying = 'The settings are saved, and the cluster keeps trying.';
 const strictPauseNote =
   `Writes to a volume pause for at most ${defaultMaxPauseMs / 1000} s during its backup. A backup that needs a ` +
-  'longer pause, or room that the disk lacks, fails and says what to set on the claim.';
+  'longer pause, or more disk space than is free, fails and says what to set on the claim.';
 const encode = (text: string) => Buffer.from(text).toString('base64');
 const isBucket = (place: string | undefined): place is string => place?.startsWith('s3://') === true;
 

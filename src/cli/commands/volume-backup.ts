@@ -167,7 +167,7 @@ export async function volumeBackupTakeOver(options: ApiOptions & { readonly yes?
   await withSession(options, async ({ client }) => {
     const { spec, status: { cluster, owner } = {} } = await activePolicy(client);
     if (cluster === undefined)
-      throw new CliError('the leader knows no owners of repositories yet: upgrade the masters');
+      throw new CliError("the leader's version does not support repository ownership: upgrade the masters");
     const other = owner && owner !== cluster ? describeCluster(owner) : 'Any other cluster';
     printLine(
       `${other} will stop backing up to ${spec.to}, and this cluster's backups will replace its backups of the same claims.`,

@@ -17,8 +17,8 @@ export async function volumeGiveUp(node: string, options: ApiOptions & { yes?: b
     if (loss.volumes.length + loss.contents.length === 0)
       throw new CliError(
         loss.isReachable
-          ? `node "${node}" answers, and none of its volumes is DataMissing: stop the machine for good first, or delete single claims`
-          : `no volume lies on the disk of a node "${node}": see "trimast volume list -A"`,
+          ? `node "${node}" answers, and none of its volumes is DataMissing: shut the machine down permanently first, or delete individual claims`
+          : `no volume is stored on a node named "${node}": see "trimast volume list -A"`,
       );
     print(describeLoss(loss, facts));
     for (const claim of loss.claims) print(`${backupAdvice(claim, facts.backups, facts.policy)}\n`);

@@ -57,8 +57,7 @@ function explain(name: string, facts: VolumeFacts): string[] {
   const volume = facts.volumes.find(({ metadata }) => metadata?.name === name);
   const claim = facts.claims.find(({ metadata }) => metadata?.name === (volume?.spec?.claimRef?.name ?? name));
   if (claim) return explainClaim(claim, facts);
-  if (volume)
-    throw new CliError(`volume "${name}" belongs to no claim that is there: see "kubectl describe pv ${name}"`);
+  if (volume) throw new CliError(`volume "${name}" belongs to no existing claim: see "kubectl describe pv ${name}"`);
   const snapshot = facts.snapshots.find(({ metadata }) => metadata?.name === name);
   if (snapshot) return explainSnapshot(snapshot, facts);
   return findOrphans(facts).flatMap((orphan) => (orphan.name === name ? explainOrphan(orphan) : []));

@@ -43,7 +43,9 @@ export async function volumeDelete(typed: string, options: ApiOptions & { yes?: 
     const volume = await client.create(resources.persistentVolumes, planDeletion(orphan, facts, randomUUID()));
     print(`Waiting for node ${orphan.node} to delete it.\n`);
     if (await untilGone(client, resources.persistentVolumes, volume, deleteTimeoutMs))
-      throw new CliError(`the deletion goes on in the background: see "kubectl describe pv ${volume.metadata?.name}"`);
+      throw new CliError(
+        `the deletion continues in the background: see "kubectl describe pv ${volume.metadata?.name}"`,
+      );
     print(`Volume ${orphan.name} is deleted.\n`);
   });
 }

@@ -47,8 +47,10 @@ export async function volumeSnapshot(
       print(`volumesnapshot/${name} is there: "trimast volume restore ${name} NEW-CLAIM" makes a volume of it\n`);
       return;
     }
-    const why = status?.error?.message ?? 'its driver has not said yet that it is there';
-    throw new CliError(`snapshot "${name}" goes on being tried; "kubectl delete vs ${name}" ends that: ${why}`);
+    const why = status?.error?.message ?? 'its driver has not reported it as ready yet';
+    throw new CliError(
+      `snapshot "${name}" is not ready, and the cluster keeps trying until you run "kubectl delete vs ${name}": ${why}`,
+    );
   });
 }
 
@@ -100,7 +102,7 @@ async function restoredClaim(
     .filter((size) => size !== undefined)
     .sort((a, b) => compareQuantities(parseQuantity(b), parseQuantity(a)));
   if (storage === undefined)
-    throw new CliError(`snapshot "${name}" is not there yet: see "trimast volume explain ${name}"`);
+    throw new CliError(`snapshot "${name}" is not ready yet: see "trimast volume explain ${name}"`);
   const storageClassName = source ? claimClass(source) : classFor(content, facts.classes);
   return {
     apiVersion: 'v1',

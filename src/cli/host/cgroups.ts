@@ -48,7 +48,7 @@ export async function removeCgroups(cgroups: readonly string[]): Promise<void> {
       }
     }
     if (last === undefined) return;
-    if (attempt === attempts) throw new Error('remove cgroups: something in them does not end', { cause: last });
+    if (attempt === attempts) throw new Error('remove cgroups: a process in them does not exit', { cause: last });
     // A killed process leaves its cgroup only after its parent has reaped it.
     await new Promise((resolve) => setTimeout(resolve, pauseMs));
   }

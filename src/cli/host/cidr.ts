@@ -9,7 +9,7 @@ export interface Cidr {
 /** A bare address counts as /32. @throws RangeError if the text is not an IPv4 range. */
 export function parseCidr(text: string): Cidr {
   const prefix = parsePrefix(text.includes('/') ? text : `${text}/32`);
-  if (prefix?.address.family !== 4) throw new RangeError(`"${text}" is no IPv4 range`);
+  if (prefix?.address.family !== 4) throw new RangeError(`"${text}" is not an IPv4 range`);
   const address = Number(prefix.address.value);
   const prefixLength = prefix.length;
   return { base: address - (address % size(prefixLength)), prefixLength };
@@ -36,7 +36,7 @@ function size(prefixLength: number): number {
 /** Returns the address `offset` after the base of a range of either family. @throws RangeError for an invalid range */
 export function hostAt(range: string, offset: number): string {
   const prefix = parsePrefix(range);
-  if (!prefix) throw new RangeError(`"${range}" is no range`);
+  if (!prefix) throw new RangeError(`"${range}" is not an IP range`);
   return formatAddress({ family: prefix.address.family, value: prefix.address.value + BigInt(offset) });
 }
 

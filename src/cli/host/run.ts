@@ -42,6 +42,6 @@ export function tryRun(
 export async function run(command: string, args: readonly string[], input = ''): Promise<string> {
   const result = await tryRun(command, args, input);
   if (result.exitCode === 0) return result.stdout;
-  const said = result.stderr.trim() || result.stdout.trim() || 'it said nothing';
+  const said = result.stderr.trim() || result.stdout.trim() || 'no output';
   throw new Error(`${[command, ...args].join(' ')} failed with ${result.exitCode}: ${said}`);
 }

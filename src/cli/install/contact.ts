@@ -57,7 +57,7 @@ export async function contactMaster(target: Target, tokenText: string, nowMs = D
     rejectUnauthorized: false,
   });
   if (typeof value.authorities !== 'string' || typeof value.nowMs !== 'number')
-    throw new CliError(`${nameOf(target)} answers, but is no master that machines can join: check address and port`);
+    throw new CliError(`${nameOf(target)} answers, but is not a master that accepts joins: check address and port`);
   const authority = parseCertificates(value.authorities).find((one) => authorityHash(one) === token.authority);
   if (!authority)
     throw new CliError(
@@ -135,7 +135,7 @@ function send<T>(
         const { statusCode = 500 } = response;
         if (answer === undefined || statusCode === 404)
           throw new CliError(
-            `${nameOf(target)} answers, but is no master that machines can join: check address and port`,
+            `${nameOf(target)} answers, but is not a master that accepts joins: check address and port`,
           );
         if (statusCode >= 300)
           throw new CliError(String((answer as { message?: string }).message ?? `the master answered ${statusCode}`));
@@ -167,10 +167,10 @@ export function explainConnection(target: Target, cause: Error): CliError {
     ENOTFOUND: `the name ${host} is not known here: give the master's IP address, or put the name into DNS or /etc/hosts`,
     EAI_AGAIN: `no name server answers for ${host}: give the master's IP address`,
     ECONNREFUSED: `nobody listens on port ${port} of ${host}: check the address, and on that machine that the master runs`,
-    ETIMEDOUT: `no answer from port ${port} of ${host}: is it switched on, and does a firewall let this machine in?`,
-    EHOSTUNREACH: `${host} is not reached from here: check address and network`,
+    ETIMEDOUT: `no answer from port ${port} of ${host}: is the host up, and does its firewall allow this machine?`,
+    EHOSTUNREACH: `${host} is unreachable from here: check address and network`,
     ENETUNREACH: `there is no route from here to ${host}: check address and network`,
-    EPROTO: `port ${port} of ${host} does not speak TLS: it is no master's API`,
+    EPROTO: `port ${port} of ${host} does not speak TLS, so it is not a master's API`,
   };
   return new CliError(reasons[code] ?? `${nameOf(target)}: ${cause.message}`, { cause: undefined });
 }

@@ -35,5 +35,5 @@ export async function endProgram(paths: MachinePaths, service: ServiceName | typ
 export async function restartContainerd(paths: MachinePaths): Promise<void> {
   if (hasSystemd()) await run('systemctl', ['restart', unitName('containerd')]);
   else if (runningProcess(paths.runDir, supervisorName)) await endProgram(paths, 'containerd');
-  else throw new Error('"trimast run" does not run, which would start containerd again');
+  else throw new Error('cannot restart containerd, because "trimast run" is not running');
 }

@@ -111,7 +111,7 @@ function writeFiles(paths: MachinePaths, { files }: MasterAnswer): void {
   for (const { path, content } of files) {
     const file = resolve(paths.configDir, path);
     if (!file.startsWith(`${paths.configDir}/`))
-      throw new CliError(`the master sent a file for ${file}: it was not written`);
+      throw new CliError(`the master sent a file outside the configuration directory, which was not written: ${file}`);
     makeDirectorySync(dirname(file));
     writeAtomically(file, Buffer.from(content, 'base64').toString('utf8'), file.endsWith('.crt') ? 0o644 : 0o600);
   }
@@ -124,10 +124,10 @@ async function waitForVote(config: MasterConfig, services: Services): Promise<nu
       const members = await listMembers(config);
       const own = members.find(({ record }) => record?.id === BigInt(config.memberId));
       if (own?.role === Member_Role.VOTER) return members.filter(({ role }) => role === Member_Role.VOTER).length;
-      throw new Error(own ? 'it is still catching up' : 'it was not taken in yet');
+      throw new Error(own ? 'it is still catching up' : 'it has not been added as a learner yet');
     },
     voteTimeoutMs,
     async (reason) =>
-      `${config.name} does not vote after ${voteTimeoutMs / 1000} s: ${reason}. It goes on by itself: see "trimast member list". ${await services.lastWords('master')}`,
+      `${config.name} does not vote after ${voteTimeoutMs / 1000} s: ${reason}. It keeps trying: see "trimast member list". ${await services.lastWords('master')}`,
   );
 }

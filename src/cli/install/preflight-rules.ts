@@ -22,7 +22,7 @@ export interface Roles {
 /** Checks the platform and root privileges, for every command that changes the host. */
 export function rightsProblem({ platform, isRoot }: Pick<MachineFacts, 'platform' | 'isRoot'>, command: string) {
   if (platform !== 'linux')
-    return `this is ${platform}: machines of a cluster run Linux; "trimast up" makes a cluster for trying out here`;
+    return `this is ${platform}: machines of a cluster run Linux; to try Trimast here, create a local cluster with "trimast up"`;
   return isRoot ? undefined : `only root may set up a machine: sudo trimast ${command}`;
 }
 
@@ -53,7 +53,7 @@ export function machineProblem(facts: MachineFacts, roles: Roles, name: string, 
     return `${address} is not an address of this machine, which has ${own.join(', ') || 'none'}: give one of these with --address`;
   const needed = (roles.master ? neededBytes.master : 0) + (roles.worker ? neededBytes.worker : 0);
   if (facts.freeBytes < needed)
-    return `${facts.stateDir} has ${inGib(facts.freeBytes)} GiB free, and at least ${inGib(needed)} are needed: make room, or mount a larger disk there`;
+    return `${facts.stateDir} has ${inGib(facts.freeBytes)} GiB free, and at least ${inGib(needed)} are needed: free some space, or mount a larger disk there`;
   return roles.worker ? toolsProblem(facts) : undefined;
 }
 
@@ -132,9 +132,10 @@ export function networkProblem(request: NetworkRequest, occupied: readonly strin
   const found = findOverlap(request, occupied);
   if (found)
     return `${options[found.kind]} ${found.range} overlaps ${found.taken}, which this machine reaches already: choose another range`;
-  if (!domainName.test(clusterDomain)) return `--cluster-domain "${clusterDomain}" is no domain such as cluster.local`;
+  if (!domainName.test(clusterDomain))
+    return `--cluster-domain "${clusterDomain}" is not a domain name such as cluster.local`;
   if (virtualAddress !== undefined && isIP(virtualAddress) === 0)
-    return `--virtual-address "${virtualAddress}" is no IP address`;
+    return `--virtual-address "${virtualAddress}" is not an IP address`;
   if (virtualAddress === address)
     return `--virtual-address ${virtualAddress} is this machine's own: choose a free one of the same network, which moves to whichever master leads`;
   const noName = names.find((name) => isIP(name) === 0 && !domainName.test(name));
@@ -170,5 +171,5 @@ function findOverlap(ranges: Ranges, occupied: readonly string[]) {
 export function portsProblem(address: string, busy: readonly number[]): string | undefined {
   if (busy.length === 0) return undefined;
   const ports = busy.length === 1 ? `port ${busy[0]}` : `ports ${busy.join(', ')}`;
-  return `${ports} of ${address} ${busy.length === 1 ? 'is' : 'are'} in use: see who listens there with "ss -ltnp", and end it (another Kubernetes or etcd?)`;
+  return `${ports} of ${address} ${busy.length === 1 ? 'is' : 'are'} in use: find the process with "ss -ltnp", and stop it (another Kubernetes or etcd?)`;
 }

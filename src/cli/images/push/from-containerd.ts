@@ -37,7 +37,7 @@ export async function openNodeImage(socket: string, node: string, image: string)
   } catch (error) {
     content.close();
     if (grpcCode(error) !== status.NOT_FOUND) throw error;
-    throw new CliError(`node ${node} has no image ${name}: "trimast image where ${image}" tells which nodes have it`);
+    throw new CliError(`node ${node} has no image ${name}: "trimast image where ${image}" shows which nodes have it`);
   } finally {
     images.close();
   }

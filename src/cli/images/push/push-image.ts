@@ -46,7 +46,7 @@ export async function pushImage(
     const push = turns.run(async () => {
       if (!(await source.has(blob.digest)))
         throw new CliError(
-          `${blob.digest} of this image is not there: some programs remove layers once they are unpacked. Take the image from a file or another node`,
+          `blob ${blob.digest} of this image is missing: some programs remove layers once they are unpacked. Take the image from a file or another node`,
         );
       const { digest, size } = blob;
       const read = (offset: number) => source.read(digest, offset);
@@ -74,7 +74,7 @@ export async function pushImage(
     const here: Descriptor[] = [];
     for (const one of manifests) if (await source.has(one.digest)) here.push(one);
     const [first] = here;
-    if (!first) throw new CliError(`of ${manifest.digest} no platform's image is there`);
+    if (!first) throw new CliError(`the source has none of the platform images of ${manifest.digest}`);
     if (here.length === 1 && manifests.length > 1) return pushManifest(first, reference);
     for (const one of here) await pushManifest(one, undefined);
     if (here.length === manifests.length) {
