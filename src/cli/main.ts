@@ -1,4 +1,7 @@
-/** Entry of `./trimast`. Exit codes: 0 fine, 1 failure, 2 wrong usage; `kubectl` and `test` pass on those of what they run. */
+/**
+ * The entry point of `./trimast`. Exit codes: 0 success, 1 failure, 2 wrong usage. `kubectl` and `test` pass on their
+ * child's exit code.
+ */
 import { CommanderError } from 'commander';
 import { ConfigError } from '../lib/config/config-error.ts';
 import { applyRuntimeFlags } from '../lib/runtime-tuning/runtime-flags.ts';
@@ -22,7 +25,7 @@ async function main(): Promise<void> {
   await program.parseAsync();
 }
 
-// A reader that has seen enough (`| head`) closes the pipe.
+// A reader such as `head` may close the pipe early, which is not an error.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code === 'EPIPE') process.exit(0);
   throw error;
@@ -32,7 +35,7 @@ try {
   await main();
 } catch (error) {
   if (error instanceof CommanderError) {
-    // Commander has printed what is wrong, or the help that was asked for.
+    // Commander has already printed the error or the requested help.
     process.exitCode = error.exitCode === 0 ? 0 : 2;
   } else {
     const message = process.env.TRIMAST_DEBUG && error instanceof Error ? error.stack : describeError(error);

@@ -1,4 +1,4 @@
-/** `KIND --config FILE`, as `trimast up` starts members: `host/member-program.ts` makes one program of this and all that it needs. */
+/** The entry point of a member process: `KIND --config FILE`. `host/member-program.ts` bundles it with its imports. */
 import { applyRuntimeFlags } from '../lib/runtime-tuning/runtime-flags.ts';
 import { describeError } from './cli-error.ts';
 
@@ -6,7 +6,7 @@ const [kind, , config = ''] = process.argv.slice(2);
 applyRuntimeFlags(kind);
 try {
   if (kind === 'master') await (await import('./master-user/enter.ts')).enterMasterUser(config);
-  // What one kind of member needs is loaded by no other.
+  // Each kind of member imports only its own code.
   if (kind === 'agent') await (await import('./commands/agent.ts')).agent({ config });
   else if (kind === 'master') await (await import('./commands/master.ts')).master({ config });
   else if (kind === 'lb') await (await import('./commands/lb.ts')).lb({ config });

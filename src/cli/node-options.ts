@@ -5,13 +5,16 @@ import { CliError } from './cli-error.ts';
 import { readAgentSettings } from './local-cluster/read-part.ts';
 
 export interface NodeOptions {
-  /** A file. */
+  /** The path of an agent settings file. */
   readonly agentConfig?: string | undefined;
   readonly nodeLabel?: readonly string[] | undefined;
   readonly nodeTaint?: readonly string[] | undefined;
 }
 
-/** The options add to the file. @throws CliError for what the API would refuse when the node registers */
+/**
+ * Merges the options into the file's settings. @throws CliError for values that the API would reject when the node
+ * registers
+ */
 export function nodeSettings({ agentConfig, nodeLabel = [], nodeTaint = [] }: NodeOptions): AgentSettings | undefined {
   const settings = agentConfig === undefined ? undefined : readAgentSettings(agentConfig);
   if (nodeLabel.length + nodeTaint.length === 0) return settings;
@@ -31,7 +34,7 @@ export function nodeSettings({ agentConfig, nodeLabel = [], nodeTaint = [] }: No
   return { ...settings, ...(nodeLabel.length > 0 && { labels }), ...(taints.length > 0 && { taints }) };
 }
 
-/** Without this the options would be dropped unnoticed. */
+/** Reports node options given when no node is created, which would otherwise be ignored silently. */
 export function unusedNodeOptionsProblem(
   { nodeLabel, nodeTaint }: NodeOptions,
   makesNode: boolean,

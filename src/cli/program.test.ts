@@ -2,7 +2,7 @@ import type { Command, CommanderError } from 'commander';
 import { expect, test } from 'vitest';
 import { createProgram } from './program.ts';
 
-/** These hand over all that they are told, `--help` too. */
+/** These commands pass all arguments on to another program, including `--help`. */
 const handingOver = ['trimast kubectl', 'trimast sim'];
 
 function everyCommand(command: Command): Command[] {
@@ -13,7 +13,7 @@ function lineOf(command: Command): string {
   return command.parent ? `${lineOf(command.parent)} ${command.name()}` : command.name();
 }
 
-/** Nothing runs: an action only says that it would have. */
+/** Parses a command line with stub actions, which only record that they were called. */
 async function run(line: string): Promise<{ ends: string | undefined; said: string }> {
   const program = createProgram();
   let said = '';

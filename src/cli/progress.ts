@@ -15,7 +15,7 @@ export class Progress {
     this.line(`  ${this.seconds().padStart(6)} s  ${step}`);
   }
 
-  /** How far a step has come. Printed only if nothing else was for a while, so quick steps stay quiet. */
+  /** Reports a step's progress, but only if nothing was printed recently, so that quick steps stay quiet. */
   meanwhile(state: string): void {
     if (performance.now() - this.#printedMs >= reportIntervalMs) this.done(`... ${state}`);
   }

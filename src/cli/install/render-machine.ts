@@ -1,4 +1,6 @@
-/** Configuration files of a machine, from what is known of it. Pure: `examples/systemd` holds what this gives for three masters and two workers. */
+/**
+ * Renders a host's configuration files. Pure. `examples/systemd` holds the output for three masters and two workers.
+ */
 import type { AgentConfig, AgentSettings } from '../../node-agent/config.ts';
 import { dataPaths } from '../../node-agent/data-paths.ts';
 import { standardCni } from '../../node-agent/network/cni-paths.ts';
@@ -7,7 +9,7 @@ import { machinePorts, masterMember } from '../../server/join/machine-ports.ts';
 import { renderContainerdConfig } from '../host/containerd-config.ts';
 import type { MachinePaths } from './machine-paths.ts';
 
-/** What containerd starts sandboxes with; it is imported under this name. */
+/** The pause image, which is imported under this name. */
 const sandboxImage = 'trimast.local/pause:latest';
 const cgroupParent = '/trimast';
 
@@ -16,9 +18,12 @@ export interface FounderRequest {
   readonly name: string;
   readonly address: string;
   readonly network: MasterConfig['network'];
-  /** As in the configuration. */
+  /** The master's listen address. */
   readonly listen: string;
-  /** Its state comes from a backup. Started before that is in place, it must not bootstrap an empty cluster. */
+  /**
+   * Whether the state comes from a backup. If so, the master must not bootstrap an empty cluster when started before
+   * the state is in place.
+   */
   readonly isRestore?: boolean;
 }
 
@@ -41,7 +46,7 @@ export function renderFounder(
   };
 }
 
-/** Where a master has what is its own. */
+/** Returns the host-specific fields of a master's configuration. */
 export function placesOf(
   paths: MachinePaths,
   name: string,
@@ -69,7 +74,7 @@ export interface WorkerDescription {
   readonly settings?: AgentSettings | undefined;
 }
 
-/** A master on the same machine has the same name, so the node's files have one of their own. */
+/** Adds a prefix, because a master on the same host has the same name as the node. */
 export function nodeCertificateName(name: string): string {
   return `node-${name}`;
 }

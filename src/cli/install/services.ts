@@ -1,4 +1,7 @@
-/** A machine's programs as services: systemd's where it runs, else those of `trimast run`, which is started in the background. */
+/**
+ * Runs a host's components as services: under systemd if it is running, otherwise under `trimast run` in the
+ * background.
+ */
 
 import { spawn } from 'node:child_process';
 import { closeSync, existsSync, openSync, rmSync } from 'node:fs';
@@ -23,26 +26,29 @@ import { syncUnitLinks, unitFile, writeUnit } from './unit-files.ts';
 const shownLines = 12;
 
 export interface Services {
-  /** Its configuration is there. It runs from now on, also after a reboot where the machine's init sees to that. */
+  /** Starts a service whose configuration exists. Under systemd it also starts after a reboot. */
   start(service: ServiceName): Promise<void>;
-  /** Until its next start. */
+  /** Stops a service until its next start. */
   end(service: ServiceName): Promise<void>;
-  /** Ends it and takes its configuration away, so that nobody starts it again. */
+  /** Stops a service and removes its configuration, so that it is not started again. */
   remove(service: ServiceName): Promise<void>;
-  /** Everything, for good. */
+  /** Stops all services permanently. */
   stop(): Promise<void>;
-  /** Resolves when the programs of this very process have ended: at once where others run them. */
+  /**
+   * Resolves when the services that this process supervises have stopped, or at once if another process supervises
+   * them.
+   */
   hold(): Promise<void>;
   isRunning(service: ServiceName): Promise<boolean>;
-  /** What it said last, for people. */
+  /** Returns the service's last log lines, for an error message. */
   lastWords(service: ServiceName): Promise<string>;
-  /** Why the programs could not be started; undefined: nothing is in the way. */
+  /** The reason why services cannot be started, if any. */
   readonly problem?: string | undefined;
-  /** Where somebody looks further. */
+  /** Advice to print after the setup, if any. */
   readonly hint: string | undefined;
 }
 
-/** `foreground`: this process runs them and stays. */
+/** With `foreground`, this process supervises the services and keeps running. */
 export function machineServices(
   paths: MachinePaths,
   { foreground = false }: { readonly foreground?: boolean | undefined } = {},
@@ -117,7 +123,8 @@ function plainServices(paths: MachinePaths, foreground: boolean): Services {
           child.once('error', (cause) => reject(new CliError(`start trimast run: ${cause.message}`, { cause })));
         });
         child.unref();
-        // It writes the same itself; until then nobody starts a second one.
+        // The supervisor writes this PID file too. Writing it here prevents a second supervisor from starting in the
+        // meantime.
         const identity = inspectProcess(child.pid!);
         if (identity) writePidFile(paths.runDir, supervisorName, identity);
       } finally {
@@ -130,7 +137,7 @@ function plainServices(paths: MachinePaths, foreground: boolean): Services {
       await endProgram(paths, service);
     },
     async remove(service) {
-      // Its supervisor sees that, and ends it, too.
+      // The supervisor notices the missing configuration and does not restart the service.
       removeDurablySync(configOf(paths, service));
       await endProgram(paths, service);
     },

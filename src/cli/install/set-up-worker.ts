@@ -1,4 +1,4 @@
-/** This machine becomes a node: a containerd of its own, beside one that the machine may have, and the agent. */
+/** Sets this host up as a node, with the agent and a dedicated containerd that coexists with any other on the host. */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Node } from '../../api/generated/types/core-v1.ts';
@@ -31,7 +31,7 @@ export interface JoinedWorker extends WorkerDescription {
   readonly apiServers: readonly string[];
 }
 
-/** The node's certificate and the authority's are in place. @throws CliError with what a program said last */
+/** The node's certificate and the CA must be in place. @throws CliError with a failing service's last log lines */
 export async function setUpWorker(
   paths: MachinePaths,
   worker: JoinedWorker,
@@ -40,7 +40,7 @@ export async function setUpWorker(
 ): Promise<void> {
   for (const folder of [paths.cniConfDir, paths.registriesDir, paths.manifestsDir]) makeDirectorySync(folder);
   for (const folder of [paths.agentData, paths.containerdData]) makeDirectorySync(folder);
-  // Pods with users of their own pass through it to their files.
+  // Pods in user namespaces must be able to traverse this directory to reach their files.
   mkdirSync(paths.containerdState, { recursive: true, mode: 0o711 });
   writeAtomically(paths.containerdConfig, prepareCni(paths, worker), 0o600);
   linkKubeletDirectory(paths);
@@ -58,8 +58,9 @@ export async function setUpWorker(
 }
 
 /**
- * Returns containerd's configuration. Another pod network gets the standard directories themselves, because its
- * configuration names them as paths of the host. Ours stays out of them, where other runtimes would pick it up.
+ * Returns containerd's configuration. A third-party pod network gets the standard CNI directories, because its
+ * manifests name them as host paths. The built-in network stays out of them, since other runtimes would pick it up
+ * there.
  */
 function prepareCni(paths: MachinePaths, { settings }: JoinedWorker): string {
   if (settings?.podNetwork !== false)
@@ -69,14 +70,17 @@ function prepareCni(paths: MachinePaths, { settings }: JoinedWorker): string {
   return renderMachineContainerd(paths, standardCni.binDir, standardCni.confDir, settings.seLinux);
 }
 
-/** That of every sandbox, and a small one for trying out; no registry is needed for them. */
+/** Builds the pause image and a small busybox image for experiments, so that neither needs a registry. */
 async function buildImages(paths: MachinePaths): Promise<string[]> {
   const { buildBaseImages } = await import('../../node-agent/images/index.ts');
   const { pause, busybox } = await buildBaseImages(join(paths.stateDir, 'images'));
   return [pause, busybox];
 }
 
-/** Asked as the node itself, of whichever master answers. @throws CliError when it takes long; what was set up stays */
+/**
+ * Waits until the node is Ready, querying the masters in turn with the node's certificate. @throws CliError on a
+ * timeout; the setup is kept
+ */
 export async function waitForNode(
   paths: MachinePaths,
   worker: JoinedWorker,

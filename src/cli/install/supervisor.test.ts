@@ -12,7 +12,7 @@ let before: string | undefined;
 let stop: AbortController;
 let ended: Promise<void>;
 
-/** In the place of containerd: a program that only waits. */
+/** Replaces containerd with a program that only waits. */
 beforeEach(() => {
   paths = new MachinePaths(mkdtempSync(join(tmpdir(), 'trimast-supervisor-')));
   const bin = join(paths.root, 'bin');

@@ -1,6 +1,7 @@
 /**
- * Runs a machine's programs where no systemd does: whichever has a configuration is started, and started again when it ends. What runs already, from a
- * supervisor that was killed, is taken over. Pods are children of containerd's shims and go on whatever ends here.
+ * Supervises a host's services where there is no systemd. Every service with a configuration is started, and restarted
+ * when it exits. Services left by a killed supervisor are adopted. Pods are children of containerd's shims, so they
+ * survive any exit here.
  */
 import { spawn } from 'node:child_process';
 import { closeSync, copyFileSync, existsSync, mkdirSync, openSync, statSync, truncateSync } from 'node:fs';
@@ -18,7 +19,7 @@ import { type ServiceName, serviceNames } from './systemd-units.ts';
 const lookMs = 200;
 const firstPauseMs = 1_000;
 const longestPauseMs = 15_000;
-/** What ran for so long was not a failure to start. */
+/** A service that ran for this long started successfully, so its backoff is reset. */
 const settledMs = 60_000;
 const rotateBytes = 64 * 2 ** 20;
 
@@ -26,7 +27,7 @@ export function configOf(paths: MachinePaths, service: ServiceName): string {
   return { containerd: paths.containerdConfig, master: paths.masterConfig, agent: paths.agentConfig }[service];
 }
 
-/** There while somebody wants the program not to run, though it has a configuration. */
+/** Returns the marker file that keeps a configured service stopped. */
 export function pauseFileOf(paths: MachinePaths, service: ServiceName): string {
   return join(paths.runDir, `${service}.ended`);
 }
@@ -40,7 +41,7 @@ interface Attempt {
   pauseMs: number;
 }
 
-/** Until `signal` aborts; then everything is ended, the agent first. */
+/** Runs until `signal` aborts, then stops all services, the agent first. */
 export async function supervise(
   paths: MachinePaths,
   signal: AbortSignal,
@@ -112,7 +113,7 @@ async function start(paths: MachinePaths, service: ServiceName): Promise<void> {
   }
 }
 
-/** The program goes on writing at its end: the file is emptied, not replaced. */
+/** Rotates by copying and truncating, because the service keeps the file open for appending. */
 function keepLogShort(file: string): void {
   if ((statSync(file, { throwIfNoEntry: false })?.size ?? 0) < rotateBytes) return;
   copyFileSync(file, `${file}.1`);

@@ -1,11 +1,12 @@
 /**
- * The units of a machine's programs. Pure; `examples/systemd` holds what this gives.
+ * Renders the systemd units of a host's services. Pure; `examples/systemd` holds the output.
  *
- * - systemd gives a service up after five quick failures, and then nobody starts it any more. A master that waits for a disk or a network has to go on trying,
- *   so the limit is off.
- * - Pods are children of containerd's shims: neither the agent's end nor containerd's ends them (KillMode=process).
- * - No RuntimeDirectory: systemd would remove /run/trimast, where the pods' mounts are, with the service that ends.
- * - No StateDirectory: at each start systemd would close /var/lib/trimast to the master, or give all of it to the master.
+ * - The start limit is off. systemd would give up after five quick failures, but a master that waits for a disk or a
+ *   network must keep trying.
+ * - KillMode=process: pods are children of containerd's shims, and must survive a stop of the agent or containerd.
+ * - No RuntimeDirectory: when a service stops, systemd would remove /run/trimast, which holds the pods' mounts.
+ * - No StateDirectory: at each start systemd would close /var/lib/trimast to the master, or give all of it to the
+ *   master.
  */
 import { masterAccountName } from '../../lib/fs/master-account.ts';
 import type { MachinePaths } from './machine-paths.ts';
@@ -16,7 +17,7 @@ export type ServiceName = (typeof serviceNames)[number];
 export const unitName = (service: ServiceName): string => `trimast-${service}.service`;
 
 interface UnitPlaces {
-  /** The launcher, absolute. */
+  /** The absolute path of the launcher. */
   readonly trimast: string;
   readonly containerd: string;
 }
@@ -36,10 +37,10 @@ export const storageUnits = [
 const afterStorage = `After=${storageUnits.join(' ')}`;
 const header = '# Written by "trimast init" or "trimast join".';
 
-/** Has the launcher use the cache that root has prepared. */
+/** Makes the launcher use the cache that root has prepared. */
 export const sharedCacheVariable = 'XDG_CACHE_HOME=/var/cache';
 
-/** Of a master that runs as its own account. */
+/** The unit settings of a master that runs under its own account. */
 export interface Unprivileged {
   /** In lower case, without `CAP_`. */
   readonly capabilities: readonly string[];
@@ -56,7 +57,7 @@ export function renderUnit(
     master: 'Trimast control plane',
     agent: 'Trimast node agent',
   };
-  // Both on one machine: the agent finds its master at once.
+  // On a host with both roles, the agent starts after the master, so that it finds it at once.
   const after = { containerd: ['local-fs.target'], master: [], agent: [unitName('containerd'), unitName('master')] };
   return section({
     Unit: [
@@ -80,7 +81,7 @@ function linesOf(service: ServiceName, paths: MachinePaths, { trimast, container
   switch (service) {
     case 'containerd':
       return [
-        // Where modules are built in there is nothing to load.
+        // A failure is ignored, because the module may be built into the kernel.
         'ExecStartPre=-/sbin/modprobe overlay',
         `ExecStart=${containerd} --config ${paths.containerdConfig}`,
         'Delegate=yes',
@@ -115,7 +116,10 @@ function linesOf(service: ServiceName, paths: MachinePaths, { trimast, container
   }
 }
 
-/** File permissions decide where it writes, so that any directory can take backups or the audit log. */
+/**
+ * Returns the sandbox settings. Writes are limited only by file permissions, so that any directory can hold backups or
+ * the audit log.
+ */
 function sandbox(paths: MachinePaths, { trimast }: UnitPlaces, { capabilities }: Unprivileged): string[] {
   return [
     `User=${masterAccountName}`,
@@ -145,7 +149,10 @@ export function capabilityLine(capabilities: readonly string[]): string {
   return `AmbientCapabilities=${capabilities.map((name) => `CAP_${name.toUpperCase()}`).join(' ')}`;
 }
 
-/** A unit of an earlier version, which would lock a running master out of its data whenever that service starts. */
+/**
+ * Removes StateDirectory from a unit of an earlier version. That setting would lock a running master out of its data
+ * whenever the unit starts.
+ */
 export function withoutStateDirectory(unit: string, paths: MachinePaths): string {
   if (!/^StateDirectory=trimast$/m.test(unit)) return unit;
   return unit
@@ -153,7 +160,7 @@ export function withoutStateDirectory(unit: string, paths: MachinePaths): string
     .replace('[Unit]\n', `[Unit]\nRequiresMountsFor=${paths.stateDir}\n`);
 }
 
-/** Adds the order against {@link storageUnits} to an agent's unit that an earlier version has written. */
+/** Adds the ordering after {@link storageUnits} to an agent unit that an earlier version wrote. */
 export function withShutdownOrder(unit: string): string {
   if (!unit.startsWith(header) || unit.includes(`\n${afterStorage}\n`)) return unit;
   return unit.replace(/^After=/m, `${afterStorage}\nAfter=`);

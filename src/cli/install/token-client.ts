@@ -1,4 +1,4 @@
-/** Tokens by whichever master the administrator's kubeconfig names. */
+/** Manages join tokens through the master that the administrator's kubeconfig names. */
 import { HttpsTransport } from '../../client/https-transport.ts';
 import type { ClusterAccess } from '../../client/kubeconfig.ts';
 import type { JoinRole } from '../../server/join/join-token.ts';
@@ -17,7 +17,9 @@ export async function createToken(
   return call(access, 'POST', path, { role, lifeMs });
 }
 
-/** Where further machines find the cluster: at the virtual address, if it has one, for that stays when a master goes. */
+/**
+ * Returns the address that joining hosts use: the virtual IP if there is one, because it outlives any single master.
+ */
 export function meetingPlace(cluster: ReachedCluster, access: ClusterAccess): Pick<ClusterAccess, 'server'> {
   const address = cluster.kind === 'machine' ? withLocalCopy(cluster.config).network.virtualAddress : undefined;
   return address === undefined
@@ -25,7 +27,7 @@ export function meetingPlace(cluster: ReachedCluster, access: ClusterAccess): Pi
     : { server: `https://${at(address, Number(new URL(access.server).port || 443))}` };
 }
 
-/** What the bearer types on the new machine. */
+/** Returns the command to run on the joining host. */
 export function joinCommand({ server }: Pick<ClusterAccess, 'server'>, token: string, name?: string): string {
   const { hostname, port } = new URL(server);
   const address = port === '6443' ? hostname.replace(/^\[(.*)\]$/, '$1') : `${hostname}:${port}`;

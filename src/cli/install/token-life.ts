@@ -1,4 +1,4 @@
-/** How long tokens live. Pure. */
+/** The lifetimes of join tokens. Pure. */
 import { parseDurationMs } from '../../lib/duration.ts';
 import type { JoinRole } from '../../server/join/join-token.ts';
 
@@ -6,10 +6,10 @@ const hourMs = 60 * 60_000;
 /** Keeps every expiry within the range of a date. */
 const maxLifeMs = 1_000_000 * 24 * hourMs;
 
-/** That of a master opens everything, so it ends soon. */
+/** A master token grants full control of the cluster, so it expires sooner. */
 export const tokenLifeMs: Readonly<Record<JoinRole, number>> = { worker: 24 * hourMs, master: 2 * hourMs };
 
-/** `90m`, `1h30m`, `7d`, in milliseconds. Undefined for invalid syntax and for less than a second. */
+/** Parses `90m`, `1h30m` or `7d` to milliseconds. Returns undefined for invalid syntax and for less than a second. */
 export function parseLife(text: string): number | undefined {
   const ms = Math.round(parseDurationMs(text, { days: true }) ?? 0);
   return ms >= 1_000 && ms < maxLifeMs ? ms : undefined;

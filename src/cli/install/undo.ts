@@ -1,4 +1,4 @@
-/** A set-up that fails leaves the machine as it was, so that the same command can be typed again once the cause is mended. */
+/** Rolls back a failed setup, so that the same command can be run again once the cause is fixed. */
 
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,7 +13,7 @@ function filesBelow(folder: string): string[] {
   return entries.filter((entry) => !entry.isDirectory()).map(({ parentPath, name }) => join(parentPath, name));
 }
 
-/** What `reset --master-only`, a recovery or a rebuild has left of an earlier master. */
+/** Returns an earlier master's data that `reset --master-only`, a recovery or a rebuild has set aside. */
 function setAsideData({ masterData }: MachinePaths): string[] {
   const names = existsSync(masterData) ? readdirSync(masterData) : [];
   return names.filter((name) => /^(before-epoch|corrupt)-/.test(name)).map((name) => join(masterData, name));
@@ -24,7 +24,7 @@ export async function undoOnFailure(
   services: Services,
   action: () => Promise<void>,
 ): Promise<void> {
-  // Such as an authority of the user's own, or mirrors of registries.
+  // Files that existed before, such as the user's own CA or registry mirrors, are kept.
   const spared = new Set([...filesBelow(paths.configDir), ...setAsideData(paths)]);
   try {
     await action();
@@ -40,7 +40,7 @@ export async function undoOnFailure(
   }
 }
 
-/** The same on a worker that is to become a master, too: its node and pods go on. */
+/** Rolls back a worker's failed attempt to become a master. Its node and pods keep running. */
 export async function undoMasterOnFailure(paths: MachinePaths, action: () => Promise<void>): Promise<void> {
   const before = new Set(filesBelow(paths.configDir));
   try {
@@ -51,7 +51,7 @@ export async function undoMasterOnFailure(paths: MachinePaths, action: () => Pro
   }
 }
 
-/** The same on a master that is to become a worker, too: it stays a master. */
+/** Rolls back a master's failed attempt to become a worker. It stays a master. */
 export async function undoWorkerOnFailure(services: Services, action: () => Promise<void>): Promise<void> {
   try {
     await action();

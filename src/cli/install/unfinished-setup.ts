@@ -1,7 +1,7 @@
 /**
- * `setup.json` records that `init` or `join` is under way. A power cut or a kill leaves it behind, and the same command
- * then continues from the configuration on disk instead of refusing the host. Continuing never removes anything, since
- * the master or the pods may have run for days in between.
+ * `setup.json` records that `init` or `join` is in progress. A power cut or a kill leaves it behind, and the same
+ * command then continues from the configuration on disk instead of refusing the host. Continuing never removes
+ * anything, since the master or the pods may have run for days in between.
  */
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
@@ -45,7 +45,9 @@ export class UnfinishedSetup<Plan> {
     this.#isRecorded = true;
   }
 
-  /** A first run that fails has reported what is left, so its record goes. A continued run that fails keeps it. */
+  /**
+   * A first run that fails has reported what is left, so its record is removed. A continued run that fails keeps it.
+   */
   async run(action: () => Promise<void>): Promise<void> {
     try {
       await action();

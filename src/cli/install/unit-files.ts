@@ -9,7 +9,7 @@ const unitDirectory = '/etc/systemd/system';
 
 export const unitFile = (service: ServiceName): string => join(unitDirectory, unitName(service));
 
-/** A file that is there keeps its mode. */
+/** An existing file keeps its mode. */
 export function writeUnit(service: ServiceName, text: string): void {
   const mode = statSync(unitFile(service), { throwIfNoEntry: false })?.mode ?? 0o644;
   writeAtomically(unitFile(service), text, mode & 0o777);

@@ -1,4 +1,4 @@
-/** Brings the unit of a worker that an earlier version has set up in line with today's shutdown order. */
+/** Adds the shutdown order to an agent unit that an earlier version wrote. */
 import { existsSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Logger } from '../../lib/logger.ts';

@@ -1,7 +1,7 @@
 /**
- * What would be lost with this machine, according to its disks: volumes, snapshots and layers of the cluster's registry.
- * Directories are recognized by their layout, because the cluster and the configuration may both be gone. The package's
- * `postrm` recognizes the same layout.
+ * Finds the data that would be lost with this host: volumes, snapshots and layers of the built-in registry. Directories
+ * are recognized by their layout, because the cluster and the configuration may both be gone. The package's `postrm`
+ * recognizes the same layout.
  */
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';

@@ -1,9 +1,12 @@
-/** Waits for something that takes a while, and says why when it does not come. */
+/** Polls for a condition, and reports the last reason on a timeout. */
 import { CliError, describeError } from '../cli-error.ts';
 
 const pollMs = 100;
 
-/** `probe` gives undefined while it is too early, or throws with what is in the way. @throws CliError with `failure` of the last reason */
+/**
+ * `probe` returns undefined, or throws with the reason, until the condition holds. @throws CliError with the text that
+ * `failure` builds from the last reason
+ */
 export async function waitFor<T>(
   probe: () => Promise<T | undefined>,
   timeoutMs: number,

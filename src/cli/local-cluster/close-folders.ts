@@ -1,6 +1,6 @@
 /**
- * A cluster's folder is its owner's alone: it holds keys and the members' data. Checked whenever a member starts, so that folders of earlier versions are
- * closed, too. What members write while they run they close themselves.
+ * Restricts a cluster's directory to its owner, because it holds keys and the members' data. This runs at every member
+ * start, so it also fixes directories of earlier versions. Members restrict the files that they write themselves.
  */
 import { chmodSync, existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,10 +8,10 @@ import { makeDirectorySync } from '../../lib/fs/durable-file.ts';
 import { closeFolder, closeTree } from '../../lib/fs/private-directory.ts';
 import type { ClusterPaths } from './paths.ts';
 
-/** Everything that we put into the folder of a cluster. */
+/** Matches every entry that Trimast creates in a cluster directory. */
 const ownNames = /^(backups|chaos|cluster\.json|config|data|images|kubeconfig|lock|logs|manifests|pki|run)(\..*)?$/;
 
-/** Returns what could not be closed. */
+/** Returns the errors for paths that could not be restricted. */
 export function closeClusterFolders(paths: ClusterPaths): string[] {
   const problems: string[] = [];
   const folder = (path: string) => {
@@ -21,7 +21,7 @@ export function closeClusterFolders(paths: ClusterPaths): string[] {
       problems.push((error as Error).message);
     }
   };
-  // A folder that somebody has other things in, too, stays as it is; what is ours in it is closed by itself.
+  // A directory that also holds other files keeps its mode. Trimast's entries in it are restricted individually.
   if (!existsSync(paths.dir) || readdirSync(paths.dir).every((name) => ownNames.test(name))) folder(paths.dir);
   folder(paths.dataDir);
   const { clusterFile, lockFile, pkiDir, configDir, kubeconfig, runDir, logsDir, backupsDir } = paths;
@@ -31,7 +31,10 @@ export function closeClusterFolders(paths: ClusterPaths): string[] {
   return problems;
 }
 
-/** Mounts and tasks of containerd: users of a pod's own have to pass through to their files, but need not see what else there is. */
+/**
+ * Makes a directory of containerd's mounts and tasks traversable but not listable. Pods in user namespaces must pass
+ * through it to reach their files.
+ */
 export function openForPassage(folder: string): void {
   makeDirectorySync(folder, 0o777);
   chmodSync(folder, 0o711);

@@ -1,4 +1,4 @@
-/** `cluster.json`: the topology, written once when the cluster is made and never changed. */
+/** Reads and writes `cluster.json`, which holds a local cluster's topology and settings. */
 import { existsSync, readFileSync } from 'node:fs';
 import { makeDirectorySync } from '../../lib/fs/durable-file.ts';
 import { PkiDirectory, writeAtomically } from '../../pki/pki-directory.ts';
@@ -11,7 +11,7 @@ export function clusterExists(paths: ClusterPaths): boolean {
   return existsSync(paths.clusterFile);
 }
 
-/** @throws CliError when there is no cluster in the folder, or its file is of another kind. */
+/** @throws CliError when the directory has no cluster, or its file is damaged, moved or of another version. */
 export function loadCluster(paths: ClusterPaths): Cluster {
   if (!clusterExists(paths)) {
     throw new CliError(`no cluster in ${paths.dir}: make one with "trimast up", or name its folder with --dir`);
@@ -35,7 +35,7 @@ export function loadCluster(paths: ClusterPaths): Cluster {
   return epoch === (cluster.epoch ?? 1) ? cluster : { ...cluster, epoch };
 }
 
-/** A master may have begun one by itself. */
+/** Returns the highest known epoch. A master may have started a new one by automatic recovery. */
 function latestEpoch(cluster: Cluster, paths: ClusterPaths): number {
   const { id: clusterId, epoch = 1 } = cluster;
   const pki = new PkiDirectory(paths.pkiDir);

@@ -1,4 +1,4 @@
-/** A cluster with one master more or less. Pure: what is planned is saved and made by others. */
+/** Plans a cluster with one master added or removed. Pure: callers save and apply the result. */
 import { hostAt } from '../host/cidr.ts';
 import { type Cluster, limits, type Member, masterPorts, membersOfKind } from './topology.ts';
 
@@ -10,10 +10,10 @@ export interface Grown {
   readonly master: Member;
 }
 
-/** @throws RangeError when there are as many as there may be, or the name is taken */
+/** @throws RangeError when the limit of masters is reached, or the name is invalid or taken */
 export function withNewMaster(cluster: Cluster, name?: string): Grown {
   const masters = membersOfKind(cluster, 'master');
-  // One more than the limit for a moment: a replacement comes before the old one goes.
+  // The limit may be exceeded by one, because a replacement is added before the old master is removed.
   if (masters.length > limits.masters) throw new RangeError(`a cluster has at most ${limits.masters} masters`);
   const memberId = Math.max(cluster.lastMemberId ?? 0, ...masters.map((master) => master.memberId!)) + 1;
   const chosen = name ?? `master-${memberId}`;

@@ -1,4 +1,4 @@
-/** The options of `up` that only a new cluster takes. Pure. */
+/** The options of `up` that apply only to a new cluster. Pure. */
 import type { ClusterRequest } from './make-cluster.ts';
 
 const flags = {
@@ -21,7 +21,7 @@ const flags = {
   s3Credentials: '--s3-credentials',
 } as const satisfies Partial<Record<keyof ClusterRequest, string>>;
 
-/** For an existing cluster. A warning and not an error, because scripts repeat their whole `up` command. */
+/** Returns the warning for an existing cluster. It is not an error, because scripts repeat their whole `up` command. */
 export function ignoredOptionsWarning(request: ClusterRequest): string {
   const given: string[] = Object.entries(flags)
     .filter(([name]) => request[name as keyof typeof flags] !== undefined)

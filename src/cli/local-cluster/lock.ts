@@ -1,4 +1,7 @@
-/** One command at a time changes a cluster. The lock names its holder, so that a killed one does not block for ever. */
+/**
+ * Lets one command at a time change a cluster. The lock file names its holder, so that a killed holder does not block
+ * forever.
+ */
 import { linkSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { CliError } from '../cli-error.ts';
@@ -31,7 +34,7 @@ export async function withLock<T>(lockFile: string, action: () => Promise<T>): P
   }
 }
 
-/** The link appears with its content or not at all. */
+/** A hard link creates the lock file atomically, with its content. */
 function tryLock(lockFile: string): boolean {
   const own = `${lockFile}.${process.pid}`;
   writeFileSync(own, JSON.stringify(inspectProcess(process.pid)), { mode: 0o600 });
@@ -46,7 +49,7 @@ function tryLock(lockFile: string): boolean {
   }
 }
 
-/** Moves the lock aside before looking again: between our two looks another command may have taken it, which then gets it back. */
+/** Renames the lock before checking it again. If another command has taken it since the first check, it is put back. */
 function removeStale(lockFile: string): void {
   const aside = `${lockFile}.stale.${process.pid}`;
   try {
@@ -67,7 +70,7 @@ function readHolder(lockFile: string): ProcessIdentity | undefined {
   try {
     return JSON.parse(readFileSync(lockFile, 'utf8')) as ProcessIdentity;
   } catch {
-    // Gone meanwhile, or damaged: either way nobody holds it.
+    // The file is gone or damaged. Either way, no process holds the lock.
     return undefined;
   }
 }

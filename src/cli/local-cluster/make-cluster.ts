@@ -1,4 +1,4 @@
-/** Plans a new cluster for this machine, or opens the one that is there. */
+/** Plans a new local cluster, or opens the existing one. */
 import { createServer } from 'node:net';
 import { openTarget } from '../../backup/index.ts';
 import type { ApiServerConfig } from '../../server/config.ts';
@@ -26,7 +26,7 @@ export interface ClusterRequest extends ScheduleOptions {
   readonly nodeGraceSeconds?: number | undefined;
   readonly evictionSeconds?: number | undefined;
   readonly scrubSeconds?: number | undefined;
-  /** Milliseconds. */
+  /** In milliseconds. */
   readonly recoverAfter?: number | undefined;
   readonly certificateMinutes?: number | undefined;
   readonly ipFamily?: string | undefined;
@@ -41,7 +41,7 @@ export interface ClusterRequest extends ScheduleOptions {
 export interface MadeCluster {
   readonly cluster: Cluster;
   readonly isNew: boolean;
-  /** Why the nodes are what they are. */
+  /** Why the nodes are real or hollow. */
   readonly reason: string;
 }
 
@@ -89,7 +89,7 @@ export async function makeCluster(paths: ClusterPaths, request: ClusterRequest):
   }
 }
 
-/** @throws CliError for what is no family */
+/** @throws CliError for an unknown IP family */
 function ipFamilyOf({ ipFamily }: ClusterRequest): IpFamilies | undefined {
   const known = ipFamilies.find((family) => family === ipFamily);
   if (ipFamily !== undefined && !known)
@@ -100,7 +100,7 @@ function ipFamilyOf({ ipFamily }: ClusterRequest): IpFamilies | undefined {
   return known;
 }
 
-/** @throws CliError when the schedule or the place is none */
+/** @throws CliError for an invalid schedule or target */
 function backupConfig(paths: ClusterPaths, request: ClusterRequest): Cluster['backup'] {
   const backup = applyScheduleOptions(defaultBackup(paths.backupsDir, request, Date.now()), request);
   if (!backup) return undefined;
@@ -113,7 +113,7 @@ function backupConfig(paths: ClusterPaths, request: ClusterRequest): Cluster['ba
   return { ...backup, ...(Object.keys(s3).length > 0 && { s3 }) };
 }
 
-/** Its paths are relative to the file. @throws CliError that names the field */
+/** Reads `--apiserver-config`, whose paths are relative to the file. @throws CliError that names the invalid field */
 function apiServerConfig({ apiserverConfig: file }: ClusterRequest): Cluster['apiServer'] {
   return file === undefined ? undefined : readPart<ApiServerConfig>('--apiserver-config', file, apiServerFields);
 }
@@ -122,7 +122,7 @@ function agentSettings({ agentConfig: file }: ClusterRequest): Cluster['agent'] 
   return file === undefined ? undefined : readAgentSettings(file);
 }
 
-/** @throws CliError for a name that there is not */
+/** @throws CliError for an unknown name */
 async function disabledParts({ disable }: ClusterRequest): Promise<Cluster['disable']> {
   if (!disable) return undefined;
   const { disableProblem } = await import('../../server/disable.ts');
@@ -131,7 +131,7 @@ async function disabledParts({ disable }: ClusterRequest): Promise<Cluster['disa
   return disable;
 }
 
-/** A cluster keeps the shape that it was made with. */
+/** Rejects options that would change an existing cluster's IP family or number of nodes. */
 function refuseChanges(cluster: Cluster, paths: ClusterPaths, request: ClusterRequest): void {
   const agents = membersOfKind(cluster, 'agent');
   const now = {
@@ -147,7 +147,7 @@ function refuseChanges(cluster: Cluster, paths: ClusterPaths, request: ClusterRe
         'Make another one with --dir, or start afresh after "trimast down --purge".',
       { exitCode: 2 },
     );
-  // Another number of masters is what "up" then makes of it.
+  // The number of masters may differ, because `up` then resizes the cluster.
   for (const key of ['workers', 'hollow'] as const) {
     if (request[key] === undefined || request[key] === now[key]) continue;
     throw new CliError(
@@ -158,10 +158,10 @@ function refuseChanges(cluster: Cluster, paths: ClusterPaths, request: ClusterRe
   }
 }
 
-/** Offsets within a block that a small cluster uses for certain. */
+/** The offsets within a port block that a small cluster uses. */
 const probedOffsets = [0, 4, 5, 6, 8, 12, 101, 102];
 
-/** Ports of the planning range that something listens on now. */
+/** Returns the probed ports of the planning range that are in use. */
 async function findUsedPorts(): Promise<Set<number>> {
   const used = new Set<number>();
   const ports: number[] = [];

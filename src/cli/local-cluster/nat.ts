@@ -1,16 +1,17 @@
 /**
- * Lets a cluster's hosts reach other networks (to pull images) behind this machine's own address: a NAT table of our own, forwarding, and
- * a way past a firewall that drops what is forwarded, as Docker sets one up. All of it goes when the cluster goes.
+ * Lets a local cluster's hosts reach other networks, to pull images, through this host's address. It adds a NAT table,
+ * enables forwarding, and adds accept rules if a firewall such as Docker's drops forwarded packets. All of this is
+ * removed with the cluster.
  */
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { findProgram } from '../host/detect-runtime.ts';
 import { run, tryRun } from '../host/run.ts';
 
 export const forwardingFile = '/proc/sys/net/ipv4/ip_forward';
-/** Says that this machine did not forward before its first cluster came. */
+/** Records that forwarding was off before the first cluster enabled it. */
 const forwardingMarker = '/run/trimast-enabled-forwarding';
 
-/** Of IPv4 only: a machine that forwards IPv6 would not listen to its own routers any more. */
+/** Only IPv4 gets NAT: a host that forwards IPv6 would ignore router advertisements. */
 export async function enableNat(bridge: string, hostCidr: string): Promise<void> {
   if (hostCidr.includes(':')) return;
   await Promise.all([run('nft', ['-f', '-'], natTable(bridge, hostCidr)), acceptForwarded(bridge)]);
@@ -20,8 +21,8 @@ export async function enableNat(bridge: string, hostCidr: string): Promise<void>
 }
 
 /**
- * What leaves through the bridge stays in the cluster, whatever its address: a host's call to another host's pod comes by here where
- * bridge-nf-call-iptables is 1, and the pod is to see the host.
+ * Packets that leave through the bridge stay in the cluster and are not masqueraded. With bridge-nf-call-iptables set
+ * to 1, a host's packets to another host's pod pass this chain, and the pod must see the host's address.
  */
 export function natTable(bridge: string, hostCidr: string): string {
   return `table ip ${bridge}
@@ -42,7 +43,10 @@ export async function disableNat(bridge: string): Promise<void> {
   ]);
 }
 
-/** To be called when the cluster's bridge is gone: the last cluster takes forwarding with it, where a cluster brought it. */
+/**
+ * Call this after the cluster's bridge is removed. It turns forwarding off if a cluster enabled it and no cluster
+ * remains.
+ */
 export function restoreForwarding(): void {
   const othersLeft = readdirSync('/sys/class/net').some((name) => /^tm[0-9a-f]{6}$/.test(name));
   if (othersLeft || !existsSync(forwardingMarker)) return;
@@ -50,7 +54,7 @@ export function restoreForwarding(): void {
   rmSync(forwardingMarker);
 }
 
-/** Another table's accept does not help against a drop, so the rules have to be in the chain that drops. */
+/** An accept in another table does not override a drop, so the rules must be in the chain that drops. */
 async function acceptForwarded(bridge: string): Promise<void> {
   if (!findProgram('iptables')) return;
   const { stdout } = await tryRun('iptables', ['--wait', '-S', 'FORWARD']);

@@ -1,6 +1,6 @@
 /**
- * The hosts of a cluster on one machine: a bridge, and for each host a network namespace joined to it. Level-based: what is there is kept,
- * what is missing is made, so that the same call repairs a half-made network and brings one back after a reboot.
+ * Creates a local cluster's network: a bridge, and a network namespace for each host. It keeps what exists and creates
+ * what is missing, so the same call repairs a partial network and restores one after a reboot.
  */
 
 import { createHash } from 'node:crypto';
@@ -12,7 +12,7 @@ import { run, tryRun } from '../host/run.ts';
 import { disableNat, enableNat, forwardingFile, restoreForwarding } from './nat.ts';
 import { type Cluster, ipv6AddressOf, type Member } from './topology.ts';
 
-/** Members with a namespace of their own, one per namespace. */
+/** Returns one member for each network namespace. */
 function hosts(cluster: Cluster): Member[] {
   const byNamespace = new Map<string, Member>();
   for (const member of cluster.members) if (member.namespace) byNamespace.set(member.namespace, member);
@@ -32,7 +32,7 @@ export async function ensureNetwork(cluster: Cluster): Promise<void> {
   for (const host of hosts(cluster)) {
     if (namespaceExists(host.namespace!)) continue;
     if (existsSync(namespacePath(host.namespace!))) lines.push(`netns delete ${host.namespace}`);
-    // The old pair led into a namespace that is gone.
+    // The old veth pair led into a namespace that no longer exists.
     if (interfaces.delete(host.hostInterface!)) lines.push(`link delete ${host.hostInterface}`);
     lines.push(`netns add ${host.namespace}`);
   }
@@ -48,16 +48,16 @@ export async function ensureNetwork(cluster: Cluster): Promise<void> {
 }
 
 /**
- * Of an IPv4 or IPv6 address. Who takes the address of a host that left has its hardware address, too: others would go on sending to the old one
- * for up to half a minute.
+ * Derives a MAC address from an IPv4 or IPv6 address. A host that reuses an address thus gets the same MAC; otherwise
+ * neighbors would send to the old one for up to 30 seconds.
  */
 export function hardwareAddress(address: string): string {
   const digest = createHash('sha256').update(address).digest('hex');
-  // Locally administered, for one receiver.
+  // The prefix 02 marks a locally administered unicast address.
   return `02:${digest.slice(0, 10).match(/../g)!.join(':')}`;
 }
 
-/** Nobody else has our addresses, so none has to be tried out before it is used. */
+/** The addresses are unique, so duplicate address detection is skipped. */
 function setAddress(address: string, length: string, device: string): string {
   return `address replace ${address}${length} dev ${device}${address.includes(':') ? ' nodad' : ''}`;
 }
@@ -80,7 +80,7 @@ async function configureHost(cluster: Cluster, host: Member): Promise<void> {
   await run('nsenter', [`--net=${namespacePath(host.namespace!)}`, 'sh', '-c', script], `${lines.join('\n')}\n`);
 }
 
-/** Removes everything that {@link ensureNetwork} may have made; what is missing already is fine. */
+/** Removes everything that {@link ensureNetwork} may have created. Missing parts are ignored. */
 export async function removeNetwork(cluster: Cluster): Promise<void> {
   const { bridge } = cluster.network;
   if (!bridge) return;
@@ -88,7 +88,7 @@ export async function removeNetwork(cluster: Cluster): Promise<void> {
   restoreForwarding();
 }
 
-/** Of one host that is no part of the cluster any more. */
+/** Removes the network of a host that has left the cluster. */
 export async function removeHost(host: Member): Promise<void> {
   if (!host.namespace) return;
   // A running `wireguard-go` would keep the namespace alive.

@@ -1,4 +1,7 @@
-/** For commands about the processes and files of a cluster that `trimast up` made: `--dir`, else TRIMAST_DIR, else `.trimast` in the repository. */
+/**
+ * Selects the local cluster for commands that act on its processes and files: `--dir`, else TRIMAST_DIR, else the
+ * default directory.
+ */
 import { CliError } from '../cli-error.ts';
 import type { ClusterOptions } from '../reach/choose-cluster.ts';
 import { reachCluster } from '../reach/index.ts';
@@ -11,7 +14,7 @@ export function clusterPaths(options: DirOption): ClusterPaths {
   return new ClusterPaths(options.dir ?? process.env.TRIMAST_DIR ?? defaultDir);
 }
 
-/** @throws CliError when there is no cluster, or one on machines of their own */
+/** @throws CliError when there is no cluster, or it is a multi-host cluster */
 export function openCluster(options: DirOption): { cluster: Cluster; paths: ClusterPaths } {
   const reached = reachCluster(options);
   if (reached.kind === 'folder') return { cluster: reached.cluster, paths: reached.paths };

@@ -1,4 +1,4 @@
-/** Where everything of a cluster lies: in its folder, but for the mounts of its containers. */
+/** The paths of a local cluster. Everything is in its directory, except for its containers' mounts. */
 
 import { createHash } from 'node:crypto';
 import { homedir } from 'node:os';
@@ -6,21 +6,21 @@ import { join, resolve } from 'node:path';
 import { type CertificateFiles, PkiDirectory } from '../../pki/pki-directory.ts';
 import { canonical, isPackage, repositoryRoot } from '../host/program-paths.ts';
 
-/** An installed program's folder is not for data. */
+/** An installed package keeps its cluster in the home directory, not in the installation. */
 export const defaultDir = join(isPackage ? homedir() : repositoryRoot, '.trimast');
 
-/** Leaves room for `/run/worker-99/cri.sock.ttrpc`. */
+/** Leaves space for `/run/worker-99/cri.sock.ttrpc` within the socket path limit. */
 const longestDirForSockets = 76;
 
 export class ClusterPaths {
-  /** Absolute, without symbolic links: two spellings of a folder are the same cluster. */
+  /** Absolute and without symbolic links, so that two spellings of a directory are the same cluster. */
   readonly dir: string;
 
   constructor(dir: string) {
     this.dir = canonical(resolve(dir));
   }
 
-  /** Hexadecimal; the first six digits are the cluster's id. */
+  /** The hexadecimal hash of the directory. Its first six digits are the cluster ID. */
   get hash(): string {
     return createHash('sha256').update(this.dir).digest('hex');
   }
@@ -34,7 +34,7 @@ export class ClusterPaths {
   get pkiDir(): string {
     return join(this.dir, 'pki');
   }
-  /** A master's identity, apart from its data: it outlives a lost disk. */
+  /** A master's identity key. It is stored apart from the data, so that it survives the loss of the data directory. */
   identityKeyFile(master: string): string {
     return join(this.pkiDir, `${master}.identity.key`);
   }
@@ -44,7 +44,7 @@ export class ClusterPaths {
   get caKeyFile(): string {
     return join(this.pkiDir, 'ca.key');
   }
-  /** By which masters show aggregated API servers that they are masters: a CA and a certificate of their own. */
+  /** The separate CA and client certificate with which masters authenticate to aggregated API servers. */
   get frontProxy(): CertificateFiles {
     return new PkiDirectory(join(this.pkiDir, 'front-proxy')).files('front-proxy');
   }
@@ -64,7 +64,7 @@ export class ClusterPaths {
   get logsDir(): string {
     return join(this.dir, 'logs');
   }
-  /** Where backups go that name no other place. */
+  /** The default backup target. */
   get backupsDir(): string {
     return join(this.dir, 'backups');
   }
@@ -78,7 +78,7 @@ export class ClusterPaths {
   logFile(member: string): string {
     return join(this.logsDir, `${member}.log`);
   }
-  /** Pods that a worker runs by itself. */
+  /** The directory of a worker's static pod manifests. */
   manifests(worker: string): string {
     return join(this.dir, 'manifests', worker);
   }
@@ -87,8 +87,8 @@ export class ClusterPaths {
   }
 
   /**
-   * Where mounts and tasks of the workers' containerds lie. Not in the cluster's folder: pods with users of their own reach their files through it, and
-   * that folder may be closed to everybody but root.
+   * Holds the mounts and tasks of the workers' containerds. It is outside the cluster's directory, which may be closed
+   * to everyone but root, because pods in user namespaces must traverse it.
    */
   get runtimeDir(): string {
     return `/run/trimast-${this.hash.slice(0, 6)}`;
@@ -96,7 +96,7 @@ export class ClusterPaths {
   containerdState(worker: string): string {
     return join(this.runtimeDir, worker);
   }
-  /** Its path has at most 107 bytes: that of a cluster in a deep folder lies beside the mounts. */
+  /** A socket path has at most 107 bytes, so a cluster in a deep directory keeps the socket in `runtimeDir`. */
   containerdSocket(worker: string): string {
     const isShort = this.dir.length <= longestDirForSockets;
     return join(isShort ? this.runDir : this.runtimeDir, worker, 'cri.sock');
@@ -104,7 +104,7 @@ export class ClusterPaths {
   cniConfDir(worker: string): string {
     return join(this.configDir, `${worker}-cni`);
   }
-  /** Only for a worker with another pod network, which installs its plugins there. */
+  /** Used only with a third-party pod network, which installs its plugins there. */
   cniBinDir(worker: string): string {
     return join(this.configDir, `${worker}-cni-bin`);
   }

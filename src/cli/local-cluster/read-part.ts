@@ -1,4 +1,7 @@
-/** Parts of members' configurations that a command takes as files, such as `--agent-config FILE`. Their paths are relative to the file. */
+/**
+ * Reads partial configurations that a command takes as files, such as `--agent-config FILE`. Paths in them are relative
+ * to the file.
+ */
 import { ConfigError } from '../../lib/config/config-error.ts';
 import type { Fields } from '../../lib/config/fields.ts';
 import { readConfig } from '../../lib/config/read-config.ts';
@@ -8,7 +11,7 @@ import { settingsProblem } from '../../node-agent/config-rules.ts';
 import { labelProblem } from '../../node-agent/node/registration.ts';
 import { CliError } from '../cli-error.ts';
 
-/** @throws CliError for a file with anything else than settings of agents */
+/** @throws CliError if the file holds anything but valid agent settings */
 export function readAgentSettings(file: string): AgentSettings {
   const settings = readPart<AgentSettings>('--agent-config', file, agentSettingFields);
   const labelProblems = Object.entries(settings.labels ?? {}).map(([key, value]) => labelProblem(key, value));
@@ -17,7 +20,7 @@ export function readAgentSettings(file: string): AgentSettings {
   return settings;
 }
 
-/** It is written now and for this version: a field that does not exist is a mistake. @throws CliError that names the field */
+/** Unknown fields are errors, because the file was written for this version. @throws CliError that names the field */
 export function readPart<T>(option: string, file: string, fields: Fields): T {
   const refuse = (message: string, cause?: unknown) => new CliError(`${option} ${message}`, { cause, exitCode: 2 });
   try {

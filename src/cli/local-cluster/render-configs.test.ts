@@ -34,7 +34,7 @@ describe('renderMaster', () => {
       renderMaster({ ...cluster, ...change }, member('master-1'), paths, files, '/k').network.loadBalancerPools;
     const agent = { cloudProvider: 'external' } as const;
     expect(poolsOf({ agent })).toBeUndefined();
-    // A provider of Trimast may have none, and then the pools are used.
+    // A Trimast cloud provider may lack load balancers, in which case the pools are used.
     expect(poolsOf({ agent, cloud: { address: 'unix:/c' } })).toHaveLength(1);
   });
 });

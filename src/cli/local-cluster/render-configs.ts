@@ -1,4 +1,4 @@
-/** The members' configuration files, from the topology. Pure: the same cluster gives the same text. */
+/** Renders the members' configuration files from the topology. Pure. */
 import { dirname } from 'node:path';
 import type { LoadBalancerConfig } from '../../lb/config.ts';
 import type { AgentConfig } from '../../node-agent/config.ts';
@@ -31,7 +31,7 @@ export function renderMaster(
       apiAddress: endpoint(master, 'api'),
       grpcAddress: endpoint(master, 'grpc'),
       raftAddress: endpoint(master, 'raft'),
-      // A cluster that was made by an earlier version has no port for it.
+      // A cluster created by an earlier version has no etcd port.
       ...(master.ports.etcd !== undefined && { etcdAddress: endpoint(master, 'etcd') }),
     })),
     tls: files(member.name),
@@ -61,12 +61,15 @@ export function renderMaster(
   };
 }
 
-/** Nodes wait for a cloud, and the masters have none: a cloud controller manager, whose Services of type LoadBalancer are its own. */
+/**
+ * Whether an external cloud controller manager serves LoadBalancer Services: nodes wait for a cloud provider, and the
+ * masters have none.
+ */
 function hasForeignCloud({ agent, cloud }: Cluster): boolean {
   return agent?.cloudProvider === 'external' && !cloud;
 }
 
-/** The end of the hosts' ranges, behind the workers. */
+/** The pools are .201 to .250 of the host ranges, after the workers' addresses. */
 function balancerPools({ network: { hostCidr, ipv6 } }: Cluster): string[] {
   return [hostCidr, ipv6?.hostCidr].flatMap((range) =>
     range === undefined ? [] : [`${hostAt(range, 201)}-${hostAt(range, 250)}`],
@@ -94,7 +97,7 @@ export function renderAgent(cluster: Cluster, member: Member, paths: ClusterPath
     tls: files(member.name),
     address: member.address,
     port: member.ports.https!,
-    // The workers share a machine, whose own logs are not theirs to serve.
+    // The workers share a host, whose system logs they must not serve.
     ...(runtime.kind === 'containerd' && { systemLogDir: runtime.podLogsDir }),
     runtime,
     clusterDomain: cluster.network.clusterDomain,
@@ -107,7 +110,7 @@ export function renderAgent(cluster: Cluster, member: Member, paths: ClusterPath
   };
 }
 
-/** The registry answers wherever the API does. */
+/** The registry is served at every API endpoint. */
 function imageRegistries(cluster: Cluster): string[] {
   return [...membersOfKind(cluster, 'lb'), ...membersOfKind(cluster, 'master')].map((one) => endpoint(one, 'api'));
 }
@@ -116,7 +119,7 @@ function bothFamilies({ network }: Cluster, range: 'podCidr' | 'serviceCidr'): s
   return network.ipv6 ? `${network[range]},${network.ipv6[range]}` : network[range];
 }
 
-/** The tenth of each service range. */
+/** Returns the tenth address of each Service range. */
 function dnsAddresses({ network }: Cluster): string[] {
   const ranges = [network.serviceCidr, ...(network.ipv6 ? [network.ipv6.serviceCidr] : [])];
   return ranges.map((range) => hostAt(range, 10));
@@ -133,7 +136,7 @@ export function renderLoadBalancer(cluster: Cluster, member: Member, files: File
   };
 }
 
-/** Parent of all pods of one worker, in every hierarchy. */
+/** Returns the parent cgroup of a worker's pods, which is the same in every hierarchy. */
 export function cgroupName(cluster: Cluster, worker: string): string {
   return `/trimast-${cluster.id}-${worker}`;
 }

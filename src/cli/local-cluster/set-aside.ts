@@ -1,8 +1,8 @@
-/** Old data is never deleted by a repair: it is moved beside the folder, under a name that says when and why. */
+/** A repair never deletes old data. It renames the directory, with the reason and time in the new name. */
 import { existsSync } from 'node:fs';
 import { renameDurablySync } from '../../lib/fs/durable-file.ts';
 
-/** Returns the new path; undefined when there was nothing. */
+/** Returns the new path, or undefined if the directory did not exist. */
 export function setAside(folder: string, why: string): string | undefined {
   if (!existsSync(folder)) return undefined;
   const time = new Date().toISOString().replace(/[-:]/g, '').replace(/\.\d+/, '');

@@ -1,6 +1,6 @@
 /**
- * What a cluster on this machine consists of: members, addresses, ports, names. Planned once by a pure function, then kept in
- * `cluster.json`; every name on the machine derives from the cluster's id, so that clusters never collide.
+ * The topology of a local cluster: members, addresses, ports and names. A pure function plans it once, and
+ * `cluster.json` stores it. Every name on the host derives from the cluster ID, so that clusters never collide.
  */
 
 import { defaultTlsPolicy, type TlsPolicy } from '../../lib/tls/server-policy.ts';
@@ -17,15 +17,15 @@ export interface Member {
   readonly kind: MemberKind;
   readonly address: string;
   readonly ports: Readonly<Record<string, number>>;
-  /** Absent: the host's own. */
+  /** The member's network namespace. Absent if it uses the host's. */
   readonly namespace?: string;
-  /** Host end of the pair that joins the namespace to the bridge; at most 15 characters. */
+  /** The host end of the veth pair that joins the namespace to the bridge; at most 15 characters. */
   readonly hostInterface?: string;
-  /** Masters: id in the Raft group. */
+  /** A master's ID in the Raft group. */
   readonly memberId?: number;
-  /** containerd, and the agent that drives it: name of the worker. */
+  /** The worker's name, set on its containerd and its agent. */
   readonly worker?: string;
-  /** Agents that only report: how many nodes they play. */
+  /** The number of hollow nodes that an agent simulates. */
   readonly hollowNodes?: number;
 }
 
@@ -33,44 +33,47 @@ export interface Cluster {
   readonly version: 1;
   /** Six hexadecimal digits. */
   readonly id: string;
-  /** Goes up by one when the cluster is recovered or restored; absent: 1. */
+  /** Increases when the cluster is recovered or restored. Absent means 1. */
   readonly epoch?: number;
-  /** The highest member id that was ever given: none is used twice. */
+  /** The highest member ID ever assigned. IDs are never reused. */
   readonly lastMemberId?: number;
-  /** It has worked once: a master without data is one that lost it, and not one that begins. */
+  /** Whether the cluster has run before. If so, a master without data has lost it and must not bootstrap. */
   readonly formed?: boolean;
   readonly runtime: RuntimeKind;
   readonly network: {
-    /** Of hosts, pods and Services: IPv4, or IPv6 where the cluster has nothing else. Absent where everything is on 127.0.0.1. */
+    /**
+     * The hosts' range. Like the pod and Service ranges, it is IPv4 unless the cluster is IPv6-only. Absent if
+     * everything is on 127.0.0.1.
+     */
     readonly hostCidr?: string;
     readonly bridge?: string;
     readonly podCidr: string;
     readonly nodeCidrMaskSize: number;
     readonly serviceCidr: string;
-    /** Dual stack: what pods, Services and hosts have beside IPv4. */
+    /** The additional IPv6 ranges of a dual-stack cluster. */
     readonly ipv6?: { readonly hostCidr: string; readonly podCidr: string; readonly serviceCidr: string };
     readonly clusterDomain: string;
-    /** Of whichever master leads. */
+    /** The virtual IP that the leader holds. */
     readonly virtualAddress?: string;
   };
   readonly nodeLifecycle?: { readonly graceMs?: number; readonly evictionMs?: number };
-  /** Between two rounds of a master's search for damage in its own data. */
+  /** The pause between two scrubs of a master's data. */
   readonly scrubPauseMs?: number;
-  /** As in the masters' configuration. */
+  /** The same setting as in the masters' configuration. */
   readonly recoverAfterMs?: number;
-  /** Life of certificates; default a year. */
+  /** The lifetime of certificates. Defaults to a year. */
   readonly certificateMinutes?: number;
-  /** Of masters and workers. Absent in clusters that an earlier version made. */
+  /** The TLS policy of masters and workers. Absent in clusters created by an earlier version. */
   readonly tlsPolicy?: TlsPolicy;
-  /** The leader makes backups by itself. */
+  /** The schedule on which the leader takes backups. */
   readonly backup?: BackupConfig;
-  /** As in the masters' configuration; paths are absolute. */
+  /** The same settings as in the masters' configuration, with absolute paths. */
   readonly apiServer?: ApiServerConfig;
   readonly disable?: readonly string[];
   readonly encryptPodTraffic?: true;
-  /** As in the masters' configuration. */
+  /** The same settings as in the masters' configuration. */
   readonly cloud?: CloudConfig;
-  /** As in every worker's configuration; paths are absolute. */
+  /** The settings for every worker's configuration, with absolute paths. */
   readonly agent?: AgentSettings;
   readonly members: readonly Member[];
 }
@@ -79,15 +82,15 @@ export const ipFamilies = ['ipv4', 'ipv6', 'dual'] as const;
 export type IpFamilies = (typeof ipFamilies)[number];
 
 export interface TopologyRequest {
-  /** Hash of the cluster's folder, hexadecimal, at least 14 digits. */
+  /** The hexadecimal hash of the cluster's directory, with at least 14 digits. */
   readonly hash: string;
   readonly masters: number;
   readonly workers: number;
   readonly hollow: number;
   readonly runtime: RuntimeKind;
-  /** Ranges that this machine uses already, as its addresses and routes say. */
+  /** The ranges that this host's addresses and routes already cover. */
   readonly occupied: readonly string[];
-  /** Runtime hollow: whether every port of a block is free on 127.0.0.1. */
+  /** Defaults to IPv4. */
   readonly ipFamily?: IpFamilies | undefined;
   /** An address of the hosts' range, or `auto`. */
   readonly virtualAddress?: string | undefined;
@@ -109,14 +112,14 @@ const virtualSlots = [251, 252, 253, 254];
 const serviceCidr = '10.96.0.0/16';
 const clusterDomain = 'cluster.local';
 const hostRanges = { start: parseCidr('10.64.0.0/10'), count: 2 ** 14 };
-/** Within 10.128.0.0/9, but for its last 65,536 addresses. */
+/** Pod ranges come from 10.128.0.0/9, except for its last 65,536 addresses. */
 const podRanges = (prefixLength: number) => ({
   start: parseCidr('10.128.0.0/9'),
   count: Math.floor(127 / 2 ** (16 - prefixLength)),
 });
-/** A wider route (a VPN's 10.0.0.0/8) may stay: our range is more specific and wins. */
+/** Routes this wide, such as a VPN's 10.0.0.0/8, are ignored, because the cluster's range is more specific and wins. */
 const narrowestIgnoredPrefix = 15;
-/** Where listeners on 127.0.0.1 are planned: below the ports that Linux gives to outgoing connections. */
+/** The ports for listeners on 127.0.0.1. They are below Linux's ephemeral port range. */
 export const portBlocks = { start: 10_240, count: 80, size: 256 } as const;
 export const masterPorts = { api: 6443, grpc: 6444, raft: 6445, etcd: 2379 } as const;
 
@@ -168,13 +171,13 @@ export function planCluster(request: TopologyRequest): Cluster {
   };
 }
 
-/** 254 addresses for each node, or 126 where a /16 has too few such ranges: still more than a node may have pods. */
+/** Gives each node 254 addresses, or 126 if a /16 has too few such ranges. Both exceed a node's pod limit. */
 function podRangeLengths(nodes: number): { podPrefix: number; nodeCidrMaskSize: number } {
   if (nodes <= 256) return { podPrefix: 16, nodeCidrMaskSize: 24 };
   return { podPrefix: 25 - Math.ceil(Math.log2(nodes)), nodeCidrMaskSize: 25 };
 }
 
-/** Behind the load balancers' addresses, which end at .250. @throws RangeError for an address that is not free for it */
+/** The virtual IP comes after the load balancer pool, which ends at .250. @throws RangeError for any other address */
 function virtualAddressIn(hostCidr: string, { virtualAddress: wanted }: TopologyRequest): { virtualAddress?: string } {
   if (wanted === undefined) return {};
   const free = virtualSlots.map((slot) => hostAt(hostCidr, slot));
@@ -183,7 +186,7 @@ function virtualAddressIn(hostCidr: string, { virtualAddress: wanted }: Topology
   throw new RangeError(`--virtual-address ${wanted}: expected auto, or one of ${free.join(', ')}`);
 }
 
-/** Unique local addresses (RFC 4193) that nobody else has, by the cluster's hash. */
+/** Derives unique local IPv6 ranges (RFC 4193) from the cluster's hash. */
 function ranges6(hash: string): NonNullable<Cluster['network']['ipv6']> {
   const prefix = `fd${hash.slice(0, 2)}:${hash.slice(2, 6)}:${hash.slice(6, 10)}`;
   const range = (text: string) => hostAt(text, 0) + lengthOf(text);
@@ -194,7 +197,7 @@ function ranges6(hash: string): NonNullable<Cluster['network']['ipv6']> {
   };
 }
 
-/** What a host has beside its IPv4 address: the same last number. */
+/** Returns a host's IPv6 address in a dual-stack cluster. It has the same host number as the IPv4 address. */
 export function ipv6AddressOf({ network }: Cluster, address: string): string | undefined {
   if (!network.ipv6) return undefined;
   const number = Number(address.split('.').at(-1));
@@ -226,7 +229,7 @@ function planNamespaces(request: TopologyRequest, id: string, bridge: string, ho
   return members;
 }
 
-/** Everything on 127.0.0.1, in a block of ports of its own. */
+/** Places every member on 127.0.0.1, in a block of ports reserved for this cluster. */
 function planLoopback(request: TopologyRequest, seed: number): Member[] {
   const address = '127.0.0.1';
   const isFree = request.isFree ?? (() => true);

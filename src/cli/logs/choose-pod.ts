@@ -7,7 +7,7 @@ import type { TypedObject } from '../../api/types.ts';
 const defaultContainerAnnotation = 'kubectl.kubernetes.io/default-container';
 const phases = ['Running', 'Unknown', 'Pending'];
 
-/** Empty if the object selects no pods. */
+/** Returns the object's pod selector, or an empty string if it has none. */
 export function podSelectorOf(object: TypedObject): string {
   const selector = (object as { spec?: { selector?: unknown } }).spec?.selector;
   const isPlainMap = object.apiVersion === 'v1';
@@ -36,7 +36,7 @@ function rankOf({ metadata, spec, status }: Pod): number[] {
   ];
 }
 
-/** With a notice for standard error if the pod has others and does not name its default. */
+/** Returns the default container, with a notice for standard error if the pod has several and names no default. */
 export function defaultContainer({ metadata, spec }: Pod): { name: string; notice?: string } {
   const names = (spec?.containers ?? []).map(({ name }) => name);
   const initNames = (spec?.initContainers ?? []).map(({ name }) => name);

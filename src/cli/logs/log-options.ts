@@ -27,7 +27,7 @@ export function checkLogOptions(mode: keyof typeof modes, options: LogsOptions):
   throw usageError(`${flag} does not apply to the log of ${mode}${hint}`);
 }
 
-/** The query of the `log` subresource, without the container. @throws CliError */
+/** Builds the query of the `log` subresource, without the container. @throws CliError */
 export function logQuery(options: LogsOptions): URLSearchParams {
   const { since, sinceTime, tail = -1, limitBytes } = options;
   if (since !== undefined && sinceTime !== undefined) throw usageError('give either --since or --since-time, not both');
@@ -48,7 +48,7 @@ export function logQuery(options: LogsOptions): URLSearchParams {
   return query;
 }
 
-/** Whether a line passes `--grep`. @throws CliError */
+/** Returns a function that tests whether a line matches `--grep`. @throws CliError */
 export function lineFilter({ grep }: LogsOptions): (line: string) => boolean {
   if (grep === undefined) return () => true;
   try {

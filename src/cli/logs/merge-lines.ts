@@ -1,13 +1,13 @@
-/** Lines of several logs in order of time. Pure. */
+/** Merges the lines of several logs by time. Pure. */
 
 export interface TimedLine {
-  /** RFC 3339 with nanoseconds, as the API gives it: of one length, and so in order of the alphabet. */
+  /** RFC 3339 with nine fractional digits, so that times sort as strings. */
   readonly time: string;
   readonly from: string;
   readonly text: string;
 }
 
-/** Each log is in order. Only one line of each is in memory. */
+/** Each log must be sorted. Only one line of each is held in memory. */
 export async function* mergeLines(logs: readonly AsyncIterator<TimedLine>[]): AsyncGenerator<TimedLine> {
   const heads = (await Promise.all(logs.map((log) => headOf(log)))).filter((head) => head !== undefined);
   while (heads.length > 0) {
@@ -31,14 +31,14 @@ async function headOf(log: AsyncIterator<TimedLine>): Promise<Head | undefined> 
   return done ? undefined : { log, line: value };
 }
 
-/** `2026-01-02T03:04:05.1Z the text`: as the API prints lines with their times. */
+/** Parses a line with a timestamp as the API prints it: `2026-01-02T03:04:05.1Z the text`. */
 export function parseTimedLine(line: string, from: string): TimedLine {
   const space = line.indexOf(' ');
   const time = space < 0 ? line : line.slice(0, space);
   return { time: evenTime(time), from, text: space < 0 ? '' : line.slice(space + 1) };
 }
 
-/** Runtimes leave out zeros at the end. */
+/** Pads the fraction, because runtimes omit trailing zeros. */
 function evenTime(time: string): string {
   const [seconds = '', fraction = ''] = time.replace('Z', '').split('.');
   return `${seconds}.${fraction.padEnd(9, '0')}Z`;

@@ -1,4 +1,4 @@
-/** Logs of pods that are gone, as long as nodes have them: through the masters. */
+/** Reads the logs of deleted pods through the masters, for as long as nodes keep them. */
 import type { ApiSession } from '../api/api-session.ts';
 
 const path = '/trimast/logs/removed';
@@ -12,13 +12,13 @@ export interface RemovedPod {
 }
 
 export interface RemovedPodChoice {
-  /** Absent: all. */
+  /** If absent, all namespaces match. */
   readonly namespace?: string | undefined;
   readonly name?: string | undefined;
   readonly selector?: string | undefined;
 }
 
-/** Newest first. Masters of an earlier version know of none. */
+/** Returns deleted pods, newest first. Any error, such as from a master of an earlier version, yields an empty list. */
 export async function removedPods(
   { client }: ApiSession,
   { namespace, name, selector }: RemovedPodChoice,

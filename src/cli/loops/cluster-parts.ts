@@ -1,4 +1,4 @@
-/** What controllers need of a cluster beside objects, for those that run outside of its masters. */
+/** The cluster services that controllers need besides objects, for controllers that run outside the masters. */
 import type { SubjectAccessReview } from '../../api/generated/types/authorization-v1.ts';
 import type { GroupVersionResource } from '../../api/types.ts';
 import { type DiscoveredResource, discover } from '../../client/discovery.ts';
@@ -19,7 +19,7 @@ const reviews: GroupVersionResource = {
   resource: 'subjectaccessreviews',
 };
 
-/** From the APIs that the cluster has for autoscalers; `account` asks. */
+/** Reads the cluster's metrics APIs for autoscalers, as the ServiceAccount `account`. */
 export function clusterMetrics(clients: LoopClients, account: string): MetricsApi {
   const read = async (path: string): Promise<unknown> => JSON.parse(await clients.raw(path, { account }));
   return {
@@ -33,7 +33,10 @@ export function clusterMetrics(clients: LoopClients, account: string): MetricsAp
   };
 }
 
-/** All that is served with list, watch and delete, once each, without custom resources: these come and go. */
+/**
+ * Returns each resource that supports list, watch and delete once. Custom resources are omitted, because they change at
+ * run time.
+ */
 export async function deletableResources(clients: LoopClients): Promise<readonly DeletableResource[]> {
   const [all, { items }] = await Promise.all([
     discover((path, accept) => clients.raw(path, { accept })),
@@ -41,7 +44,7 @@ export async function deletableResources(clients: LoopClients): Promise<readonly
   ]);
   const idOf = ({ resource, group }: DiscoveredResource) => `${resource}.${group}`;
   const seen = new Set(items.map(({ metadata }) => metadata?.name));
-  // One kind under two names.
+  // This is the same kind as core Events.
   seen.add('events.events.k8s.io');
   return all.filter((one) => {
     if (seen.has(idOf(one)) || !['list', 'watch', 'delete'].every((verb) => one.verbs.includes(verb))) return false;
@@ -52,7 +55,7 @@ export async function deletableResources(clients: LoopClients): Promise<readonly
 
 type Authorizer = Parameters<typeof createCertificateSigner>[1];
 
-/** Asks the API server. */
+/** Authorizes through the API server's SubjectAccessReview. */
 export function accessReviews(client: ApiClient): Authorizer {
   return {
     async authorize({ user: { name: user, groups, uid, extra }, verb, resource, subresource }) {

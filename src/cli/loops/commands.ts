@@ -1,4 +1,7 @@
-/** Commands that run our loops beside the API server of any cluster, as `../declarations/` has the others. */
+/**
+ * Declares the commands that run Trimast's controllers and scheduler against any cluster's API server.
+ * `../declarations/` has the others.
+ */
 import { type Command, Option } from 'commander';
 import { addLoopOptions, duration, wholeNumber, yesOrNo } from './loop-options.ts';
 
@@ -37,7 +40,7 @@ export function addLoopCommands(program: Command): void {
         .argParser(duration)
         .default(graceSeconds * 1_000, `${graceSeconds}s`),
     );
-  // In manifests of a kube-controller-manager. Nothing here depends on them.
+  // These flags appear in kube-controller-manager manifests. They are accepted and ignored.
   const withoutMeaning = ['authentication-kubeconfig', 'authorization-kubeconfig', 'client-ca-file', 'cluster-name'];
   for (const name of [...withoutMeaning, 'requestheader-client-ca-file', 'service-cluster-ip-range'])
     controllers.addOption(new Option(`--${name} <value>`).hideHelp());
@@ -47,7 +50,8 @@ export function addLoopCommands(program: Command): void {
   const scheduler = program.command('scheduler').description('replace kube-scheduler in any Kubernetes cluster');
   addLoopOptions(scheduler, 'kube-scheduler', 10_259)
     .option('--config <file>', "KubeSchedulerConfiguration file (default: kube-scheduler's defaults)")
-    // In every manifest of a kube-scheduler. Who may read /metrics is asked with the kubeconfig.
+    // These flags appear in kube-scheduler manifests and are ignored. Access to /metrics is checked through the main
+    // kubeconfig.
     .addOption(new Option('--authentication-kubeconfig <file>').hideHelp())
     .addOption(new Option('--authorization-kubeconfig <file>').hideHelp())
     .action(async (_, command: Command) =>

@@ -1,4 +1,7 @@
-/** `/healthz`, `/livez`, `/readyz` for everybody and `/metrics` for whom the API server lets, over HTTPS. */
+/**
+ * Serves `/healthz`, `/livez` and `/readyz` to everyone, and `/metrics` to users whom the API server authorizes, over
+ * HTTPS.
+ */
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createServer } from 'node:https';
@@ -7,18 +10,18 @@ import { createCa, issueCertificate } from '../../pki/certificate-authority.ts';
 import { CliError } from '../cli-error.ts';
 import type { Judge } from './metrics-readers.ts';
 
-/** Clients have a few seconds for their request. */
+/** The time that a client has to send its request. */
 const requestTimeoutMs = 10_000;
 const selfSignedDays = 365;
 
 export interface HealthPortOptions {
   readonly address: string;
-  /** 0: any free one. */
+  /** 0 picks a free port. */
   readonly port: number;
-  /** PEM. Absent: a certificate that is made at each start, and that nobody can check. */
+  /** A PEM file. If absent, a certificate that clients cannot verify is generated at each start. */
   readonly certFile?: string | undefined;
   readonly keyFile?: string | undefined;
-  /** What is wrong, or undefined. */
+  /** Returns the reason why the process is not ready, or undefined. */
   readonly unready: () => Promise<string | undefined>;
   readonly mayReadMetrics: Judge;
 }
@@ -28,7 +31,7 @@ export interface HealthPort {
   close(): Promise<void>;
 }
 
-/** @throws CliError when it cannot listen there */
+/** @throws CliError when it cannot listen on the address */
 export async function openHealthPort(options: HealthPortOptions): Promise<HealthPort> {
   const { address, port } = options;
   const server = createServer(

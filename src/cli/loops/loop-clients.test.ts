@@ -14,7 +14,7 @@ const object = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'a', nam
 let folder: string;
 let server: Server;
 let ca: string;
-/** What the server has been asked, and what it answers; default 201 with a token in it. */
+/** The requests that the server received. `codes` holds its next statuses; the default is 201 with a token. */
 let asked: string[];
 let programs: Set<string | undefined>;
 let codes: number[];

@@ -1,6 +1,6 @@
 /**
- * Clients for loops that run outside of the API server. What a leader of ours gets from its own store, they have over HTTP: writes go out
- * only while the Lease is certainly held, together but not all at once, and again when the server asks for patience.
+ * HTTP clients for loops that run outside the API server. Writes are sent only while the Lease is certainly held.
+ * Concurrency is limited, and requests that get 429 are retried.
  */
 import { ApiError, isReason } from '../../api/status.ts';
 import { backoffMs, delay } from '../../client/backoff.ts';
@@ -13,29 +13,29 @@ import { systemClock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { ServiceAccountToken } from './service-account-token.ts';
 
-/** Requests at once, of all loops together; a stock API server takes 200 writes and 400 reads from everybody. */
+/** The limit on concurrent requests of all loops. An upstream API server allows 200 writes and 400 reads in total. */
 const requestsAtOnce = 64;
-/** For a server that is full (429). */
+/** The retry limit for 429 responses. */
 const maxTries = 10;
 const retryBaseMs = 250;
 const retryMaxMs = 5_000;
 const maxTold = 100;
-/** For the answers of what is under way when leadership ends. */
+/** The time to wait for writes in flight when leadership ends. */
 const drainMs = 5_000;
 
 export interface LoopClientsOptions {
   readonly access: ClusterAccess;
-  /** Whose the fields are that loops write: the name of the program that has their work in a stock cluster. */
+  /** The field manager for writes: the name of the upstream component that this process replaces. */
   readonly program: string;
   readonly mayWrite: () => boolean;
-  /** What the server does not allow is told once. */
+  /** Receives one warning for each missing permission. */
   readonly logger: Logger;
-  /** Each loop writes as the ServiceAccount that it has in a stock cluster; else all as the user of the kubeconfig. */
+  /** Whether each loop uses its upstream ServiceAccount. Otherwise all use the kubeconfig's user. */
   readonly ownAccounts: boolean;
 }
 
 export class LoopClients {
-  /** As the user of the kubeconfig. */
+  /** The client for the kubeconfig's user. */
   readonly client: ApiClient;
   readonly #options: LoopClientsOptions;
   readonly #root: HttpClient;
@@ -54,12 +54,12 @@ export class LoopClients {
     this.client = countedClient(this.#root, this.#host);
   }
 
-  /** `account`: in `kube-system`. */
+  /** `account` is a ServiceAccount in `kube-system`. */
   clientOf(account: string): ApiClient {
     return this.#options.ownAccounts ? countedClient(this.#of(account), this.#host) : this.client;
   }
 
-  /** GET of any path, such as `/apis`. */
+  /** Sends a GET to any path, such as `/apis`. */
   raw(path: string, options: { readonly accept?: string; readonly account?: string } = {}): Promise<string> {
     return this.#of(options.account).raw(path, options.accept);
   }
@@ -74,7 +74,7 @@ export class LoopClients {
   #open(account: string): HttpClient {
     const token = new ServiceAccountToken(this.#root, account);
     const { server, ca, serverName, insecureSkipVerify, namespace } = this.#options.access;
-    // A client certificate would count before the token.
+    // Omits the client certificate, which would take precedence over the token.
     const access: ClusterAccess = {
       ...{ server, ca, serverName, insecureSkipVerify, namespace },
       get token() {
@@ -88,7 +88,7 @@ export class LoopClients {
         try {
           return await this.#inTurn(method, send);
         } catch (error) {
-          // The account has been made anew.
+          // The ServiceAccount may have been recreated, which invalidates its token.
           if (isReason(error, 'Unauthorized')) token.forget();
           throw error;
         }
@@ -96,7 +96,7 @@ export class LoopClients {
     });
   }
 
-  /** No write goes out any more; resolves when those under way are answered, or cannot be waited for. */
+  /** Stops sending writes. Resolves when the writes in flight have completed or the drain times out. */
   async close(): Promise<void> {
     this.#isClosed = true;
     const over = new AbortController();
@@ -128,7 +128,10 @@ export class LoopClients {
     }
   }
 
-  /** `KIND "NAME" is forbidden: User "X" cannot VERB resource …`: once, whatever the name is. Quotas and the like refuse in other words. */
+  /**
+   * Logs each RBAC denial (`KIND "NAME" is forbidden: User "X" cannot VERB resource …`) once, whatever the object's
+   * name. Other Forbidden errors, such as quotas, do not match.
+   */
   #tell(message: string): void {
     const what = /User .* cannot .*/.exec(message)?.[0].replace(/ in the namespace .*/, '');
     if (what === undefined || this.#told.has(what) || this.#told.size === maxTold) return;

@@ -1,4 +1,4 @@
-/** Options of programs that run loops beside an API server, named as Kubernetes' own components have them. */
+/** The options of commands that run loops against an API server, named as in the upstream Kubernetes components. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { defaultElectionTimes } from '../../client/leader-election.ts';
 import { durationFromText } from '../../lib/cel/time.ts';
@@ -8,7 +8,7 @@ export interface LoopOptions {
   readonly leaderElect: boolean;
   readonly leaderElectResourceName: string;
   readonly leaderElectResourceNamespace: string;
-  /** Milliseconds, as the next two. */
+  /** In milliseconds, like the next two fields. */
   readonly leaderElectLeaseDuration: number;
   readonly leaderElectRenewDeadline: number;
   readonly leaderElectRetryPeriod: number;
@@ -21,7 +21,7 @@ export interface LoopOptions {
 const nanosPerMs = 1_000_000n;
 const maxPort = 65_535;
 
-/** `lease`: its default name. */
+/** `lease` is the default name of the Lease. */
 export function addLoopOptions(command: Command, lease: string, port: number): Command {
   const { leaseDurationMs, renewDeadlineMs, retryPeriodMs } = defaultElectionTimes;
   const time = (flag: string, description: string, defaultMs: number) =>
@@ -53,13 +53,13 @@ export function yesOrNo(text: string): boolean {
   return text === 'true';
 }
 
-/** Milliseconds. */
+/** Parses a positive duration to milliseconds. */
 export function duration(text: string): number {
   try {
     const ms = Number(durationFromText(text).nanos / nanosPerMs);
     if (ms > 0) return ms;
   } catch {
-    // Told below, as a time that is not positive.
+    // Falls through to the error below.
   }
   throw new InvalidArgumentError('expected a time such as 15s.');
 }

@@ -1,4 +1,4 @@
-/** Who may read `/metrics`: whom the API server knows by their token, and lets GET that path. */
+/** Authorizes `/metrics` requests. The API server must authenticate the token and allow its user to GET that path. */
 import { createHash } from 'node:crypto';
 import type { TokenReview } from '../../api/generated/types/authentication-v1.ts';
 import type { SubjectAccessReview } from '../../api/generated/types/authorization-v1.ts';
@@ -11,10 +11,10 @@ const accessReviews = { group: 'authorization.k8s.io', version: 'v1', resource: 
 const keptMs = 10_000;
 const maxKept = 100;
 
-/** An HTTP status: 200, 401 or 403. */
+/** Returns an HTTP status: 200, 401 or 403. */
 export type Judge = (authorization: string | undefined) => Promise<number>;
 
-/** @throws ApiError when the server cannot say */
+/** The returned function throws ApiError when a review request fails. */
 export function metricsReaders(client: Pick<ApiClient, 'create'>): Judge {
   const known = new ExpiringCache<number>(maxKept, systemClock);
   return async (authorization) => {

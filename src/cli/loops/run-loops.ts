@@ -1,6 +1,6 @@
 /**
- * The life of a program that runs leader loops against any Kubernetes API server: stands for a Lease, runs the loops while it has it, and
- * stands again after it has lost it. On SIGTERM what is under way is finished, and the Lease given back.
+ * Runs leader loops against any Kubernetes API server. It campaigns for a Lease, runs the loops while it holds the
+ * Lease, and campaigns again after losing it. On SIGTERM it finishes the writes in flight and releases the Lease.
  */
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
@@ -18,17 +18,20 @@ import type { LoopOptions } from './loop-options.ts';
 import { metricsReaders } from './metrics-readers.ts';
 
 export interface LoopProgram {
-  /** Of the component in logs. */
+  /** The component name in logs. */
   readonly name: string;
-  /** That has this work in a stock cluster. */
+  /** The upstream component that this program replaces. */
   readonly standsFor: string;
-  /** Each loop writes as the ServiceAccount that it has in a stock cluster; default false. */
+  /** Whether each loop uses its upstream ServiceAccount. Defaults to false. */
   readonly ownAccounts?: boolean;
-  /** Starts the loops; they run until the context's signal aborts. Called again if it fails, and for each leadership. */
+  /**
+   * Starts the loops, which run until the context's signal aborts. It is called for each term of leadership, and again
+   * if it fails.
+   */
   start(context: LeaderContext, clients: LoopClients, logger: Logger): void | Promise<void>;
 }
 
-/** Until SIGTERM or SIGINT. @throws CliError for options that cannot be used */
+/** Runs until SIGTERM or SIGINT. @throws CliError for invalid options */
 export async function runLoops(program: LoopProgram, options: LoopOptions): Promise<void> {
   const { name, standsFor, ownAccounts = false } = program;
   const logger = createLogger(name);
@@ -40,7 +43,7 @@ export async function runLoops(program: LoopProgram, options: LoopOptions): Prom
   };
   process.once('SIGTERM', stop);
   process.once('SIGINT', stop);
-  // Apart from the loops' requests, so that a renewal waits for none of them.
+  // Uses a separate client, so that Lease renewals never queue behind the loops' requests.
   const own = new HttpClient(access, { program: standsFor, timeoutMs: options.leaderElectRenewDeadline / 2 });
   const election = electionOf(options, own, logger);
   const port = await openHealthPort({
@@ -82,7 +85,7 @@ export async function runLoops(program: LoopProgram, options: LoopOptions): Prom
   logger.info('stopped');
 }
 
-/** @throws CliError when there is none that can be used */
+/** @throws CliError when there is no usable kubeconfig */
 export function accessOf({ kubeconfig = process.env.KUBECONFIG }: LoopOptions): ClusterAccess {
   if (!kubeconfig) throw new CliError('which cluster? Give --kubeconfig, or set KUBECONFIG', { exitCode: 2 });
   try {

@@ -1,4 +1,7 @@
-/** A token for a ServiceAccount in `kube-system`, renewed before it ends; the account is made if it is not there. */
+/**
+ * A token for a ServiceAccount in `kube-system`, renewed before it expires. The account is created if it does not
+ * exist.
+ */
 import type { TokenRequest } from '../../api/generated/types/authentication-v1.ts';
 import type { ServiceAccount } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
@@ -8,7 +11,7 @@ import { resourcePath } from '../../client/paths.ts';
 
 const namespace = 'kube-system';
 const lifeSeconds = 3_600;
-/** Share of its life after which a token is replaced. */
+/** The share of its lifetime after which a token is replaced. */
 const renewAfter = 0.8;
 
 export class ServiceAccountToken {
@@ -23,7 +26,7 @@ export class ServiceAccountToken {
     this.#name = name;
   }
 
-  /** Whoever comes meanwhile waits for the same one. */
+  /** Renews the token if it is due. Concurrent callers share one renewal. */
   renew(): Promise<void> {
     if (this.value !== undefined && performance.now() < this.#renewAtMs) return Promise.resolve();
     this.#renewal ??= this.#request().finally(() => {

@@ -25,7 +25,10 @@ async function createAccount(): Promise<void> {
   else throw new Error(`there is no useradd to create the system user "${name}" with`);
 }
 
-/** The start of a command line that runs the rest as the account, with only these capabilities. @throws Error */
+/**
+ * Returns a command prefix that runs the remaining arguments as the account, with only these capabilities. @throws
+ * Error
+ */
 export function asAccount({ uid, gid }: Account, capabilities: readonly string[]): [string, ...string[]] {
   const setpriv = findProgram('setpriv');
   if (!setpriv) throw new Error('there is no setpriv (of util-linux) to change the user with');

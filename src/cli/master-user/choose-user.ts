@@ -1,4 +1,4 @@
-/** The account of a new master: its own wherever that works, else root. */
+/** Chooses the account of a new master: the dedicated one if that works on this host, otherwise root. */
 import { masterAccountName } from '../../lib/fs/master-account.ts';
 import type { MasterConfig } from '../../server/config.ts';
 import { CliError } from '../cli-error.ts';
@@ -8,7 +8,10 @@ import { needsOf } from './needs.ts';
 import { returnFilesToRoot } from './ownership.ts';
 import { accountProblems } from './prepare.ts';
 
-/** The files that `config` names exist; its own file need not. @throws CliError if a hardened master would be root */
+/**
+ * The files that `config` names must exist, but `master.json` need not. @throws CliError if a hardened master would be
+ * root
+ */
 export async function chooseUser(
   paths: MachinePaths,
   config: MasterConfig,

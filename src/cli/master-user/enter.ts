@@ -14,7 +14,9 @@ import { asAccount } from './account.ts';
 import { type MasterNeeds, needsOf, readUnchecked } from './needs.ts';
 import { prepareFiles } from './prepare.ts';
 
-/** What root has prepared for. It survives a restart in place, but not one by the supervisor. */
+/**
+ * Records the needs that root has prepared for. It survives an in-place restart, but not a restart by the supervisor.
+ */
 const preparedVariable = 'TRIMAST_PREPARED_FOR';
 /** `EX_TEMPFAIL`. */
 const restartExitCode = 75;
@@ -36,7 +38,8 @@ export async function enterMasterUser(configFile: string): Promise<void> {
     command = asAccount(account, [...needs.capabilities, ...(mayRaisePriority() ? ['sys_nice'] : [])]);
     await run(command[0], [...command.slice(1), 'true']);
   } catch (error) {
-    // Such as in a new container on the old volumes. Root can use all files, and the cluster needs this master.
+    // This happens in a new container on the old volumes, for example. The master continues as root, because the
+    // cluster needs it.
     say(`this master runs as root, not as "${masterAccountName}": ${describeError(error)}`);
     return;
   }
@@ -50,12 +53,15 @@ function needsOfAccount(configFile: string): MasterNeeds | undefined {
     const config = readUnchecked(configFile);
     return config.user === masterAccountName ? needsOf(config, configFile) : undefined;
   } catch {
-    // The master's own check says what is wrong with the file.
+    // The master's own validation reports the error in the file.
     return undefined;
   }
 }
 
-/** A restart in place has no root to grant another directory or capability, or to build a checkout's dashboard. */
+/**
+ * Exits if the needs have changed, because an in-place restart has no root to grant another directory or capability, or
+ * to build a checkout's dashboard.
+ */
 function restartIfUnprepared({ dataDir, backupDirectory, auditLog, capabilities }: MasterNeeds): void {
   const dashboard = hasSystemd() && hasSources() ? sourceHash() : undefined;
   const wanted = JSON.stringify([dataDir, backupDirectory, auditLog, capabilities, dashboard]);
@@ -65,7 +71,7 @@ function restartIfUnprepared({ dataDir, backupDirectory, auditLog, capabilities 
   process.exit(restartExitCode);
 }
 
-/** For the Raft thread. Containers usually lack the capability. */
+/** Whether this process has CAP_SYS_NICE, which the Raft thread uses. Containers usually lack it. */
 function mayRaisePriority(): boolean {
   const [, mask = '0'] = /^CapEff:\s*(\w+)/m.exec(readFileSync('/proc/self/status', 'latin1')) ?? [];
   return (BigInt(`0x${mask}`) & sysNiceBit) !== 0n;

@@ -46,7 +46,7 @@ test('paths are relative to the configuration, and buckets, standard output and 
   expect(needs).toMatchObject({ backupDirectory: undefined, auditLog: undefined });
   expect(needs.sockets).toEqual(['/run/cloud.sock', '/run/kms.sock']);
   expect(needs.files).toEqual(expect.arrayContaining([join(folder, 's3-credentials'), '/srv/policy.yaml']));
-  // The master creates it.
+  // The master creates its identity key itself.
   expect(needs.files).not.toContain(founder.identityKeyFile);
 });
 

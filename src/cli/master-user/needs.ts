@@ -1,4 +1,4 @@
-/** What a master needs of its host, according to its configuration. It loads none of the master's code. */
+/** Derives the files and capabilities that a master needs from its configuration, without loading the master's code. */
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { readConfigObject } from '../../lib/config/read-config.ts';
@@ -12,18 +12,18 @@ export type Capability = 'net_admin' | 'net_bind_service';
 export interface MasterNeeds {
   readonly configFile: string;
   readonly dataDir: string;
-  /** Where it renews certificates and keeps its identity and epoch. */
+  /** The directories in which the master renews certificates and stores its identity and epoch. */
   readonly keyDirectories: readonly string[];
   readonly backupDirectory: string | undefined;
   readonly auditLog: string | undefined;
-  /** Files that it only reads. */
+  /** The files that the master only reads. */
   readonly files: readonly string[];
-  /** Of a cloud provider or a KMS plugin. */
+  /** The sockets of a cloud provider or KMS plugin. */
   readonly sockets: readonly string[];
   readonly capabilities: readonly Capability[];
 }
 
-/** Only parsed: the master checks it when it starts. @throws ConfigError */
+/** Parses the configuration without validating it; the master does that when it starts. @throws ConfigError */
 export function readUnchecked(configFile: string): MasterConfig {
   return readConfigObject(configFile) as unknown as MasterConfig;
 }

@@ -1,10 +1,10 @@
 /**
- * Gives a master's files to its account, and back to root. It runs as root before every start, so whatever root has
- * written meanwhile, in a restore or by hand, is the master's again.
+ * Gives a master's files to its account, and back to root. It runs as root before every start, so files that root has
+ * written meanwhile, in a restore or by hand, belong to the master again.
  *
  * The account owns its data, `pki/`, the kubeconfig, and the directories for backups and the audit log. It can read
- * `master.json` but not change it, and can create nothing in the configuration directory: root acts on the files there.
- * Links inside the account's directories are never followed.
+ * `master.json` but not change it, and can create nothing in the configuration directory, because root acts on the
+ * files there. Links inside the account's directories are never followed.
  */
 import {
   chmodSync,
@@ -29,7 +29,7 @@ import type { MasterNeeds } from './needs.ts';
 const root: Account = { uid: 0, gid: 0 };
 const isWithin = (path: string, directory: string) => `${path}/`.startsWith(`${directory}/`);
 
-/** What the master cannot start without. @throws Error */
+/** Grants the files without which the master cannot start. @throws Error */
 export async function grantOwnFiles(paths: MachinePaths, needs: MasterNeeds, account: Account): Promise<void> {
   const { dataDir } = needs;
   if ([paths.agentData, paths.configDir].some((other) => isWithin(canonical(other), canonical(dataDir))))
@@ -48,7 +48,7 @@ export async function grantOwnFiles(paths: MachinePaths, needs: MasterNeeds, acc
   }
 }
 
-/** It only speeds up a start, so a read-only /var/cache is no error. */
+/** The cache only speeds up a start, so a read-only /var/cache is not an error. */
 export function grantCompileCache({ masterCompileCache: cache }: MachinePaths, { uid, gid }: Account): void {
   try {
     mkdirSync(cache, { recursive: true, mode: 0o700 });
@@ -59,7 +59,7 @@ export function grantCompileCache({ masterCompileCache: cache }: MachinePaths, {
   }
 }
 
-/** The directories for backups and the audit log. They may be on a network file system that does not answer. */
+/** Grants the directories for backups and the audit log. They may be on an unresponsive network file system. */
 export async function grantOutputDirectories(paths: MachinePaths, needs: MasterNeeds, account: Account): Promise<void> {
   const { auditLog, backupDirectory, dataDir } = needs;
   const isOwn = (path: string) => isWithin(path, dataDir) || isWithin(path, paths.pkiDir);
@@ -80,7 +80,10 @@ export async function grantOutputDirectories(paths: MachinePaths, needs: MasterN
     await takeDirectory(paths, backups, (name) => backups === paths.backupsDir || name.startsWith('trimast-'), account);
 }
 
-/** Takes only what is root's and has no other use. Another owner may be another master, on a shared file system. */
+/**
+ * Gives a directory to the account only if root owns it and it has no other use. Another owner may be another master on
+ * a shared file system.
+ */
 async function takeDirectory(
   paths: MachinePaths,
   directory: string,
@@ -121,7 +124,7 @@ export async function returnFilesToRoot(paths: MachinePaths, dataDir = paths.mas
   close(paths.logsDir, false);
 }
 
-/** chown(1) walks by file descriptors, so nobody can swap a directory for a link while it does. */
+/** chown(1) walks by file descriptors, so a directory cannot be swapped for a link during the walk. */
 async function chownTree(path: string, { uid, gid }: Account): Promise<void> {
   await run('chown', ['-hR', `${uid}:${gid}`, realpathSync(path)]);
 }

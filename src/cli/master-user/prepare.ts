@@ -1,4 +1,6 @@
-/** What root does before a master starts as its account, and whether that account can then do all that it must. */
+/**
+ * Prepares files as root before a master starts under its account, and checks that the account has the access it needs.
+ */
 import { dirname } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { type Account, masterAccountName } from '../../lib/fs/master-account.ts';
@@ -12,7 +14,7 @@ import { asAccount, ensureAccount } from './account.ts';
 import type { MasterNeeds } from './needs.ts';
 import { grantCompileCache, grantOutputDirectories, grantOwnFiles } from './ownership.ts';
 
-/** A backup directory that does not answer must not keep a master from starting. */
+/** An unresponsive backup directory must not keep a master from starting. */
 const outputTimeoutMs = 5_000;
 const probeTimeoutMs = 60_000;
 
@@ -34,7 +36,10 @@ export async function prepareFiles(paths: MachinePaths, needs: MasterNeeds): Pro
   return { account, warning };
 }
 
-/** Prepares the files, then tries as the account what the master will do. Empty: it can run as that account. */
+/**
+ * Prepares the files, then tests the master's accesses as the account. Returns no problems if the master can run as
+ * that account.
+ */
 export async function accountProblems(paths: MachinePaths, needs: MasterNeeds): Promise<string[]> {
   try {
     const { account } = await prepareFiles(paths, needs);

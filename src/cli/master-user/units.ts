@@ -1,4 +1,4 @@
-/** Keeps the systemd units in step with a master that runs as its own account. */
+/** Keeps the systemd units consistent with a master that runs under its own account. */
 import { existsSync, readFileSync } from 'node:fs';
 import { launcher } from '../host/program-paths.ts';
 import { run } from '../host/run.ts';

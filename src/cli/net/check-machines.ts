@@ -1,6 +1,6 @@
 /**
- * `trimast net check` where nodes are machines of their own: every master tries the agent of every node, and from this machine, if it is one of the nodes,
- * and a pod on it everything else is tried too.
+ * `trimast net check` for a multi-host cluster. Every master probes every node's agent. If this host is a node, it and
+ * one of its pods also probe all other targets.
  */
 import { readFileSync } from 'node:fs';
 import type { Node } from '../../api/generated/types/core-v1.ts';
@@ -54,7 +54,7 @@ function checkedNode({ metadata, status }: Node): CheckedNode[] {
   return address === undefined || port === undefined ? [] : [{ name: metadata!.name!, address, port }];
 }
 
-/** As logs and exec go: the master dials the node's agent and knows it by its certificate. */
+/** Probes over the path that logs and exec use: the master dials the node's agent and verifies its certificate. */
 async function fromMaster(
   { apiAddress }: ReachedMaster,
   nodes: readonly CheckedNode[],
@@ -78,7 +78,7 @@ async function fromMaster(
   }
 }
 
-/** Undefined: this machine is none of the nodes. */
+/** Returns undefined if this host is not one of the nodes. */
 function ownWorker(view: NetworkView): AgentConfig | undefined {
   const paths = new MachinePaths();
   if (!paths.isWorker) return undefined;

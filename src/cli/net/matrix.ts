@@ -1,4 +1,4 @@
-/** What `trimast net check` tries from inside of a network namespace, and how it tells what came of it. */
+/** Defines the probes that `trimast net check` runs inside a network namespace, and prints their results. */
 import { fileURLToPath } from 'node:url';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import type { NetworkView } from '../../network/view.ts';
@@ -7,24 +7,24 @@ import { tryRun } from '../host/run.ts';
 import { renderTable } from '../render-table.ts';
 import type { Probe, ProbeResult } from './probe.ts';
 
-/** Where nobody listens: a refusal says that the packets arrive. */
+/** A port on which nothing listens. A refused connection proves that packets arrive. */
 const closedPort = 1;
 const probeScript = fileURLToPath(new URL('./probe.ts', import.meta.url));
 
 export interface CheckedNode {
   readonly name: string;
   readonly address: string;
-  /** Of its agent. */
+  /** The port of the node's agent. */
   readonly port: number;
 }
 
 export interface Place {
   readonly name: string;
-  /** Undefined: this command's own. */
+  /** The network namespace to probe from. Undefined means this process's own. */
   readonly netns: string | undefined;
 }
 
-/** Every node, a pod on each, the DNS and a Service. */
+/** Returns probes for every node, a pod on each node, DNS and a Service. */
 export function probesOf(nodes: readonly CheckedNode[], view: NetworkView, clusterDomain: string): Probe[] {
   return nodes.flatMap((node) => targets(node, view)).concat(services(view, clusterDomain));
 }
@@ -40,7 +40,7 @@ function targets({ name, address, port }: CheckedNode, view: NetworkView): Probe
   return [node, { name: `pod on ${name}`, kind: 'tcp', address: podAddress, port: closedPort, mayRefuse: true }];
 }
 
-/** Of a namespace without policies, so that silence means a fault. */
+/** Whether the pod runs on the node in a namespace without network policies, so that a timeout means a fault. */
 function isOpen({ metadata, spec, status }: Pod, node: string, view: NetworkView): boolean {
   const hasPolicies = [...view.policies.values()].some((policy) => policy.metadata?.namespace === metadata?.namespace);
   return (
@@ -68,7 +68,7 @@ export async function probeFrom({ netns }: Place, probes: readonly Probe[]): Pro
   return probes.map(({ name }) => ({ name, problem: stderr.trim().split('\n').at(-1) ?? 'the probe did not run' }));
 }
 
-/** One row for each place. Returns how many did not answer. */
+/** Prints one row per origin, and returns the number of failed probes. */
 export function printMatrix(
   corner: string,
   columns: readonly string[],
@@ -79,7 +79,7 @@ export function printMatrix(
   return rows.flatMap(({ results }) => results).filter(({ problem }) => problem !== undefined).length;
 }
 
-/** @throws CliError when something did not answer */
+/** @throws CliError if any probe failed */
 export function judge(failed: number, all: number): void {
   if (failed === 0) return;
   throw new CliError(

@@ -1,6 +1,6 @@
 /**
- * Runs in a worker's or a pod's network namespace (`node probe.ts JSON`): tries what it is told and prints, as JSON, how many milliseconds each took or why
- * it failed. A refused connection is an answer: the packets went there and came back.
+ * Runs in a worker's or a pod's network namespace (`node probe.ts JSON`). It runs the given probes and prints, as JSON,
+ * each one's duration in milliseconds or its error.
  */
 import { Resolver } from 'node:dns/promises';
 import { connect } from 'node:net';
@@ -8,12 +8,12 @@ import { connect } from 'node:net';
 export interface Probe {
   readonly name: string;
   readonly kind: 'tcp' | 'dns';
-  /** Of `tcp`: where to; of `dns`: who is asked. */
+  /** The destination of a `tcp` probe, or the server of a `dns` probe. */
   readonly address: string;
   readonly port: number;
-  /** Of `dns`: the name asked for. */
+  /** The name that a `dns` probe resolves. */
   readonly query?: string;
-  /** Of `tcp`: a refusal counts as an answer. */
+  /** Whether a refused connection counts as success for a `tcp` probe, since it proves a round trip. */
   readonly mayRefuse?: boolean;
 }
 
@@ -53,7 +53,7 @@ function reach({ address, port, mayRefuse }: Probe): Promise<void> {
 async function ask({ address, port, query = '' }: Probe): Promise<void> {
   const resolver = new Resolver({ timeout: timeoutMs, tries: 1 });
   resolver.setServers([address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`]);
-  // Clusters of one family have no address of the other.
+  // Queries the server's IP family, since a single-stack cluster has no records of the other.
   await (address.includes(':') ? resolver.resolve6(query) : resolver.resolve4(query));
 }
 

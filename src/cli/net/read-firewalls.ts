@@ -1,10 +1,10 @@
-/** Asks nodes about their host firewalls, which no API object describes. */
+/** Queries nodes for their host firewalls, which no API object describes. */
 import type { HttpClient } from '../../client/http-client.ts';
 import type { FirewallStatus } from '../../network/firewall/types.ts';
 
 const timeoutMs = 5_000;
 
-/** By node: its status, or why it is unknown. */
+/** Returns each node's firewall status, or the reason why it is unknown. */
 export async function readFirewalls(
   { transport }: HttpClient,
   nodes: Iterable<string>,

@@ -1,4 +1,4 @@
-/** The cluster's network as the API tells it, for commands that explain it. */
+/** Reads the cluster's network objects from the API, for the `net` commands. */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { resources, type TypedObject } from '../../api/types.ts';
 import type { ApiClient } from '../../client/types.ts';
@@ -31,7 +31,7 @@ function tell(resource: NetworkResource) {
   };
 }
 
-/** Pods that have ended have given their address back. */
+/** Finished pods have released their addresses. */
 function isThere(object: TypedObject): boolean {
   const phase = (object as Pod).status?.phase;
   return phase !== 'Succeeded' && phase !== 'Failed';

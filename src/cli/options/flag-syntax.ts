@@ -25,7 +25,7 @@ export class KubectlStyleCommand extends Command {
   }
 }
 
-/** Commander would read `-n=shop` as the namespace `=shop`. Pure. */
+/** Rewrites pflag syntax for Commander, which would read `-n=shop` as the namespace `=shop`. Pure. */
 function normalizeArguments(args: readonly string[], options: readonly Option[]): string[] {
   const find = (flag: string | undefined) => options.find(({ short, long }) => flag && [short, long].includes(flag));
   const result: string[] = [];

@@ -9,7 +9,7 @@ import { fullName } from './command-tree.ts';
 /** Global options that these commands use without declaring them. */
 const undeclared: Readonly<Record<string, string>> = { token: '--dir', kubectl: '--kubeconfig' };
 
-/** These select no cluster, so a needless global option cannot send them to the wrong one. They only warn. */
+/** These commands select no cluster, so an unused global option cannot direct them to the wrong one. They only warn. */
 const withoutCluster =
   /^trimast (version|help|restore|completion|test|bench|sim|package|master|agent|lb|downgrade-log|pki (init|issue-.*))$/;
 

@@ -1,4 +1,7 @@
-/** Tells commands that only read the cluster from those that may change it. An unknown command may change it. Pure. */
+/**
+ * Distinguishes commands that only read the cluster from those that may change it. An unknown command counts as a
+ * write. Pure.
+ */
 
 const readingCommand = /^(status|doctor|get|logs)$|(^| )(list|show|explain|where|images|env|status)$|^config get$/;
 const readingKubectl =

@@ -1,4 +1,4 @@
-/** `trimast.cluster.v1` of whichever master answers, as the cluster's administrator. */
+/** Calls `trimast.cluster.v1` on a responsive master, as the cluster's administrator. */
 import * as grpc from '@grpc/grpc-js';
 import { ClusterService } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
 import { checkMasterIdentity, GrpcClient } from '../../lib/grpc/service.ts';
@@ -8,11 +8,11 @@ import type { Identity, ReachedCluster, ReachedMaster } from './reached-cluster.
 
 const searchMs = 8_000;
 const callTimeoutMs = 30_000;
-/** A master that hangs or is switched off in the middle of a call is given up after this long. */
+/** A call is abandoned after these timeouts if the master hangs or loses power. */
 const keepalive = { 'grpc.keepalive_time_ms': 10_000, 'grpc.keepalive_timeout_ms': 10_000 };
 
 export type ClusterClient = GrpcClient<typeof ClusterService>;
-/** `except`: the leader, or another master if the leader has this member id. */
+/** `except` prefers the leader, but avoids the master with this member ID. */
 export type Preference = 'leader' | 'follower' | { readonly except: number };
 
 /** Runs `action` against one master that is up. @throws CliError with the reason that the master gave */
@@ -50,7 +50,7 @@ export type MembershipChange =
 
 /** @throws CliError with the reason of a refusal */
 export async function changeMembership(reached: ReachedCluster, change: MembershipChange): Promise<void> {
-  // A master that removes itself stops before it has deleted its record and answered.
+  // Avoids the master being removed, which would stop before it has deleted its record and responded.
   const preference = change.case === 'remove' ? { except: Number(change.value) } : 'leader';
   await callMaster(reached, preference, async (client) => {
     const request = { change } as object;
@@ -72,7 +72,7 @@ async function chooseMaster(reached: ReachedCluster, preference: Preference): Pr
   const masters = await reached.masters();
   const questions = new MasterQuestions(masters, reached.identity);
   try {
-    // On a busy machine an answer may take longer than one question waits for it.
+    // Retries, because on a busy host a response may take longer than one request's timeout.
     const deadlineMs = performance.now() + searchMs;
     let answers = await questions.askAll();
     while (answers.size === 0 && performance.now() < deadlineMs) answers = await questions.askAll();

@@ -1,22 +1,22 @@
-/** Which cluster a command is about, by what was typed and by what is there. Pure. */
+/** Chooses the cluster that a command acts on, from its options, the environment and the host. Pure. */
 import { CliError } from '../cli-error.ts';
 
 export interface ClusterOptions {
-  /** Folder of a cluster that `trimast up` made. */
+  /** The directory of a local cluster. */
   readonly dir?: string | undefined;
-  /** Of an administrator. */
+  /** An administrator's kubeconfig. */
   readonly kubeconfig?: string | undefined;
 }
 
 export interface Surroundings {
   /** `TRIMAST_DIR`. */
   readonly dir: string | undefined;
-  /** `KUBECONFIG`: files with colons between, which are merged. */
+  /** `KUBECONFIG`: a colon-separated list of files, which are merged. */
   readonly kubeconfig: string | undefined;
-  /** The folder where `up` makes a cluster, and whether one is there. */
+  /** The directory in which `up` creates a cluster by default. */
   readonly defaultDir: string;
   readonly hasDefaultCluster: boolean;
-  /** What the files in /etc/trimast say. `closed`: only root may see. */
+  /** This host's role according to /etc/trimast. `closed` means that only root may read that directory. */
   readonly machine: 'master' | 'worker' | 'closed' | undefined;
 }
 

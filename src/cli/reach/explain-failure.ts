@@ -1,4 +1,4 @@
-/** Why a master did not answer, in words that say where to look. */
+/** Explains why a request to a master failed, in words that point to the cause. */
 import { X509Certificate } from 'node:crypto';
 import { CertificateRefusal } from '../../lib/tls/explain-connection.ts';
 import type { Identity } from './reached-cluster.ts';
@@ -13,7 +13,7 @@ const meanings: Readonly<Record<string, string>> = {
   CERT_NOT_YET_VALID: 'its certificate is not valid yet: compare the clocks',
   ERR_TLS_CERT_ALTNAME_INVALID: 'its certificate does not name this address',
 };
-/** By OpenSSL, for a certificate that the CA did not sign. */
+/** OpenSSL's codes for a certificate that the trusted CA did not sign. */
 const foreignCodes = new Set([
   'SELF_SIGNED_CERT_IN_CHAIN',
   'DEPTH_ZERO_SELF_SIGNED_CERT',
@@ -39,7 +39,7 @@ export function explainFailure(error: unknown, { cert }: Pick<Identity, 'cert'> 
   return last;
 }
 
-/** Whether it is about who asks, and not about the master. */
+/** Whether the failure is caused by the client's credentials or CA, and not by the master. */
 export function isRefusal(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
   const { reason, code, cause } = error as Error & { reason?: unknown; code?: unknown };

@@ -1,4 +1,4 @@
-/** A cluster of `trimast up`. */
+/** Accesses a local cluster, created by `trimast up`. */
 import { existsSync, readFileSync } from 'node:fs';
 import { loadKubeconfig } from '../../client/kubeconfig.ts';
 import { type CertificateFiles, PkiDirectory } from '../../pki/pki-directory.ts';

@@ -1,4 +1,4 @@
-/** `reachCluster(options)`: the cluster that a command is about, wherever the command runs. */
+/** `reachCluster(options)` returns the cluster that a command acts on, wherever the command runs. */
 
 import { accessSync, constants, existsSync } from 'node:fs';
 import { masterAddressProblem } from '../../server/repair/address-watch.ts';
@@ -20,7 +20,7 @@ export type {
   RemoteCluster,
 } from './reached-cluster.ts';
 
-/** @throws CliError when no cluster is meant, or what says how to reach it cannot be read */
+/** @throws CliError when no cluster can be chosen, or its configuration cannot be read */
 export function reachCluster(options: ClusterOptions): ReachedCluster {
   const reached = selectCluster(options);
   const problem = reached.kind === 'machine' ? masterAddressProblem(reached.config) : undefined;
@@ -28,7 +28,7 @@ export function reachCluster(options: ClusterOptions): ReachedCluster {
   return reached;
 }
 
-/** As {@link reachCluster}, without its warnings. */
+/** Like {@link reachCluster}, but without its warnings. */
 export function selectCluster(options: ClusterOptions): ReachedCluster {
   const machine = new MachinePaths();
   const choice = chooseCluster(options, surroundings(machine));

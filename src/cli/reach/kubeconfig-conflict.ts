@@ -5,8 +5,8 @@ import type { ClusterAccess } from '../../client/kubeconfig.ts';
 type Access = Pick<ClusterAccess, 'server' | 'ca' | 'cert'>;
 
 /**
- * Completes the sentence "KUBECONFIG names …". Undefined if both lead to one cluster with an administrator's rights.
- * An equal CA is no proof of one cluster, because a restored copy has it too.
+ * Completes the sentence "KUBECONFIG names …". Returns undefined if both reach the same cluster as an administrator. An
+ * equal CA does not prove that it is the same cluster, because a restored copy has it too.
  */
 export function kubeconfigConflict(named: Access, selected: Access): string | undefined {
   if (named.server !== selected.server || !shareCa(named, selected)) return `the cluster at ${named.server}`;

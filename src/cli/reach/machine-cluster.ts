@@ -1,4 +1,4 @@
-/** The cluster of which this machine is a master, by its configuration. The master itself need not run. */
+/** Accesses the cluster of which this host is a master, through its configuration. The master need not be running. */
 
 import { knownMembers } from '../../server/cluster/member-directory.ts';
 import { loadMasterConfig } from '../../server/load-config.ts';
@@ -8,7 +8,7 @@ import { identityOf } from './folder-cluster.ts';
 import { MasterQuestions } from './master-questions.ts';
 import type { MachineCluster, ReachedMaster } from './reached-cluster.ts';
 
-/** @throws ConfigError for a configuration that is wrong */
+/** @throws ConfigError for an invalid configuration */
 export function machineCluster(paths: MachinePaths): MachineCluster {
   const config = loadMasterConfig(paths.masterConfig);
   const identity = identityOf(config.tls);
@@ -33,7 +33,7 @@ export function machineCluster(paths: MachinePaths): MachineCluster {
   };
 }
 
-/** The own one, unless another knows a leader and it does not. */
+/** Returns this host's master, unless it knows no leader and another master does. */
 async function servingMaster(
   masters: readonly ReachedMaster[],
   identity: MachineCluster['identity'],

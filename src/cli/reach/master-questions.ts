@@ -1,4 +1,4 @@
-/** What masters say about themselves, from each one's own `/debug/status` (the load balancer would hide which one answers). */
+/** Queries each master's `/debug/status` directly, because a load balancer would hide which one responds. */
 import type { ScheduleState } from '../../backup/health.ts';
 import { HttpsTransport } from '../../client/https-transport.ts';
 import { explainFailure } from './explain-failure.ts';
@@ -12,24 +12,24 @@ export interface MasterStatus {
   readonly term: number;
   readonly appliedIndex: number;
   readonly commitIndex: number;
-  /** Masters of an earlier version do not say it. */
+  /** Masters of an earlier version omit this. */
   readonly lastIndex?: number;
   readonly revision: number;
   readonly stateHash?: string;
-  /** Another value means that it has begun again. Masters of an earlier version do not say it. */
+  /** The master's start time, which changes on a restart. Masters of an earlier version omit this. */
   readonly beganMs?: number;
   readonly voters?: readonly number[];
-  /** Why it does not serve. */
+  /** The reason why the master does not serve. */
   readonly problem?: string;
-  /** Its slow disk and its bad links. */
+  /** Warnings about a slow disk or bad network links. */
   readonly warnings?: readonly string[];
-  /** What fills the store, from 80 % of its limit. It is also among the warnings. */
+  /** Describes what fills the store, once it reaches 80 % of its limit. It is also among the warnings. */
   readonly spaceWarning?: string;
-  /** From the leader, if backups are scheduled. */
+  /** The backup schedule's state. Only the leader reports it, if backups are scheduled. */
   readonly backups?: ScheduleState;
-  /** What it knows to be wrong with others, by member id. */
+  /** Known problems of other masters, by member ID. */
   readonly problems?: Readonly<Record<string, string>>;
-  /** Where all masters are. Masters of an earlier version do not say it. */
+  /** The addresses of all masters. Masters of an earlier version omit this. */
   readonly members?: readonly ReachedMaster[];
 }
 
@@ -53,7 +53,7 @@ export class MasterQuestions {
     );
   }
 
-  /** Undefined for a master that does not answer. */
+  /** Returns undefined if the master does not respond. */
   async ask(master: string): Promise<MasterStatus | undefined> {
     try {
       const request = { method: 'GET', path: '/debug/status', timeoutMs: answerTimeoutMs };
@@ -61,7 +61,7 @@ export class MasterQuestions {
       this.#failures.delete(master);
       return JSON.parse(body.toString('utf8')) as MasterStatus;
     } catch (error) {
-      // Down, starting, paused or cut off: for most who ask it is all the same.
+      // The master is down, starting, paused or partitioned. Most callers do not care which.
       this.#failures.set(master, explainFailure(error, this.#identity));
       return undefined;
     }
@@ -73,12 +73,12 @@ export class MasterQuestions {
     return new Map(answers.filter((entry): entry is [string, MasterStatus] => entry[1] !== undefined));
   }
 
-  /** Why each master that did not answer its last question did not, for people. */
+  /** The reason, for users, why each master failed its last request. */
   get failures(): ReadonlyMap<string, string> {
     return this.#failures;
   }
 
-  /** Whether a majority still stands behind what this master says: a read that only a leader with its followers can answer. */
+  /** Whether the master can serve a linearizable read, which proves that a quorum is available. */
   async servesReads(master: string): Promise<boolean> {
     const path = '/api/v1/namespaces?limit=1';
     try {
@@ -94,7 +94,7 @@ export class MasterQuestions {
   }
 }
 
-/** The leader, by what the masters say: of several that think so, the one with the highest term. */
+/** Returns the leader. If several masters claim the role, the highest term wins. */
 export function leaderOf(statuses: Iterable<MasterStatus>): MasterStatus | undefined {
   const leaders = [...statuses].filter((status) => status.role === 'leader');
   return leaders.sort((a, b) => b.term - a.term)[0];

@@ -1,6 +1,6 @@
 /**
- * A cluster as commands see it: who its masters are, and as whom they are asked. It lies in a folder (`trimast up`), this machine is one of its masters, or
- * all that is known is a kubeconfig. Commands need not care which; what only makes sense somewhere asks for `kind`.
+ * A cluster as commands see it: its masters, and the credentials for calling them. It is a local cluster, the cluster
+ * of this host's master, or one known only by a kubeconfig. Commands that depend on the difference check `kind`.
  */
 import type { ClusterAccess } from '../../client/kubeconfig.ts';
 import type { BackupConfig, MasterConfig } from '../../server/config.ts';
@@ -15,7 +15,7 @@ export interface ReachedMaster {
   readonly apiAddress: string;
   readonly grpcAddress: string;
   readonly raftAddress: string;
-  /** Empty or absent: it has none. */
+  /** Empty or absent if the master does not serve the etcd API. */
   readonly etcdAddress?: string;
 }
 
@@ -23,20 +23,23 @@ export interface ReachedMaster {
 export type Identity = Omit<ClusterAccess, 'server' | 'serverName' | 'namespace'>;
 
 interface Reached {
-  /** For sentences: "the cluster of this machine". */
+  /** A phrase for messages, such as "the cluster of this machine". */
   readonly description: string;
   readonly identity: Identity;
-  /** Also those that are down. @throws CliError when only the cluster can tell, and does not answer */
+  /**
+   * Returns all masters, including those that are down. @throws CliError if the list must come from the API, which does
+   * not respond
+   */
   masters(): Promise<readonly ReachedMaster[]>;
-  /** How the Kubernetes API is reached now. */
+  /** Returns the current access to the Kubernetes API. */
   api(): Promise<ClusterAccess>;
-  /** For kubectl. */
+  /** The path of the kubeconfig, for kubectl. */
   readonly kubeconfig: string;
-  /** Where the cluster's CA and its keys lie; undefined where there are none. */
+  /** The directory with the cluster's CA and keys, or undefined if this host has none. */
   readonly pkiDir: string | undefined;
-  /** Where backups go that name no other place. */
+  /** The default backup target. */
   readonly backupsDir: string;
-  /** As the masters make them by themselves. */
+  /** The masters' backup schedule. */
   readonly backup: BackupConfig | undefined;
 }
 
@@ -48,7 +51,7 @@ export interface FolderCluster extends Reached {
 
 export interface MachineCluster extends Reached {
   readonly kind: 'machine';
-  /** Of the master on this machine; its paths are absolute. */
+  /** The configuration of this host's master, with absolute paths. */
   readonly config: MasterConfig;
   readonly paths: MachinePaths;
 }

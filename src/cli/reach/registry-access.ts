@@ -1,21 +1,21 @@
-/** The cluster's image registry, and a password for it: it is answered by every master, so wherever the API is reached. */
+/** The built-in registry's URL and a password for it. Every master serves the registry at the API's address. */
 import { join } from 'node:path';
 import { HttpsTransport } from '../../client/https-transport.ts';
 import { loadKubeconfig } from '../../client/kubeconfig.ts';
 
 export interface RegistryLogin {
   readonly url: string;
-  /** Absent where the cluster is known by a kubeconfig only: it has the certificate in it. */
+  /** Absent if the cluster is known only by a kubeconfig, which embeds the CA. */
   readonly caFile?: string;
   readonly username: string;
-  /** Of whom the kubeconfig is about, for 30 days. */
+  /** A token for the kubeconfig's user, valid for 30 days. */
   readonly password: string;
 }
 
 const passwordSeconds = 30 * 86_400;
 const timeoutMs = 3_000;
 
-/** Undefined: no master answers, or the kubeconfig cannot be read. */
+/** Returns undefined if no master responds or the kubeconfig cannot be read. */
 export async function registryLogin(
   kubeconfig: string,
   pkiDir: string | undefined,

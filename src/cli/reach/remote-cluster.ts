@@ -1,4 +1,4 @@
-/** A cluster of which only a kubeconfig is known. Its API says where the masters are. */
+/** Accesses a cluster that is known only by a kubeconfig. Its API reports the masters' addresses. */
 import { HttpsTransport } from '../../client/https-transport.ts';
 import { type ClusterAccess, loadKubeconfig } from '../../client/kubeconfig.ts';
 import { CliError } from '../cli-error.ts';
@@ -8,7 +8,7 @@ import type { ReachedMaster, RemoteCluster } from './reached-cluster.ts';
 
 const timeoutMs = 5_000;
 
-/** @throws CliError for a file that is no kubeconfig */
+/** @throws CliError if the file is not a valid kubeconfig */
 export function remoteCluster(file: string): RemoteCluster {
   let access: ClusterAccess;
   try {

@@ -1,4 +1,4 @@
-/** `trimast status` where the members are not processes of this machine: what the masters and the API say of them. */
+/** Builds `trimast status` for a multi-host cluster, from what the masters and the API report. */
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Node } from '../../api/generated/types/core-v1.ts';
@@ -16,7 +16,7 @@ export async function remoteStatus(reached: MachineCluster | RemoteCluster): Pro
   const questions = new MasterQuestions(masters, reached.identity);
   try {
     let answers = await questions.askAll();
-    // On a busy machine the first connection alone may take longer than an answer is waited for.
+    // Retries once, because on a busy host the first connection alone may exceed the timeout.
     if (answers.size < masters.length) answers = new Map([...answers, ...(await questions.askAll())]);
     const leader = leaderOf(answers.values());
     const rows = masters.map((master) =>
@@ -72,7 +72,7 @@ export function describeMaster(
   };
 }
 
-/** From the master's own memory, so that it answers without a majority too. */
+/** Lists nodes from the master's own replica, so that it works without a quorum. */
 async function listNodes(
   master: ReachedMaster,
   { identity }: Pick<RemoteCluster, 'identity'>,
@@ -83,7 +83,7 @@ async function listNodes(
     const { items } = await client.list<Node>(resources.nodes, { resourceVersion: '0', signal });
     return items.map(describeNode);
   } catch {
-    // It has just gone, or is of those that hang: the masters' lines say more than this one could.
+    // The master has just stopped or hangs. The masters' rows already show that.
     return [];
   } finally {
     client.close();

@@ -1,4 +1,7 @@
-/** Masters that begin with a backup can read its Secrets: the key that closes them is found, and closes them for these masters. */
+/**
+ * Lets masters that start from a backup read its Secrets. It finds the key that wraps the backup's data keys, and
+ * rewraps them for these masters.
+ */
 import { basename, dirname, join, resolve } from 'node:path';
 import type { MasterConfig } from '../../server/config.ts';
 import { adoptDataKeys, MissingKeyError, requireDataKeys } from '../../server/offline/data-keys.ts';
@@ -9,7 +12,10 @@ import type { Progress } from '../progress.ts';
 
 const keyName = 'pki/service-account.key';
 
-/** `masters`: those that begin. `key`: a file that somebody names. @throws CliError that says what is missing */
+/**
+ * `masters` is the configuration of the restored masters, and `key` an optional key file from the user. @throws
+ * CliError that says what is missing
+ */
 export function adoptKeys(
   state: OfflineState,
   masters: Pick<MasterConfig, 'serviceAccountKeyFile' | 'apiServer'>,
@@ -25,7 +31,10 @@ export function adoptKeys(
   });
 }
 
-/** The same question before anything is written. `known`: contents of key files that the masters will have. @throws CliError that says what is missing */
+/**
+ * Checks that the key is available, before anything is written. `known` holds the contents of the key files that the
+ * masters will have. @throws CliError that says what is missing
+ */
 export function requireKeys(
   state: OfflineState,
   known: readonly string[],
@@ -35,9 +44,9 @@ export function requireKeys(
   explaining(backup, () => requireDataKeys(state, known, placesOf(backup, key)));
 }
 
-/** Where the key may be. */
+/** Returns the files that may hold the key. */
 function placesOf(backup: string, key: string | undefined): string[] {
-  // Backups lie in `backups/` of their cluster, unless they are told otherwise.
+  // By default, backups are stored in `backups/` in their cluster's directory.
   const clusters = [dirname(dirname(resolve(backup))), process.env.TRIMAST_DIR, defaultDir, '/etc/trimast'];
   const known = clusters.flatMap((dir) => (dir ? [join(resolve(dir), keyName)] : []));
   const beside = join(dirname(resolve(backup)), basename(keyName));

@@ -6,7 +6,7 @@ import type { BackupConfig } from '../../server/config.ts';
 import { CliError } from '../cli-error.ts';
 
 const minFreeBytes = 2 ** 30;
-/** A cluster that is made for a moment leaves no backup behind, and the first backup is not of an empty cluster. */
+/** Delays the first backup, so that a short-lived cluster leaves none and the first is not of an empty cluster. */
 const firstDelayMs = 3_600_000;
 
 export interface ScheduleOptions {
@@ -37,7 +37,7 @@ export function defaultBackup(directory: string, options: ScheduleOptions, nowMs
   };
 }
 
-/** `base` with what the options change. @throws CliError for options that are invalid or contradict each other */
+/** Returns `base` with the options applied. @throws CliError for options that are invalid or contradict each other */
 export function applyScheduleOptions(base: BackupConfig, options: ScheduleOptions): BackupConfig | undefined {
   const usageError = (message: string) => new CliError(message, { exitCode: 2 });
   if (options.backup === false) {
@@ -56,7 +56,7 @@ export function applyScheduleOptions(base: BackupConfig, options: ScheduleOption
   return { ...base, schedule, to: isBucket(to) ? to : resolve(to), ...(keep !== undefined && { keep }) };
 }
 
-/** As a configuration stores them. */
+/** Returns the S3 options in the form that a configuration stores. */
 export function storedS3Options({ s3Endpoint, s3Region, s3Credentials }: ScheduleOptions): S3Options {
   return {
     ...(s3Endpoint !== undefined && { endpoint: s3Endpoint }),
@@ -65,7 +65,7 @@ export function storedS3Options({ s3Endpoint, s3Region, s3Credentials }: Schedul
   };
 }
 
-/** What to keep off the host. `command` is how the user calls Trimast for this cluster. */
+/** Returns advice on what to keep off the host. `command` is how the user invokes Trimast for this cluster. */
 export function backupAdvice(backup: BackupConfig | undefined, command = 'trimast'): string {
   const keys = `  ${command} backup keys FILE    # no backup can be restored without it; keep it as you keep passwords`;
   if (!backup)

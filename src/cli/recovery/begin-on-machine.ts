@@ -1,4 +1,7 @@
-/** What `recover` and `backup restore` have in common on a machine: its master begins a new epoch alone, and the others are told how to come back. */
+/**
+ * The steps that `recover` and `backup restore` share in a multi-host cluster: this host's master starts a new epoch
+ * alone, and the command prints how the others rejoin.
+ */
 import { beginAlone } from '../../server/offline/begin-alone.ts';
 import type { OfflineState } from '../../server/offline/state-folder.ts';
 import { CliError } from '../cli-error.ts';
@@ -39,7 +42,7 @@ export async function beginOnMachine(
   progress.done(`${self.name} leads, and the API answers`);
 }
 
-/** The new list of members is this master alone, so the cluster is reached anew. */
+/** Prints how the other masters rejoin. `reached` must be loaded afresh, because this master is now the only member. */
 export async function sayHowOthersJoin(reached: MachineCluster, progress: Progress): Promise<void> {
   const line = (await joinLine(reached, undefined)).trim();
   progress.line(

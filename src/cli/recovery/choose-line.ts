@@ -3,8 +3,9 @@ import { BackupError } from '../../backup/index.ts';
 import { describeLine, type LineBackup, newestOfLines, rivalLines } from '../../server/backup-lines.ts';
 
 /**
- * `others` have lower revisions. `ownEpoch` is that of the masters whose state is replaced. Returns a warning if
- * the candidate may be of a rehearsal: one that the original has not outwritten looks like a real restore.
+ * `others` have lower revisions. `ownEpoch` is the epoch of the masters whose state is replaced. Returns a warning if
+ * the candidate may come from a rehearsal, which looks like a real restore unless the original wrote backups
+ * afterwards.
  *
  * @throws BackupError invalid if the user must choose
  */

@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline/promises';
 import { CliError } from '../cli-error.ts';
 
-/** @throws CliError where nobody can answer */
+/** @throws CliError if standard input is not a terminal */
 export async function confirmRecovery(question = 'Recover?'): Promise<boolean> {
   if (!process.stdin.isTTY)
     throw new CliError('this needs a yes: answer at a terminal, or give --yes', { exitCode: 2 });

@@ -1,4 +1,7 @@
-/** Masters of a running cluster come and go: consensus first, then processes and files, so that a refusal changes nothing. */
+/**
+ * Adds and removes masters of a running local cluster. A membership change that Raft refuses leaves processes and
+ * configuration as they were.
+ */
 import { existsSync } from 'node:fs';
 import { type Member as ClusterMember, Member_Role } from '../../../gen/trimast/cluster/v1/cluster_pb.ts';
 import { writeRebuild } from '../../../server/repair/data-folder.ts';
@@ -41,11 +44,12 @@ export async function addMaster(
   const change: MembershipChange = options.replaces
     ? { case: 'replace', value: { id: BigInt(options.replaces.memberId!), by: record } }
     : { case: 'addLearner', value: record };
-  // Its files are there before it is a member: a learner that never comes would have to be removed again.
+  // Prepares the files before the membership change, because a learner that never starts would have to be removed
+  // again.
   await Promise.all([ensureCertificates(cluster, paths), ensureNetwork(cluster)]);
   saveCluster(paths, cluster);
   try {
-    // A replacement takes effect only when the new master has caught up: that is waited for below.
+    // A replacement completes only when the new master has caught up, which is awaited below.
     const asked = changeMembership(before, paths, change).catch((error: Error) => {
       if (!options.replaces || !/not complete within|DEADLINE/.test(error.message)) throw error;
     });
@@ -59,7 +63,7 @@ export async function addMaster(
     throw error;
   }
   progress.done(`${master.name} (member ${master.memberId}) is taken in as a learner`);
-  // It is a member already and must not ask to be taken in again: that would forget whose place it takes.
+  // The master is already a member and must not request to join again, which would lose the record of whom it replaces.
   writeRebuild(paths.memberData(master.name), { phase: 'fill', reason: 'it is new', since: new Date().toISOString() });
   await ensureMember(cluster, master, paths);
   progress.done(`${master.name} started`);
@@ -69,7 +73,7 @@ export async function addMaster(
   return cluster;
 }
 
-/** It is no member any more when this resolves; its data is moved aside. */
+/** Removes a master from the Raft group, stops it and moves its data aside. */
 export async function removeMaster(
   cluster: Cluster,
   paths: ClusterPaths,
@@ -77,7 +81,7 @@ export async function removeMaster(
   master: Member,
   options: { alreadyLeft?: boolean } = {},
 ): Promise<Cluster> {
-  // A removal that was interrupted may have got this far.
+  // An interrupted removal may already have changed the membership.
   const { members } = await listMembers(cluster, paths);
   if (!options.alreadyLeft && members.some(({ record }) => record?.id === BigInt(master.memberId!))) {
     await changeMembership(cluster, paths, { case: 'remove', value: BigInt(master.memberId!) });
@@ -134,7 +138,10 @@ async function waitForVoter(
   );
 }
 
-/** Everybody's files say who is a master now; programs that run take it from there at their next start, or at once where they watch. */
+/**
+ * Writes the current masters into every member's configuration. A running member picks that up at once if it watches
+ * the file, otherwise at its next start.
+ */
 function rewriteConfigs(cluster: Cluster, paths: ClusterPaths): void {
   for (const member of cluster.members) if (member.kind !== 'containerd') writeConfig(cluster, member, paths);
 }

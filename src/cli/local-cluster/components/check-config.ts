@@ -4,7 +4,10 @@ import type { ClusterPaths } from '../paths.ts';
 import type { Cluster, Member } from '../topology.ts';
 import { writeConfig } from './ensure-member.ts';
 
-/** Writes the member's configuration as its next start does, and reads it as that does. @throws CliError with what it would refuse */
+/**
+ * Writes and validates the member's configuration as its next start would. @throws CliError if the member would reject
+ * it
+ */
 export async function checkConfig(cluster: Cluster, member: Member, paths: ClusterPaths): Promise<void> {
   if (member.kind === 'containerd') return;
   writeConfig(cluster, member, paths);

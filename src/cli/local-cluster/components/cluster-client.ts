@@ -1,4 +1,4 @@
-/** `trimast.cluster.v1` of a cluster of `trimast up`. */
+/** Calls `trimast.cluster.v1` on a local cluster. */
 
 import { type ClusterClient, callMaster, type Preference } from '../../reach/call-master.ts';
 import { folderCluster } from '../../reach/folder-cluster.ts';

@@ -1,4 +1,7 @@
-/** The CA, and a certificate for every member and for the administrator. Makes only what is missing or about to expire. */
+/**
+ * Creates the CA, and certificates for every member and the administrator. Only those that are missing or about to
+ * expire are issued.
+ */
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import {
@@ -20,7 +23,7 @@ const minutesOfDay = 24 * 60;
 export async function ensureCertificates(
   cluster: Cluster,
   paths: ClusterPaths,
-  /** `force`: all of them, also those that are good. */
+  /** `force` also reissues valid certificates. */
   options: { readonly force?: boolean } = {},
   onHollowNode?: (done: number, total: number) => void,
 ): Promise<void> {
@@ -41,7 +44,7 @@ export async function ensureCertificates(
       await pki.ensure(name, { ...masterCertificate({ name, addresses, clusterDomain }), ...days }, options);
     }
     if (kind !== 'agent') continue;
-    // A process that plays many nodes has a server certificate as the process, and one client identity per node.
+    // A process that simulates many nodes has one server certificate, and one client certificate per node.
     await pki.ensure(name, { ...agentCertificate(name, [address]), ...days }, options);
     if ((hollowNodes ?? 1) === 1) continue;
     const nodes = nodeNames({ name, kind, address, hollowNodes: hollowNodes!, ports: {} });
@@ -61,7 +64,7 @@ export async function ensureCertificates(
   });
 }
 
-/** Where clients outside find the API: at the masters' own address, or at the load balancer. */
+/** Returns the API endpoint for external clients: the virtual IP, or else the load balancer. */
 function apiEndpoint(cluster: Cluster): string {
   const [balancer] = membersOfKind(cluster, 'lb');
   const { virtualAddress } = cluster.network;

@@ -1,4 +1,4 @@
-/** Brings one member up: its configuration is written, its process runs. What runs already is left alone. */
+/** Writes a member's configuration and starts its process, unless it is already running. */
 import { dirname } from 'node:path';
 import { makeDirectorySync } from '../../../lib/fs/durable-file.ts';
 import { closeFolder } from '../../../lib/fs/private-directory.ts';
@@ -17,16 +17,16 @@ import { renderAgent, renderLoadBalancer, renderMaster } from '../render-configs
 import type { Cluster, Member } from '../topology.ts';
 import { findUnrecorded, launch } from './launch.ts';
 
-/** What containerd starts sandboxes with; `up` imports it under this name. */
+/** The pause image, which `up` imports under this name. */
 export const sandboxImage = 'trimast.local/pause:latest';
 
-/** A killed process ends when its disk has answered. */
+/** A killed process exits only when its pending disk I/O completes. */
 const endTimeoutMs = 30_000;
 
 export interface EnsuredMember {
   readonly member: Member;
   readonly identity: ProcessIdentity;
-  /** False when it ran already. */
+  /** False if the member was already running. */
   readonly started: boolean;
 }
 

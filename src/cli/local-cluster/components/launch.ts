@@ -1,4 +1,4 @@
-/** Starts a member as a process of its own: detached, in its network namespace, with its output in its log. */
+/** Starts a member as a detached process in its network namespace, with its output going to its log. */
 
 import { spawn } from 'node:child_process';
 import { closeSync, openSync, statSync } from 'node:fs';
@@ -27,7 +27,7 @@ function profileOf(kind: Exclude<Member['kind'], 'containerd'>, { worker }: Memb
   return kind === 'agent' && worker === undefined ? 'hollow' : kind;
 }
 
-/** `program`: of the member, where it is not that of the command line. */
+/** `program` is the script to run. It defaults to the CLI's main script. */
 export function memberCommand(
   member: Member,
   paths: ClusterPaths,
@@ -40,8 +40,8 @@ export function memberCommand(
 }
 
 /**
- * A process of this member that no pid file knows, because the command that started it was killed just then. It carries the path of the
- * member's configuration.
+ * Finds a member's process that has no PID file, because the command that started it was killed before writing one. It
+ * is recognized by the configuration path in its arguments.
  */
 export function findUnrecorded(member: Member, paths: ClusterPaths): ProcessIdentity | undefined {
   const command = memberCommand(member, paths);
@@ -49,7 +49,7 @@ export function findUnrecorded(member: Member, paths: ClusterPaths): ProcessIden
   return findProcesses((args) => args.includes(config) && (args.includes(member.kind) || args[0] === command[0]))[0];
 }
 
-/** @throws Error when the program cannot be started at all; that it goes on running is the caller's to watch. */
+/** @throws Error when the process cannot be started. The caller must check that it keeps running. */
 export async function launch(
   member: Member,
   paths: ClusterPaths,
@@ -61,7 +61,7 @@ export async function launch(
   const log = openSync(logFile, 'a', 0o600);
   try {
     const command = memberCommand(member, paths, await programOf(member.kind, member.name));
-    // Not `ip netns exec`: it gives the process mounts of its own, and then a sandbox's mounts would be invisible to everyone else.
+    // `ip netns exec` would create a mount namespace too, which would hide a sandbox's mounts from other processes.
     const [program, ...args] = member.namespace
       ? ['nsenter', `--net=${namespacePath(member.namespace)}`, ...command]
       : command;

@@ -1,4 +1,4 @@
-/** The masters of a cluster of `trimast up`, asked how they are. */
+/** Queries the status of a local cluster's masters. */
 import { PkiDirectory } from '../../../pki/pki-directory.ts';
 import { identityOf, mastersOf } from '../../reach/folder-cluster.ts';
 import { MasterQuestions } from '../../reach/master-questions.ts';

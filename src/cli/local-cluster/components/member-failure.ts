@@ -1,4 +1,4 @@
-/** Tells a person which member failed, why, and what it said last. */
+/** Builds an error that names a failed member, the cause and its last log lines. */
 
 import { statSync } from 'node:fs';
 import { CliError } from '../../cli-error.ts';

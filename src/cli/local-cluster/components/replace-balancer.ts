@@ -1,6 +1,6 @@
 /**
- * A load balancer begins again while its clients are served: the new process loads, then ends the old one and takes its address. The old one may be of any
- * version. When the new one fails before that, nothing has changed.
+ * Restarts the load balancer while it serves clients: the new process loads, then stops the old one and takes its
+ * address. The old process may be of any version. If the new one fails before that, the old one keeps running.
  */
 import { setTimeout } from 'node:timers/promises';
 import { runningProcess, writePidFile } from '../../host/pid-file.ts';

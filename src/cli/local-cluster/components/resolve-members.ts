@@ -4,7 +4,7 @@ import type { ClusterPaths } from '../paths.ts';
 import { type Cluster, type Member, membersOfKind } from '../topology.ts';
 import { leaderOf, MasterStatusClient } from './master-status.ts';
 
-/** A member's name, `leader` (whoever leads now) or `all-masters`. @throws CliError when it names nobody. */
+/** Resolves a member's name, `leader` or `all-masters` to members. @throws CliError when nothing matches. */
 export async function resolveMembers(cluster: Cluster, paths: ClusterPaths, name: string): Promise<Member[]> {
   if (name === 'all-masters') return membersOfKind(cluster, 'master');
   if (name !== 'leader') return [findMember(cluster, name)];

@@ -1,4 +1,4 @@
-/** Ends a member's process and waits until it has ended. */
+/** Stops a member's process and waits until it has exited. */
 import { CliError } from '../../cli-error.ts';
 import { removePidFile, runningProcess } from '../../host/pid-file.ts';
 import { signalProcess, waitForExit } from '../../host/processes.ts';
@@ -9,7 +9,7 @@ import { findUnrecorded } from './launch.ts';
 const stopTimeoutMs = 30_000;
 const killTimeoutMs = 10_000;
 
-/** Returns the pid, or undefined when it did not run. @throws CliError when it does not end in time. */
+/** Returns the PID, or undefined if the member was not running. @throws CliError when it does not exit in time. */
 export async function stopMember(
   member: Member,
   paths: ClusterPaths,
@@ -19,7 +19,7 @@ export async function stopMember(
   const identity = runningProcess(paths.runDir, member.name) ?? findUnrecorded(member, paths);
   if (!identity) return undefined;
   signalProcess(identity, signal);
-  // A paused process takes in a SIGTERM only when it goes on.
+  // A paused process handles SIGTERM only after it is resumed.
   if (signal === 'SIGTERM') signalProcess(identity, 'SIGCONT');
   if (!(await waitForExit(identity, timeoutMs))) {
     const advice = signal === 'SIGTERM' ? `; try "trimast kill ${member.name}"` : '; see its state with ps';
@@ -31,7 +31,7 @@ export async function stopMember(
   return identity.pid;
 }
 
-/** SIGTERM, and SIGKILL for what has not ended `graceMs` later. */
+/** Sends SIGTERM, and SIGKILL if the process has not exited after `graceMs`. */
 export async function endMember(member: Member, paths: ClusterPaths, graceMs: number): Promise<void> {
   try {
     await stopMember(member, paths, 'SIGTERM', graceMs);

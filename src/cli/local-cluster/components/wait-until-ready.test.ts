@@ -46,7 +46,7 @@ test('a cluster whose nodes are Ready is waited for until its masters are, too',
       isReady = true;
     },
   );
-  // It has been told no, and asks again.
+  // The first check failed, and it is being retried.
   await expect.poll(() => timesAsked).toBeGreaterThan(1);
   expect(isReady).toBe(false);
   problem = undefined;

@@ -1,4 +1,7 @@
-/** Waits until a cluster works: its processes run, a master leads, every node is Ready. Whoever dies meanwhile is named. */
+/**
+ * Waits until a cluster works: its processes run, a master leads, and every node is Ready. A member that exits
+ * meanwhile is reported.
+ */
 import { HttpsTransport } from '../../../client/https-transport.ts';
 import { loadKubeconfig } from '../../../client/kubeconfig.ts';
 import { type CliError, describeError } from '../../cli-error.ts';
@@ -11,14 +14,17 @@ import { leaderOf, type MasterStatus, MasterStatusClient } from './master-status
 import { memberFailure } from './member-failure.ts';
 
 const pollMs = 30;
-/** So many times as long as a question took nothing is asked: a thousand nodes have better to do than to be listed. */
+/**
+ * The pause after a probe is this multiple of its duration, so that listing thousands of nodes does not slow their
+ * startup.
+ */
 const restFactor = 5;
 const timeoutMs = 60_000;
 /** Masters that are admitting thousands of nodes take longer to list them. */
 const listMsPerNode = 5;
 
 /**
- * Asks `probe` until it gives something. The time is up when `progress` has been the same for so long.
+ * Calls `probe` until it returns a value. The timeout restarts whenever `progress` changes.
  * @throws CliError naming a member that died, or `onTimeout`'s error.
  */
 async function poll<T>(
@@ -54,7 +60,7 @@ export async function waitForSocket(member: EnsuredMember, socket: string, paths
   );
 }
 
-/** The leader, once every master answers and one of them leads. */
+/** Returns the leader once every master responds and one of them leads. */
 export async function waitForMasters(
   cluster: Cluster,
   paths: ClusterPaths,
@@ -97,8 +103,8 @@ interface NodeList {
 }
 
 /**
- * Until these nodes are Ready and the API has what every cluster has, such as the namespace `default`. Asks through the load balancer, as
- * users will.
+ * Waits until these nodes are Ready and the API has its default objects, such as the namespace `default`. It uses the
+ * kubeconfig's endpoint, as users will.
  */
 export async function waitForNodes(
   cluster: Cluster,
