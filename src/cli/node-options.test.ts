@@ -16,11 +16,11 @@ it.each([
   [{ nodeLabel: ['tier=a b'] }, 'a valid label must be'],
   [{ nodeLabel: ['node-role.kubernetes.io/worker='] }, 'use "kubectl label node"'],
   [{ nodeTaint: ['db:Never'] }, '--node-taint: taint "db:Never"'],
-])('refuses %j', (options, message) => {
+])('rejects the options %j', (options, message) => {
   expect(() => nodeSettings(options)).toThrow(message);
 });
 
-it('refuses the options where no node is made', () => {
+it('rejects the options when no node is created', () => {
   expect(unusedNodeOptionsProblem({ nodeTaint: ['a:NoSchedule'] }, false)).toContain('add --worker');
   expect(unusedNodeOptionsProblem({}, false)).toBeUndefined();
 });

@@ -37,11 +37,11 @@ test.each(lines.filter((line) => !handingOver.includes(line)))('%s --help', asyn
   expect(said).toContain(`Usage: ${line} `);
 });
 
-test.each(handingOver)('%s hands --help over', async (line) => {
+test.each(handingOver)('%s passes --help on', async (line) => {
   expect(await run(`${line} --help`)).toEqual({ ends: undefined, said: 'it runs' });
 });
 
-test('what cannot be used is told at any depth', async () => {
+test('rejects unknown options and invalid values at any command depth', async () => {
   for (const line of ['trimast up', 'trimast token list', 'trimast certs authority follow'])
     expect(await run(`${line} --wrong`)).toMatchObject({ ends: 'commander.unknownOption' });
   expect(await run('trimast package --arch mips')).toMatchObject({ ends: 'commander.invalidArgument' });

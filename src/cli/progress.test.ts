@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Progress } from './progress.ts';
 
-it('reports on a long step every five seconds, and not on a quick one', () => {
+it("reports a long step's progress every five seconds", () => {
   let nowMs = 0;
   vi.spyOn(performance, 'now').mockImplementation(() => nowMs);
   const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);

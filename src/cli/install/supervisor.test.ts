@@ -40,7 +40,7 @@ async function until<T>(probe: () => T | undefined | false): Promise<T> {
   }
 }
 
-test('a program runs while it has a configuration, is started again when it dies, and ends with the supervisor', async () => {
+test('runs a service while it has a configuration, restarts it when it dies, and stops it on shutdown', async () => {
   expect(running()).toBeUndefined();
   writeFileSync(configOf(paths, 'containerd'), '');
   const first = await until(running);

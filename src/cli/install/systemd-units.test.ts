@@ -11,13 +11,13 @@ test('the agent stops before the services that its volumes need', () => {
   expect(after(unit)).toEqual(expect.arrayContaining(needed));
 });
 
-test('a unit of an earlier version gets that order once, and keeps its other lines', () => {
+test('adds the shutdown order once to a unit of an earlier version, and keeps its other lines', () => {
   expect(after(earlier)).not.toContain('iscsid.service');
   expect(withShutdownOrder(`${earlier}# edited\n`)).toBe(`${unit}# edited\n`);
   expect(withShutdownOrder(unit)).toBe(unit);
 });
 
-test("a unit of the administrator's own is left alone", () => {
+test('leaves a unit that the administrator wrote unchanged', () => {
   const own = earlier.replace(/^# Written.*\n/, '');
   expect(withShutdownOrder(own)).toBe(own);
 });

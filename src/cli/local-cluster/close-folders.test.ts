@@ -21,14 +21,14 @@ beforeEach(() => {
 afterEach(() => rmSync(paths.dir, { recursive: true, force: true }));
 
 describe('closeClusterFolders', () => {
-  it('closes what an earlier version left open, but not what is in the folders of containers', () => {
+  it("restricts the permissions that an earlier version left open, except inside containers' directories", () => {
     expect(closeClusterFolders(paths)).toEqual([]);
     expect(['', 'data', 'pki', 'logs'].map(mode)).toEqual([0o700, 0o700, 0o700, 0o700]);
     expect(['cluster.json', 'pki/ca.crt', 'logs/master-1.log.1'].map(mode)).toEqual([0o600, 0o600, 0o600]);
     expect(mode('data/worker-1-containerd')).toBe(0o755);
   });
 
-  it('leaves a folder as it is in which somebody has other things', () => {
+  it('does not change the mode of a cluster directory that also holds other files', () => {
     writeFileSync(join(paths.dir, 'notes.txt'), '');
     closeClusterFolders(paths);
     expect([mode(''), mode('data')]).toEqual([0o755, 0o700]);

@@ -14,7 +14,7 @@ afterAll(() => {
   if (canRun) for (const name of names) ip(`netns del ${space(name)}`);
 });
 
-test.skipIf(!canRun)('a pod on another host sees the address of the host that calls', async () => {
+test.skipIf(!canRun)("a pod on another host sees the calling host's own address", async () => {
   for (const name of names) {
     ip(`netns add ${space(name)}`);
     ip(`-n ${space(name)} link set lo up`);

@@ -19,7 +19,7 @@ const files = (name: string) => ({ caFile: '/pki/ca.crt', certFile: `/pki/${name
 const member = (name: string): Member => cluster.members.find((one) => one.name === name)!;
 
 describe('renderMaster', () => {
-  it('gives a configuration that a master accepts, with every master in it', () => {
+  it('renders a valid configuration that lists every master', () => {
     const config = renderMaster(cluster, member('master-2'), paths, files, '/pki/service-account.key');
     expect(resolveMasterConfig(config, '/srv/cluster/config', 'master-2.json')).toEqual(config);
     expect(config.memberId).toBe(2);
@@ -29,7 +29,7 @@ describe('renderMaster', () => {
     expect(config.nodeLifecycle).toEqual({ evictionMs: 1000 });
   });
 
-  it('leaves load balancers to the cloud controller manager that the nodes wait for', () => {
+  it('omits load balancer pools when an external cloud controller manager serves them', () => {
     const poolsOf = (change: Partial<typeof cluster>) =>
       renderMaster({ ...cluster, ...change }, member('master-1'), paths, files, '/k').network.loadBalancerPools;
     const agent = { cloudProvider: 'external' } as const;
@@ -51,14 +51,14 @@ describe('renderAgent', () => {
     expect(config.masters[0]).toBe(`${member('master-1').address}:6444`);
   });
 
-  it('lets one process play many nodes, with a certificate for each', () => {
+  it('configures one process to simulate many nodes, with a certificate for each', () => {
     const config = renderAgent(cluster, member('hollow'), paths, files);
     expect(config.runtime).toEqual({ kind: 'hollow', nodes: 5, certDir: '/pki' });
   });
 });
 
 describe('renderLoadBalancer', () => {
-  it('listens in front of the masters', () => {
+  it('listens on the API port and has every master as a backend', () => {
     const config = renderLoadBalancer(cluster, member('lb'), files);
     expect(config.listen).toBe(`${member('lb').address}:6443`);
     expect(config.backends.map((backend) => backend.name)).toEqual(['master-1', 'master-2', 'master-3']);
@@ -66,7 +66,7 @@ describe('renderLoadBalancer', () => {
 });
 
 describe('renderContainerdConfig', () => {
-  it('keeps everything private to the worker, and survives quotes in a path', () => {
+  it("uses the worker's own paths, and escapes quotes in a path", () => {
     const config = renderContainerdConfig({
       root: '/a "b"/root',
       state: '/a/state',
@@ -87,14 +87,14 @@ describe('renderContainerdConfig', () => {
 });
 
 describe('ClusterPaths', () => {
-  it('keeps socket paths within what the kernel takes, however deep the folder lies', () => {
+  it("keeps socket paths within the kernel's limit, however deep the directory is", () => {
     for (const dir of ['/x', `/${'d'.repeat(70)}`, `/${'deep/'.repeat(60)}`]) {
       const socket = `${new ClusterPaths(dir).containerdSocket('worker-99')}.ttrpc`;
       expect(socket.length, socket).toBeLessThanOrEqual(107);
     }
   });
 
-  it('takes two spellings of a folder for the same cluster', () => {
+  it('treats two spellings of a directory as the same cluster', () => {
     expect(new ClusterPaths('/srv/other/../cluster').hash).toBe(paths.hash);
   });
 });

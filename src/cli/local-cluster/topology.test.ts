@@ -36,7 +36,7 @@ const shapes = fc.record({
 });
 
 describe('planCluster', () => {
-  it('gives every listener an address of its own, and every member its own name', () => {
+  it('gives every listener a unique address and every member a unique name', () => {
     fc.assert(
       fc.property(shapes, (shape) => {
         const { members } = plan(shape);
@@ -103,7 +103,7 @@ describe('planCluster', () => {
     expect(membersOfKind(second, 'lb')[0]!.ports.api).not.toBe(taken);
   });
 
-  it('puts a containerd and an agent into each worker, and none where nodes are hollow', () => {
+  it('gives each real worker a containerd and an agent, and hollow workers no containerd', () => {
     const real = plan({ hollow: 10 });
     expect(membersOfKind(real, 'containerd').map((member) => member.name)).toEqual([
       'worker-1-containerd',
@@ -116,7 +116,7 @@ describe('planCluster', () => {
     expect(hollow.members.every((member) => member.address === '127.0.0.1')).toBe(true);
   });
 
-  it('refuses numbers out of bounds by name', () => {
+  it('rejects out-of-range numbers and names the option', () => {
     expect(() => plan({ masters: 0 })).toThrow('--masters 0');
     expect(() => plan({ workers: 1000 })).toThrow('--workers 1000');
     expect(() => plan({ hollow: 1.5 })).toThrow('--hollow 1.5');
@@ -137,8 +137,8 @@ describe('dual stack', () => {
   });
 });
 
-describe('IPv6 alone', () => {
-  it('is what every host, pod and Service has, ends of addresses as with IPv4', () => {
+describe('IPv6 only', () => {
+  it('gives hosts, pods and Services only IPv6 addresses, with the same host numbers as in IPv4', () => {
     const { network, members } = plan({ ipFamily: 'ipv6', hash: 'abcdef0123456789', workers: 1, masters: 1 });
     expect(network).toMatchObject({
       hostCidr: 'fdab:cdef:123:1::/64',
@@ -155,13 +155,13 @@ describe('IPv6 alone', () => {
     expect(endpoint(members[1]!, 'api')).toBe('[fdab:cdef:123:1::b]:6443');
   });
 
-  it('needs nodes with a network of their own', () => {
+  it('is rejected for hollow nodes, which have no network namespace', () => {
     expect(() => plan({ ipFamily: 'ipv6', runtime: 'hollow' })).toThrow('--ip-family ipv6: needs root and containerd');
   });
 });
 
 describe('the virtual address', () => {
-  it('is one of the last of the hosts, by itself or as asked for', () => {
+  it('is one of the last addresses of the host range, chosen automatically or as requested', () => {
     const cluster = plan({ virtualAddress: 'auto' });
     const base = cluster.network.hostCidr!.replace('.0/24', '');
     expect(cluster.network.virtualAddress).toBe(`${base}.251`);

@@ -6,7 +6,7 @@ async function* linesOf(lines: readonly TimedLine[]): AsyncGenerator<TimedLine> 
   yield* lines;
 }
 
-it('mergeLines: all lines, in order of time, and those of each log in their order', async () => {
+it('mergeLines yields all lines in time order, and keeps the order within each log', async () => {
   const logs = fc.array(
     fc.array(fc.nat(50)).map((times) => times.sort((a, b) => a - b)),
     { maxLength: 5 },

@@ -49,7 +49,7 @@ const open = (mayWrite: () => boolean) => {
   return new LoopClients({ access, program: 'kube-scheduler', mayWrite, ownAccounts: true, logger });
 };
 
-test('who leads no more writes nothing, but may read', async () => {
+test('a process that has lost leadership cannot write, but can read', async () => {
   let leads = true;
   const clients = open(() => leads);
   await clients.client.create(resources.configMaps, object);
@@ -60,7 +60,7 @@ test('who leads no more writes nothing, but may read', async () => {
   await clients.close();
 });
 
-test('a server that is full is asked again', async () => {
+test('retries a request that gets 429', async () => {
   const clients = open(() => true);
   codes = [429, 429];
   await clients.client.create(resources.configMaps, object);
@@ -68,7 +68,7 @@ test('a server that is full is asked again', async () => {
   await clients.close();
 });
 
-test('a loop writes with the token of its account, which is asked for once', async () => {
+test("a loop writes with its ServiceAccount's token, which is requested once", async () => {
   const clients = open(() => true);
   const client = clients.clientOf('job-controller');
   await Promise.all([1, 2, 3].map(() => client.create(resources.configMaps, object)));
@@ -80,7 +80,7 @@ test('a loop writes with the token of its account, which is asked for once', asy
   await expect(client.create(resources.configMaps, object)).rejects.toMatchObject({ reason: 'Conflict' });
 });
 
-test('the fields that loops write belong to the program that they stand for', async () => {
+test('writes use the name of the replaced Kubernetes component as the field manager', async () => {
   const clients = open(() => true);
   for (const client of [clients.client, clients.clientOf('job-controller')])
     await client.create(resources.configMaps, object);

@@ -26,7 +26,7 @@ test('a master gets a capability only for a virtual address or a low port', () =
   ]);
 });
 
-test('paths are relative to the configuration, and buckets, standard output and abstract sockets are none', () => {
+test('resolves paths relative to the configuration, and ignores buckets, standard output and abstract sockets', () => {
   const folder = mkdtempSync(join(tmpdir(), 'trimast-needs-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const providers = '# endpoint: unix:///run/old.sock\nendpoint: "unix:///run/kms.sock"\nendpoint: unix:///@kms\n';

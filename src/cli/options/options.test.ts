@@ -28,7 +28,7 @@ test.each([
   ['delete --wait --dry-run pod a', ['pod', 'a'], { wait: 'true', dryRun: 'client' }],
   ['delete pod a --wait=false --ignore-not-found=true', ['pod', 'a'], { wait: 'false', ignoreNotFound: true }],
   ['kubectl get pods -n=shop --wait', ['get', 'pods', '-n=shop', '--wait'], {}],
-])('%s', async (line, args, options) => {
+])('parses "%s"', async (line, args, options) => {
   expect(await parse(line)).toMatchObject({ args, options });
 });
 
@@ -69,7 +69,7 @@ describe("a parent's option", () => {
   });
 });
 
-test('help takes a whole command', async () => {
+test('help accepts a nested command', async () => {
   expect((await parse('help backup create')).printed).toMatch(/^Usage: trimast backup create /);
   expect((await parse('help')).printed).toMatch(/^Usage: trimast \[options\] \[command\]/);
   await expect(parse('help backup craete')).rejects.toThrow("unknown command 'trimast backup craete'");

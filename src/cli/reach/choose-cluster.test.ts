@@ -11,7 +11,7 @@ const nothing: Surroundings = {
 const choose = (options: ClusterOptions, around: Partial<Surroundings>) =>
   chooseCluster(options, { ...nothing, ...around });
 
-test('what is typed counts before what is set, and that before what is there', () => {
+test('options take precedence over the environment, and TRIMAST_DIR over detected clusters', () => {
   const all = { dir: '/env', kubeconfig: '/env.conf', hasDefaultCluster: true, machine: 'master' } as const;
   expect(choose({ dir: '/typed' }, all)).toEqual({ kind: 'folder', dir: '/typed' });
   expect(choose({ kubeconfig: '/typed.conf' }, all)).toEqual({ kind: 'kubeconfig', file: '/typed.conf' });
@@ -21,7 +21,7 @@ test('what is typed counts before what is set, and that before what is there', (
   expect(choose({}, { machine: 'worker', kubeconfig: ':/a:/b' })).toEqual({ kind: 'kubeconfig', file: '/a:/b' });
 });
 
-test('where no cluster is meant, it says what to do', () => {
+test('says what to do when no single cluster can be chosen', () => {
   expect(() => choose({ dir: '/a', kubeconfig: '/b' }, {})).toThrow('give one of them');
   expect(() => choose({}, { machine: 'worker' })).toThrow('run the command on a master');
   expect(() => choose({}, { machine: 'closed' })).toThrow('as root');

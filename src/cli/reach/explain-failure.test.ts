@@ -9,7 +9,7 @@ afterEach(() => vi.useRealTimers());
 const failed = (code: string) =>
   asApiError(Object.assign(new Error('raw'), { code }), { method: 'GET', path: '/debug/status' });
 
-test('says where to look', () => {
+test('explains connection, certificate and timeout errors', () => {
   expect(explainFailure(failed('ECONNREFUSED'))).toContain('it is not started');
   expect(explainFailure(failed('SELF_SIGNED_CERT_IN_CHAIN'))).toContain('another CA');
   expect(explainFailure(new ApiError('Timeout', 'GET /x: no answer within 1500 ms'))).toBe('no answer within 1500 ms');
@@ -17,7 +17,7 @@ test('says where to look', () => {
   expect([failed('ECONNREFUSED'), failed('DEPTH_ZERO_SELF_SIGNED_CERT')].map(isRefusal)).toEqual([false, true]);
 });
 
-test('a certificate that is refused has expired, or is of another cluster', async () => {
+test('explains a rejected client certificate as expired or from another cluster', async () => {
   const request = { commonName: 'jane', organizations: [], usages: ['client'], days: 1 } as const;
   const { certificatePem: cert } = await issueCertificate(await createCa('test'), request);
   const refused = new ApiError('Unauthorized', 'Unauthorized');

@@ -16,7 +16,7 @@ const master = {
 const status = (name: string, more: object = {}) =>
   ({ name, role: 'follower', term: 3, revision: 9, appliedIndex: 5, ...more }) as unknown as MasterStatus;
 
-test('a master that does not answer is described by the leader, else by why it did not', () => {
+test("an unresponsive master shows the leader's problem report, or else the connection error", () => {
   const leader = status('m2', { role: 'leader', problems: { 1: 'it differs' } });
   expect(describeMaster(master, undefined, leader, 'silence')).toMatchObject({
     state: 'unreachable',
@@ -28,7 +28,7 @@ test('a master that does not answer is described by the leader, else by why it d
   expect(running.problem).toBeUndefined();
 });
 
-test('a node is what its Ready condition says', () => {
+test("a node's state follows its Ready condition", () => {
   const node = (ready: string) => ({
     metadata: { name: 'w1' },
     status: { conditions: [{ type: 'Ready', status: ready, message: 'no heartbeat' }] },

@@ -13,7 +13,7 @@ afterEach(async () => {
   for (const end of ends.splice(0)) await end();
 });
 
-test('a cluster whose nodes are Ready is waited for until its masters are, too', async () => {
+test('waitForNodes waits for /readyz even when all nodes are Ready', async () => {
   let problem: string | undefined = 'there is no namespace default yet';
   let timesAsked = 0;
   const http = await startHttpHarness({
