@@ -51,7 +51,7 @@ export async function supervise(
   mkdirSync(paths.runDir, { recursive: true, mode: 0o711 });
   const other = runningProcess(paths.runDir, supervisorName);
   if (other && other.pid !== process.pid)
-    throw new CliError(`the programs of this machine are run by process ${other.pid} already`);
+    throw new CliError(`process ${other.pid} already supervises the services of this machine`);
   writePidFile(paths.runDir, supervisorName, inspectProcess(process.pid)!);
   const attempts = new Map<ServiceName, Attempt>();
   while (!signal.aborted) {

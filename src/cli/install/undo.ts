@@ -33,7 +33,7 @@ export async function undoOnFailure(
       .then(() => returnFilesToRoot(paths))
       .catch((cause: Error) => {
         process.stderr.write(
-          `trimast: not everything could be removed again ("trimast reset" tries once more): ${cause.message}\n`,
+          `trimast: the setup could not be fully rolled back ("trimast reset" tries again): ${cause.message}\n`,
         );
       });
     throw error;

@@ -14,7 +14,7 @@ export async function waitFor<T>(
 ): Promise<T> {
   const deadlineMs = performance.now() + timeoutMs;
   for (;;) {
-    let reason = 'nothing is known of it yet';
+    let reason = 'no status yet';
     try {
       const result = await probe();
       if (result !== undefined) return result;

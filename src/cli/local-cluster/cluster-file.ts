@@ -28,7 +28,7 @@ export function loadCluster(paths: ClusterPaths): Cluster {
   const id = paths.hash.slice(0, 6);
   if (cluster.id !== id) {
     throw new CliError(
-      `the cluster in ${paths.dir} was made in another folder: its id is ${cluster.id}, the folder's ${id}. Move it back.`,
+      `the cluster in ${paths.dir} was created in another directory: its id is ${cluster.id}, but this directory's is ${id}. Move it back.`,
     );
   }
   const epoch = latestEpoch(cluster, paths);

@@ -144,7 +144,7 @@ function refuseChanges(cluster: Cluster, paths: ClusterPaths, request: ClusterRe
   if (asked !== undefined && asked !== family)
     throw new CliError(
       `--ip-family ${asked}: the cluster in ${paths.dir} was made with ${family}. ` +
-        'Make another one with --dir, or start afresh after "trimast down --purge".',
+        'Create another cluster with --dir, or start over after "trimast down --purge".',
       { exitCode: 2 },
     );
   // The number of masters may differ, because `up` then resizes the cluster.
@@ -152,7 +152,7 @@ function refuseChanges(cluster: Cluster, paths: ClusterPaths, request: ClusterRe
     if (request[key] === undefined || request[key] === now[key]) continue;
     throw new CliError(
       `--${key} ${request[key]}: the cluster in ${paths.dir} was made with ${now[key]}. ` +
-        'Make another one with --dir, or start afresh after "trimast down --purge".',
+        'Create another cluster with --dir, or start over after "trimast down --purge".',
       { exitCode: 2 },
     );
   }

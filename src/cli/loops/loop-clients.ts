@@ -117,7 +117,7 @@ export class LoopClients {
   async #patiently<T>(method: string, send: () => Promise<T>): Promise<T> {
     for (let failures = 0; ; failures++) {
       if (method !== 'GET' && (this.#isClosed || !this.#options.mayWrite()))
-        throw new ApiError('Conflict', 'not sent: this process leads no more');
+        throw new ApiError('Conflict', 'not sent: this process is no longer the leader');
       try {
         return await send();
       } catch (error) {
@@ -136,6 +136,6 @@ export class LoopClients {
     const what = /User .* cannot .*/.exec(message)?.[0].replace(/ in the namespace .*/, '');
     if (what === undefined || this.#told.has(what) || this.#told.size === maxTold) return;
     this.#told.add(what);
-    this.#options.logger.warn({ error: message }, 'a right is missing: this loop cannot do all of its work');
+    this.#options.logger.warn({ error: message }, 'a permission is missing: this loop cannot do all of its work');
   }
 }

@@ -29,23 +29,31 @@ export function addLoopOptions(command: Command, lease: string, port: number): C
       new Option(`${flag} <time>`, description).argParser(duration).default(defaultMs, `${defaultMs / 1_000}s`),
     );
   command
-    .option('--kubeconfig <file>', 'of the cluster, and who this program is there (default: $KUBECONFIG)')
+    .option('--kubeconfig <file>', 'kubeconfig with the cluster and credentials (default: $KUBECONFIG)')
     .addOption(
-      new Option('--leader-elect [bool]', 'of several such programs only one works')
+      new Option('--leader-elect [bool]', 'elect a leader, so that only one of several replicas is active')
         .argParser(yesOrNo)
         .preset('true')
         .default(true),
     )
-    .option('--leader-elect-resource-name <name>', 'the Lease that the one that works has', lease)
-    .option('--leader-elect-resource-namespace <name>', 'where the Lease is', 'kube-system');
-  time('--leader-elect-lease-duration', 'others wait this long before they take over', leaseDurationMs);
-  time('--leader-elect-renew-deadline', 'without a renewal for this long it stops by itself', renewDeadlineMs);
-  time('--leader-elect-retry-period', 'between two tries to get or renew the Lease', retryPeriodMs);
+    .option('--leader-elect-resource-name <name>', 'name of the Lease for leader election', lease)
+    .option('--leader-elect-resource-namespace <name>', 'namespace of the Lease', 'kube-system');
+  time('--leader-elect-lease-duration', 'how long other replicas wait before they take over', leaseDurationMs);
+  time(
+    '--leader-elect-renew-deadline',
+    'how long the leader keeps working without renewing the Lease',
+    renewDeadlineMs,
+  );
+  time('--leader-elect-retry-period', 'interval between attempts to acquire or renew the Lease', retryPeriodMs);
   return command
-    .option('--bind-address <ip>', 'where /healthz, /readyz and /metrics are served', '127.0.0.1')
-    .addOption(new Option('--secure-port <n>', 'for these, HTTPS; 0: any').argParser(portNumber).default(port))
-    .option('--tls-cert-file <file>', 'certificate for that port, PEM (default: made at each start)')
-    .option('--tls-private-key-file <file>', 'its key, PEM');
+    .option('--bind-address <ip>', 'address that serves /healthz, /readyz and /metrics', '127.0.0.1')
+    .addOption(
+      new Option('--secure-port <n>', 'HTTPS port for these endpoints; 0 picks a free port')
+        .argParser(portNumber)
+        .default(port),
+    )
+    .option('--tls-cert-file <file>', 'certificate for that port, PEM (default: generated at each start)')
+    .option('--tls-private-key-file <file>', 'private key of that certificate, PEM');
 }
 
 export function yesOrNo(text: string): boolean {

@@ -110,6 +110,6 @@ function electionOf(options: LoopOptions, client: HttpClient, logger: Logger): E
       logger,
     });
   } catch (cause) {
-    throw new CliError('the times of --leader-elect-… do not fit together', { cause, exitCode: 2 });
+    throw new CliError('the --leader-elect-… durations are inconsistent', { cause, exitCode: 2 });
   }
 }

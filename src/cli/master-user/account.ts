@@ -22,7 +22,7 @@ async function createAccount(): Promise<void> {
     const home = ['--no-create-home', '--home-dir', '/nonexistent'];
     await run(useradd, ['--system', '--user-group', ...home, '--shell', '/usr/sbin/nologin', name]);
   } else if (findProgram('systemd-sysusers')) await run('systemd-sysusers', ['--inline', `u ${name} - - /nonexistent`]);
-  else throw new Error(`there is no useradd to create the system user "${name}" with`);
+  else throw new Error(`cannot create the system user "${name}": useradd is not installed`);
 }
 
 /**
@@ -31,7 +31,7 @@ async function createAccount(): Promise<void> {
  */
 export function asAccount({ uid, gid }: Account, capabilities: readonly string[]): [string, ...string[]] {
   const setpriv = findProgram('setpriv');
-  if (!setpriv) throw new Error('there is no setpriv (of util-linux) to change the user with');
+  if (!setpriv) throw new Error('cannot change the user: setpriv (from util-linux) is not installed');
   const only = ['-all', ...capabilities.map((one) => `+${one}`)].join(',');
   return [
     setpriv,

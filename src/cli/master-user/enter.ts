@@ -67,7 +67,9 @@ function restartIfUnprepared({ dataDir, backupDirectory, auditLog, capabilities 
   const wanted = JSON.stringify([dataDir, backupDirectory, auditLog, capabilities, dashboard]);
   process.env[preparedVariable] ??= wanted;
   if (process.env[preparedVariable] === wanted) return;
-  say('this master needs root to prepare for its new configuration or version: it ends, so that it is started again');
+  say(
+    'this master needs root to prepare for its new configuration or version: it exits, so that its supervisor restarts it',
+  );
   process.exit(restartExitCode);
 }
 

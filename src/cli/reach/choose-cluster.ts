@@ -42,7 +42,7 @@ export function chooseCluster(options: ClusterOptions, around: Surroundings): Ch
     );
   if (around.machine === 'worker')
     throw new CliError(
-      'this machine is a worker, which knows no administrator: run the command on a master, or give --kubeconfig FILE',
+      'this machine is a worker, which has no administrator credentials: run the command on a master, or give --kubeconfig FILE',
     );
   throw new CliError(
     `no cluster in ${around.defaultDir}: make one with "trimast up", name its folder with --dir, or give --kubeconfig FILE for one on other machines`,

@@ -4,10 +4,10 @@ import { CertificateRefusal } from '../../lib/tls/explain-connection.ts';
 import type { Identity } from './reached-cluster.ts';
 
 const meanings: Readonly<Record<string, string>> = {
-  ECONNREFUSED: 'its machine answers, but nobody listens there: it is not started',
-  EHOSTUNREACH: 'its machine is not reached',
+  ECONNREFUSED: 'its host refuses the connection: it is not started',
+  EHOSTUNREACH: 'its host is unreachable',
   ENETUNREACH: 'there is no route to its machine',
-  ENOTFOUND: 'its name is not known',
+  ENOTFOUND: 'its host name does not resolve',
   ECONNRESET: 'it closed the connection, as a load balancer does while no master works',
   CERT_HAS_EXPIRED: 'its certificate has expired',
   CERT_NOT_YET_VALID: 'its certificate is not valid yet: compare the clocks',
@@ -28,10 +28,10 @@ export function explainFailure(error: unknown, { cert }: Pick<Identity, 'cert'> 
   for (let current = error; current instanceof Error; current = current.cause) {
     const { code, reason, message } = current as Error & { code?: unknown; reason?: unknown };
     if (current instanceof CertificateRefusal) return message;
-    if (reason === 'Unauthorized') return `it does not accept who we are: ${explainRefusal(cert)}`;
+    if (reason === 'Unauthorized') return `it rejects our credentials: ${explainRefusal(cert)}`;
     if (reason === 'Timeout') return /no answer within .*/.exec(message)?.[0] ?? message;
     if (foreignCodes.has(String(code)))
-      return 'its certificate is of another CA: this is not the cluster that is meant';
+      return 'its certificate is signed by another CA, so it belongs to a different cluster';
     const meaning = meanings[String(code)];
     if (meaning !== undefined) return meaning;
     last = message;
@@ -47,7 +47,7 @@ export function isRefusal(error: unknown): boolean {
 }
 
 function explainRefusal(cert: string | undefined): string {
-  if (cert === undefined) return 'the token is not good, or not any more';
+  if (cert === undefined) return 'the token is invalid or has expired';
   const { validTo } = new X509Certificate(cert);
   return Date.parse(validTo) < Date.now()
     ? `our certificate expired on ${validTo}`

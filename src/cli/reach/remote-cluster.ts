@@ -40,7 +40,7 @@ async function askForMasters(access: ClusterAccess, file: string): Promise<reado
     if (members.length > 0) return members;
     throw new CliError(
       problem === undefined
-        ? `${name} does not say where the other masters are, for it is of an earlier version: run the command on a master`
+        ? `${name} runs an earlier version, which does not list the other masters: run the command on a master`
         : `${name} at ${access.server} does not serve: ${problem}. Name another master as "server" in ${file}`,
     );
   } catch (cause) {

@@ -53,7 +53,8 @@ export async function ensureMember(
   }
   if (member.kind === 'containerd') await removeDeadSockets(findLeftovers(paths, member.worker!));
   writeConfig(cluster, member, paths);
-  for (const problem of closeClusterFolders(paths)) process.stderr.write(`trimast: open to other users: ${problem}\n`);
+  for (const problem of closeClusterFolders(paths))
+    process.stderr.write(`trimast: files remain open to other users: ${problem}\n`);
   return { member, identity: await launch(member, paths, environment), started: true };
 }
 

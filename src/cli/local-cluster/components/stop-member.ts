@@ -24,7 +24,7 @@ export async function stopMember(
   if (!(await waitForExit(identity, timeoutMs))) {
     const advice = signal === 'SIGTERM' ? `; try "trimast kill ${member.name}"` : '; see its state with ps';
     throw new CliError(
-      `${member.name} (process ${identity.pid}) has not ended ${timeoutMs} ms after ${signal}${advice}`,
+      `${member.name} (process ${identity.pid}) has not exited ${timeoutMs} ms after ${signal}${advice}`,
     );
   }
   removePidFile(paths.runDir, member.name);

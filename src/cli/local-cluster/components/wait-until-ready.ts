@@ -38,7 +38,7 @@ async function poll<T>(
   let reached = progress();
   for (;;) {
     for (const { member, identity } of members) {
-      if (!isAlive(identity)) throw memberFailure(paths, member.name, 'its process has ended');
+      if (!isAlive(identity)) throw memberFailure(paths, member.name, 'its process has exited');
     }
     const askedMs = performance.now();
     const result = await probe();
