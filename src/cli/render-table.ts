@@ -1,4 +1,4 @@
-/** Columns as wide as their widest cell, three spaces apart, as kubectl prints them. */
+/** Renders a table as kubectl does: each column is as wide as its widest cell, with three spaces between columns. */
 export function renderTable(rows: readonly (readonly string[])[]): string {
   const widths: number[] = [];
   for (const row of rows) {

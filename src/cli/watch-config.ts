@@ -1,9 +1,9 @@
-/** Tells when a configuration file has other content than before. Looks, instead of being told: that works on every file system. */
+/** Watches a configuration file for content changes. It polls, which works on every file system. */
 import { unwatchFile, watchFile } from 'node:fs';
 
 const intervalMs = 1_000;
 
-/** `changed` gets what `read` gives; a file that cannot be read now is looked at again later. */
+/** Calls `changed` with the result of `read`. A read error is ignored until the file changes again. */
 export function watchConfig<T>(file: string, read: () => T, changed: (config: T) => void): () => void {
   let last = JSON.stringify(read());
   const listener = () => {

@@ -10,7 +10,7 @@ import { checkPorts } from './checks/ports.ts';
 import { findingsOf, label } from './findings.ts';
 import type { Finding, HostReport, TimedReport } from './types.ts';
 
-/** A check that has no measurements says nothing. */
+/** A check without measurements yields no findings. */
 export function diagnose(reports: readonly TimedReport[]): Finding[] {
   const checks = [
     checkDisks,

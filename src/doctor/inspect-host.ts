@@ -1,4 +1,7 @@
-/** Measures this host. Callers of the endpoints choose nothing: targets come from the member's own view of the cluster. */
+/**
+ * Measures this host. Callers of the endpoints cannot choose targets: those come from the member's own view of the
+ * cluster.
+ */
 import type { Node } from '../api/generated/types/core-v1.ts';
 import { inspectFirewalls } from '../network/firewall/detect.ts';
 import type { FirewallStatus } from '../network/firewall/types.ts';
@@ -23,7 +26,7 @@ export interface Host extends Member {
   readonly backups?: () => Promise<BackupFacts>;
 }
 
-/** Concurrent calls share each measurement, so a disk that hangs blocks one thread however often it is asked. */
+/** Concurrent calls share each measurement, so a hanging disk blocks only one thread however many requests arrive. */
 export function createInspector(host: Host): () => Promise<HostReport> {
   const { role, name, address } = host;
   const running = new Map<Finding['check'], Promise<unknown>>();
@@ -86,7 +89,7 @@ export function nodeTargets(nodes: Iterable<Node>, ownName: string): Target[] {
   return distinct(ring.map(({ host, port }) => ({ host, port }))).slice(0, maxProbedNodes);
 }
 
-/** `address`: `host:port` or `[host]:port`. */
+/** `address` is `host:port` or `[host]:port`. */
 export function targetAt(address: string): Target {
   const colon = address.lastIndexOf(':');
   return { host: address.slice(0, colon).replace(/^\[|\]$/g, ''), port: Number(address.slice(colon + 1)) };

@@ -12,7 +12,7 @@ const smallPacketBytes = 200;
 /** Fills a jumbo frame. */
 const largePacketBytes = 9_216;
 const commonMtus = [576, 1_200, 1_280, 1_360, 1_400, 1_420, 1_450, 1_460, 1_492, 1_500];
-/** IP and TCP, with timestamps. */
+/** The size of the IP and TCP headers, with TCP timestamps. */
 const headerBytes = { ipv4: 52, ipv6: 72 } as const;
 
 export async function probePath(target: Target, timeoutMs = defaultTimeoutMs): Promise<PathProbe> {

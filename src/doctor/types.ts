@@ -1,4 +1,6 @@
-/** Each master and agent measures its own host and its paths to the others; the command judges all reports together. */
+/**
+ * Each master and agent measures its own host and its paths to the others. The command evaluates all reports together.
+ */
 import type { FirewallStatus } from '../network/firewall/types.ts';
 import type { EncryptionStatus } from '../network/wireguard/status.ts';
 
@@ -63,7 +65,7 @@ export interface BackupFacts {
   readonly place: string;
   readonly schedule?: string | undefined;
   readonly newestMs?: number | undefined;
-  /** Of the first scheduled backup. */
+  /** The due time of the first scheduled backup. */
   readonly notBefore?: string | undefined;
 }
 
@@ -78,13 +80,13 @@ export interface HostReport extends Member {
   readonly link?: { readonly name: string; readonly mtu: number } | undefined;
   /** Why a measurement failed. */
   readonly errors: Readonly<Partial<Record<Finding['check'], string>>>;
-  /** By the member's wall clock. */
+  /** The times of the request and the response, by the member's wall clock. */
   readonly askedAtMs: number;
   readonly answeredAtMs: number;
 }
 
 export interface TimedReport extends HostReport {
-  /** By the command's wall clock. */
+  /** The times of the request and the response, by the command's wall clock. */
   readonly sentAtMs: number;
   readonly receivedAtMs: number;
 }

@@ -29,7 +29,7 @@ interface BackupSearch {
   readonly s3: S3Access;
   /** Selects among the backups of a directory or bucket. */
   readonly clusterId?: string | undefined;
-  /** Of the masters whose state the restore replaces. */
+  /** The epoch of the masters whose state the restore replaces. */
   readonly epoch?: number | undefined;
 }
 
@@ -37,20 +37,20 @@ export const afterRestoreAdvice =
   'Only the cluster state went back; volumes and images on the nodes are as they were. Once the nodes are Ready, ' +
   'compare them with "trimast volume list -A" and "trimast image check".';
 
-/** For a restore that ends before the API answers, and so does not look at the volume backups' settings. */
+/** Advice for a restore that finishes before the API serves, and so cannot read the volume backup settings. */
 export const volumeBackupsAdvice =
   'If volume backups were on, the restored cluster only reads them and takes none. If it replaces the original, run ' +
   '"trimast volume backup take-over" once it is up. If they were turned on after this backup, they are off, and ' +
   'their password is only in later state backups.';
 
-/** To the end, with every checksum compared. */
+/** Reads the whole backup and verifies every checksum. */
 export async function readBackupFile(file: string, s3: S3Access): Promise<FoundBackup> {
   const { manifest, chunks } = await openBackup(basename(file), await openBackupSource(file, s3));
   return { file, manifest, state: await stateOfBackup(chunks(), manifest.appliedIndex) };
 }
 
 /**
- * Only a damaged backup is passed over. One that cannot be fetched may be intact, and an older one would lose writes.
+ * Skips only damaged backups. One that cannot be fetched may be intact, and choosing an older one would lose writes.
  *
  * @throws BackupError
  */
@@ -97,7 +97,7 @@ export async function findBackup(
   }
 }
 
-/** An object of any name may be a backup, and its address looks like a prefix. */
+/** Reads `place` as a single object, because the URL of a renamed backup looks like a prefix. */
 async function readRenamed(place: string, s3: S3Access): Promise<FoundBackup> {
   const none = new BackupError('not-found', `there is no backup in ${place}`);
   if (!/^s3:\/\/[^/]+\/.*[^/]$/.test(place)) throw none;

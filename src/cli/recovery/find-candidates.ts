@@ -1,9 +1,9 @@
-/** Everything in a stopped master's data directory that a recovery could start from. */
+/** Finds all data in a stopped master's data directory that a recovery could start from. */
 import { inspectFolder } from '../../server/offline/state-folder.ts';
 import { listSetAside, readRebuild } from '../../server/repair/data-folder.ts';
 import type { Candidate } from './plan.ts';
 
-/** The current data comes first, then whatever was set aside. */
+/** Returns the current data first, then any data that was set aside. */
 export async function findCandidates(name: string, dataDir: string, running: boolean): Promise<Candidate[]> {
   const rebuilding = readRebuild(dataDir) !== undefined;
   const candidates: Candidate[] = [{ ...(await inspectFolder(dataDir)), name, running, rebuilding }];

@@ -81,7 +81,7 @@ test('a restore does not choose between a cluster and a copy that wrote at the s
   const target = openTarget(dir);
   const original = await write(target, 'a', 10, 2026);
   const copy = await write(target, 'a', 2e9, 2029, laterEpoch(Date.UTC(2027, 0)));
-  // So far, a rehearsal looks like a real restore, except to the original's masters.
+  // At this point a rehearsal looks like a real restore, except to the original's masters.
   expect(await revisionIn(dir)).toBe(2e9);
   expect(lines).toContainEqual(expect.stringContaining(`If that was a rehearsal, restore ${original}`));
   await expect(findBackup(dir, { s3: {}, epoch: 1 }, progress)).rejects.toThrow('this cluster has epoch 1');

@@ -1,4 +1,4 @@
-/** What a new cluster takes from a backup when `trimast init --from-backup FILE` makes its first master. */
+/** The state, keys and settings that `trimast init --from-backup FILE` takes from a backup for the first master. */
 import { dirname } from 'node:path';
 import { givesKeys } from '../../backup/s3/merge-settings.ts';
 import { HttpClient } from '../../client/http-client.ts';
@@ -23,17 +23,20 @@ import { s3Access } from './s3-access.ts';
 
 export interface FromBackup {
   readonly keys?: KeysFile | undefined;
-  /** With the keys of the old cluster it is that cluster; else the new one has an id of its own. */
+  /** The old cluster's ID if its keys are available. Otherwise undefined, and the cluster gets a new ID. */
   readonly clusterId: string | undefined;
-  /** Addresses of Services stand in the state, so their range stays. */
+  /** The old Service range, which must be kept because the state holds Service addresses. */
   readonly serviceCidr: string | undefined;
-  /** What the old masters had in common, with paths relative to the configuration; empty without their keys. */
+  /** The old masters' shared configuration, with relative paths. Empty without their keys. */
   readonly config: Partial<MasterConfig>;
-  /** Puts the old keys where new ones would be made. @throws CliError if other keys are there */
+  /** Writes the old keys where new ones would be generated. @throws CliError if different keys exist there */
   placeKeys(folder: string): void;
-  /** The configuration is written, nothing runs. Returns the epoch that it has from now on. */
+  /**
+   * Seeds the master's data. Call it after the configuration is written and before the master starts. Returns the new
+   * epoch.
+   */
   begin(paths: MachinePaths, progress: Progress): Promise<number>;
-  /** The master answers. Applies the options to the volume backups, and returns lines for the user. */
+  /** Applies the options to the volume backups once the master serves, and returns lines for the user. */
   adaptVolumeBackups?(access: ClusterAccess): Promise<string[]>;
 }
 
@@ -43,8 +46,8 @@ export interface SourceOptions extends PlaceOptions {
 }
 
 /**
- * The backup that `place` names or holds, and the keys that are given or lie beside it. `clusterId` and `epoch` are
- * those of an existing cluster, which has its keys.
+ * Finds the backup that `place` names or contains, and the keys that are given or stored next to it. `clusterId` and
+ * `epoch` describe an existing cluster, which already has its keys.
  *
  * @throws CliError, BackupError
  */
@@ -66,8 +69,8 @@ export async function findBackupAndKeys(
 }
 
 /**
- * Reads all of it, so that a damaged one changes nothing. `key`: a file with the key for its Secrets.
- * @throws CliError when that key is nowhere
+ * Reads the whole backup first, so that a damaged one changes nothing. `key` is a file with the key for its Secrets.
+ * @throws CliError when that key cannot be found
  */
 export async function readFromBackup(
   place: string,
@@ -129,7 +132,7 @@ export async function readFromBackup(
   };
 }
 
-/** Contents of those that the configuration names. */
+/** Returns the contents of the key files that encrypt Secrets, as named in the configuration. */
 function keysForSecrets(keys: KeysFile): string[] {
   const { serviceAccountKeyFile, apiServer } = keys.config as Partial<MasterConfig>;
   return [serviceAccountKeyFile, apiServer?.encryption?.keyFile].flatMap((path) => contentIn(keys, path) ?? []);

@@ -1,6 +1,7 @@
 /**
- * What a cluster needs beside its state to be the same one again: the configuration that its masters share, and the files that it names, which are the CA, the
- * key of service-account tokens and all others. It is JSON. `backup keys` exports it, and `backup create --with-keys` writes it beside the backup as `NAME.keys`.
+ * The keys file holds what a cluster needs besides its state to keep its identity: the masters' shared configuration
+ * and the files that it names, such as the CA and the service account key. It is JSON. `backup keys` exports it, and
+ * `backup create --with-keys` writes it next to the backup as `NAME.keys`.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
@@ -27,7 +28,7 @@ const maxKeysBytes = 16 * 2 ** 20;
 export interface KeysFile {
   readonly format: 1;
   readonly clusterId: string;
-  /** Paths of `files` are relative. */
+  /** The shared configuration. Its paths to `files` are relative. */
   readonly config: Readonly<Record<string, unknown>>;
   readonly files: readonly SharedFile[];
 }
@@ -36,7 +37,7 @@ function keysName(backup: string): string {
   return backup.replace(/\.backup$/, '.keys');
 }
 
-/** @throws CliError where the keys are not at hand */
+/** @throws CliError if this host does not have the keys */
 export function masterConfigOf(reached: ReachedCluster, asked = '--with-keys'): MasterConfig {
   if (reached.kind === 'machine') return reached.config;
   if (reached.kind === 'folder')
@@ -49,7 +50,10 @@ export function clusterKeysName(clusterId: string): string {
   return `trimast-${clusterId}.keys`;
 }
 
-/** With the cluster's stored settings in it. `elsewhere`: files that the configuration names, but that are not included. */
+/**
+ * Renders the keys file, including the cluster's stored settings. `elsewhere` lists files that the configuration names
+ * but that are not included.
+ */
 export function exportKeys(config: MasterConfig): { readonly text: string; readonly elsewhere: readonly string[] } {
   const { config: shared, files, elsewhere } = sharedConfiguration(withLocalCopy(config));
   const keys: KeysFile = { format: 1, clusterId: config.clusterId, config: shared, files };
@@ -61,7 +65,7 @@ export function contentIn({ files }: KeysFile, path: string | undefined): string
   return file && Buffer.from(file.content, 'base64').toString('utf8');
 }
 
-/** Returns its name, and files that somebody has to keep by himself. */
+/** Returns the name of the keys file, and the files that the user must keep separately. */
 export async function writeKeys(
   target: BackupTarget,
   backup: string,
@@ -77,7 +81,7 @@ async function* contentOf(text: string): AsyncGenerator<Uint8Array> {
   yield Buffer.from(text);
 }
 
-/** What lies beside a backup; undefined: nothing. @throws CliError for a file that is damaged */
+/** Reads the keys file next to a backup, or returns undefined if there is none. @throws CliError for a damaged file */
 export async function readKeys(backup: string, options: S3Access): Promise<KeysFile | undefined> {
   const clusterId = parseBackupName(basename(backup))?.clusterId;
   const places = [keysName(backup), ...(clusterId ? [`${dirname(backup)}/${clusterKeysName(clusterId)}`] : [])];
@@ -91,7 +95,7 @@ export async function readKeys(backup: string, options: S3Access): Promise<KeysF
   return undefined;
 }
 
-/** @throws BackupError not-found, CliError for a file that is damaged or something else */
+/** @throws BackupError not-found, CliError if the file is damaged or not a keys file */
 export async function readKeysFile(place: string, options: S3Access): Promise<KeysFile> {
   const unreadable = new CliError(
     `${place} cannot be read: it is damaged, or not a file from "trimast backup keys". Take another copy`,
@@ -108,7 +112,7 @@ export async function readKeysFile(place: string, options: S3Access): Promise<Ke
     const hasFiles = keys.files.every(({ path, content }) => typeof path === 'string' && typeof content === 'string');
     if (keys.format === 1 && typeof keys.clusterId === 'string' && keys.config && hasFiles) return keys;
   } catch {
-    // Told below.
+    // Falls through to the error below.
   }
   throw unreadable;
 }
@@ -126,7 +130,7 @@ export function refuseOtherKeys(folder: string, keys: KeysFile): void {
   );
 }
 
-/** Below `folder`; what is there stays. */
+/** Writes the files below `folder`, without replacing existing ones. */
 export function placeKeys(folder: string, { files }: KeysFile): void {
   for (const { path, content } of files) {
     const file = resolve(folder, path);

@@ -1,10 +1,10 @@
-/** What `trimast recover` would do on one machine, whose disk is the only one that it can read. Pure. */
+/** Plans `trimast recover` on one host, which can read only its own disk. Pure. */
 import type { FolderReport } from '../../server/offline/state-folder.ts';
 
-/** Another master, as far as it can be asked. */
+/** Another master, and what it reports. */
 export interface OtherMaster {
   readonly name: string;
-  /** Undefined: it does not answer. */
+  /** Undefined if the master does not respond or has no data. */
   readonly answer: { readonly lastIndex: number } | undefined;
 }
 
@@ -13,11 +13,11 @@ export interface MachineSituation {
   readonly raftClusterId: string;
   readonly report: FolderReport;
   readonly others: readonly OtherMaster[];
-  /** A master that a majority still stands behind. */
+  /** A leader that still has a quorum. */
   readonly leader: string | undefined;
-  /** This machine's master runs and says that it has lost its data. */
+  /** Whether this host's master runs and reports that it has lost its data. */
   readonly isBlank?: boolean;
-  /** It waits to be rebuilt and cannot vote, but its former data is still on its disk. */
+  /** Whether the master waits to be rebuilt and cannot vote, but still has its former data on disk. */
   readonly hasFormerData?: boolean;
 }
 
@@ -25,7 +25,7 @@ export type MachinePlan =
   | { readonly type: 'refuse'; readonly reason: string }
   | { readonly type: 'recover'; readonly losses: readonly string[] };
 
-/** Before this machine's master is stopped. Undefined: nothing speaks against it. */
+/** Returns a reason to refuse the recovery, or undefined. It is checked before this host's master is stopped. */
 export function refusalByLife({
   name,
   others,

@@ -1,4 +1,4 @@
-/** What a recovery from a lost quorum would do, from what the disks of the survivors hold. Pure. */
+/** Plans a recovery from a lost quorum, from the contents of the surviving disks. Pure. */
 import type { FolderReport } from '../../server/offline/state-folder.ts';
 import { renderTable } from '../render-table.ts';
 
@@ -7,7 +7,7 @@ export interface Candidate extends FolderReport {
   readonly running: boolean;
   /** The master is being rebuilt, so this data does not count toward a quorum. */
   readonly rebuilding?: boolean;
-  /** Why this data was set aside. Absent: it is the master's current data. */
+  /** Why this data was set aside. Absent for the master's current data. */
   readonly setAsideReason?: string;
 }
 
@@ -18,7 +18,7 @@ export type RecoveryPlan =
       readonly from: Candidate;
       /** Masters whose state is not used. */
       readonly discarded: readonly Candidate[];
-      /** What a person should know before saying yes, one sentence each. */
+      /** The warnings to show before the confirmation. */
       readonly losses: readonly string[];
     };
 
@@ -29,7 +29,10 @@ function usableOf(candidates: readonly Candidate[], raftClusterId: string): Cand
   return candidates.filter(({ state, identity }) => state === 'ok' && identity?.clusterId === raftClusterId);
 }
 
-/** The data in `fromDir`, or else the most advanced; current data wins a tie. Neither field is set if none is usable. */
+/**
+ * Chooses the data in `fromDir`, or else the most up to date; current data wins a tie. Neither field is set if no data
+ * is usable.
+ */
 export function chooseSource(
   candidates: readonly Candidate[],
   raftClusterId: string,

@@ -1,4 +1,4 @@
-/** `--recover-after`, of `init` and `up`: `recoverAfterMs` in the masters' configuration. */
+/** The `--recover-after` option of `init` and `up`, which sets `recoverAfterMs` in the masters' configuration. */
 import { InvalidArgumentError } from 'commander';
 import { parseLife } from '../install/token-life.ts';
 
@@ -6,7 +6,7 @@ export const recoverAfterFlag = '--recover-after <time>';
 export const recoverAfterHelp =
   'run "recover" automatically once all other masters have been without data this long, such as 10m (default never)';
 
-/** In milliseconds. */
+/** Parses the option's value to milliseconds. */
 export function parseRecoverAfter(text: string): number {
   const ms = parseLife(text);
   if (ms === undefined) throw new InvalidArgumentError('expected a time such as 30s, 10m or 1h.');

@@ -1,6 +1,7 @@
 /**
- * `trimast recover` on a master of a cluster of machines: from this machine's disk comes a cluster of one, in a new epoch, and further masters join it. What
- * other machines have on their disks is not seen from here, so a person decides which one goes on.
+ * `trimast recover` on a master of a multi-host cluster. It starts a single-master cluster in a new epoch from this
+ * host's disk, and the other masters join afterwards. It cannot read other hosts' disks, so the operator chooses the
+ * host.
  */
 import { resolve } from 'node:path';
 import { raftClusterId } from '../../server/cluster/cluster-identity.ts';
@@ -19,7 +20,7 @@ import { findCandidates, hasFormerData } from './find-candidates.ts';
 import { type OtherMaster, planOnMachine, refusalByLife } from './machine-plan.ts';
 import { type Candidate, chooseSource, describeSetAside, renderCandidates } from './plan.ts';
 
-/** Of masters that have their state and vote. */
+/** The roles of masters that have their state and can vote. */
 const rolesWithData = ['leader', 'follower', 'candidate', 'pre-candidate'];
 
 export interface RecoverMachineOptions {
@@ -61,7 +62,7 @@ export async function recoverMachine(reached: MachineCluster, options: RecoverMa
       await beginOnMachine(reached, services, state, epoch, progress);
       done = true;
     } finally {
-      // As it was found.
+      // Restarts the master if it was running and no recovery took place.
       if (!done && wasRunning) await services.start('master');
     }
     return true;
@@ -69,7 +70,7 @@ export async function recoverMachine(reached: MachineCluster, options: RecoverMa
   if (begun) await sayHowOthersJoin(machineCluster(paths), progress);
 }
 
-/** If nothing is usable it returns the current data, of which the plan then says what is wrong. @throws CliError */
+/** If no data is usable, returns the current data, so that the plan reports what is wrong with it. @throws CliError */
 function choose(
   candidates: readonly Candidate[],
   clusterId: string,
@@ -96,7 +97,7 @@ async function askOthers(reached: MachineCluster): Promise<Life> {
   try {
     const answers = await questions.askAll();
     const leader = leaderOf(answers.values());
-    // A leader whose followers have just died does not know yet.
+    // A leader whose followers have just died still reports itself as leader, so a read confirms the quorum.
     const serves = leader !== undefined && (await questions.servesReads(leader.name));
     const others = masters
       .filter(({ id }) => id !== reached.config.memberId)

@@ -1,4 +1,7 @@
-/** `trimast backup restore FILE` on a master of a cluster of machines: it begins alone with the backup's state, and the others join it. */
+/**
+ * `trimast backup restore FILE` on a master of a multi-host cluster. That master starts alone with the backup's state,
+ * and the others join it.
+ */
 import { holdsData } from '../../server/offline/begin-alone.ts';
 import { laterEpoch } from '../../server/offline/later-than-all.ts';
 import { CliError } from '../cli-error.ts';

@@ -1,4 +1,4 @@
-/** What becomes of a backup's stored settings in `trimast init --from-backup`. Pure. */
+/** Decides how `trimast init --from-backup` handles the settings stored in a backup. Pure. */
 import type { MasterConfig } from '../../server/config.ts';
 import type { SettingValues } from '../../server/settings/types.ts';
 import { asksForSchedule, isBucket, type ScheduleOptions } from './backup-schedule.ts';
@@ -6,7 +6,7 @@ import { asksForSchedule, isBucket, type ScheduleOptions } from './backup-schedu
 export interface RestoredSettings {
   /** The old masters' file, with the stored values that `init` must check or put into certificates. */
   readonly config: Partial<MasterConfig>;
-  /** To be removed from the state, because they would override what `init` writes to master.json. */
+  /** The settings to remove from the state, because they would override what `init` writes to master.json. */
   readonly unset: readonly string[];
 }
 
@@ -40,7 +40,7 @@ export function planRestoredSettings(
   };
 }
 
-/** A restored cluster that keeps the original's bucket writes there, beside the original's backups. */
+/** Warns if a restored cluster would write its backups to the original's bucket. */
 export function sharedBucketWarning(
   stored: SettingValues,
   old: Partial<MasterConfig> | undefined,

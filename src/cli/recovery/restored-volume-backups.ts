@@ -19,20 +19,23 @@ import {
 } from '../../server/backup-destination/volume-access.ts';
 
 export interface RestoreSource {
-  /** Where the state backup was read. Undefined: from a file or directory. */
+  /** The bucket from which the state backup was read. Undefined for a file or directory. */
   readonly bucket: Bucket | undefined;
   /** The keys that the user gave, if any. */
   readonly credentials: Bucket['s3']['credentials'] | undefined;
   /** Where the original cluster scheduled its state backups, if that is known. */
   readonly scheduledTo: string | undefined;
-  /** `--no-backup`. */
+  /** Whether `--no-backup` was given. */
   readonly isOff: boolean;
 }
 
 const policyKey = { name: policyName };
 const isSamePlace = (one: string, other: string) => one.replace(/\/+$/, '') === other.replace(/\/+$/, '');
 
-/** Settings to try, best first. The saved keys go before those of the keys file, which nodes should not get. Pure. */
+/**
+ * Returns the settings to try, best first. The saved credentials come before those of the keys file, which nodes should
+ * not get. Pure.
+ */
 export function candidatesFor(saved: Bucket, { bucket, credentials, scheduledTo }: RestoreSource): Bucket[] {
   const withKeys = ({ to, s3 }: Bucket, keys = saved.s3.credentials) => ({ to, s3: { ...s3, credentials: keys } });
   const wasApart = bucketOf(scheduledTo) !== undefined && !isSamePlace(scheduledTo!, saved.to);
@@ -67,7 +70,10 @@ export async function adaptVolumeBackups(
   ];
 }
 
-/** The state is older than the volume backups, so it has neither their settings nor their password. */
+/**
+ * Warns if the bucket has volume backups although the restored state predates them, and so has neither their settings
+ * nor their password.
+ */
 async function unknownRepository({ bucket }: RestoreSource): Promise<string[]> {
   const { found } = await firstWithRepository(bucket ? [bucket] : []);
   if (!found) return [];

@@ -6,7 +6,10 @@ import { stateBucketOf } from '../../server/backup-destination/follow-state.ts';
 import type { Bucket } from '../../server/backup-destination/volume-access.ts';
 import type { BackupConfig } from '../../server/config.ts';
 
-/** The masters of a local cluster may have had their keys in an environment that this shell lacks. */
+/**
+ * Returns undefined if credentials are missing: a local cluster's masters may have got them from an environment that
+ * this shell lacks.
+ */
 export function knownStateBucket(scheduled: BackupConfig | undefined): Bucket | undefined {
   try {
     return stateBucketOf(scheduled);

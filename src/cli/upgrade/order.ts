@@ -1,7 +1,7 @@
-/** In which order masters begin again, and whether one may at all. Pure. */
+/** Decides the order in which masters restart, and whether a restart is safe. Pure. */
 import type { MasterStatus } from '../reach/master-questions.ts';
 
-/** Followers first: leadership changes once. */
+/** Puts followers first, so that leadership changes only once. */
 export function leaderLast<T extends { readonly name: string }>(
   masters: readonly T[],
   leader: string | undefined,
@@ -9,13 +9,13 @@ export function leaderLast<T extends { readonly name: string }>(
   return masters.toSorted((a, b) => Number(a.name === leader) - Number(b.name === leader));
 }
 
-/** A master that was told to begin again, and when it had begun before. */
+/** A master that was told to restart, and its previous start time. */
 export interface Restarted {
   readonly name: string;
   readonly beganMs: number | undefined;
 }
 
-/** Why no master may be ended now; undefined when the others can do without one. */
+/** Returns why no master may be stopped now, or undefined if the cluster can spare one. */
 export function reasonToWait(
   masters: readonly { readonly name: string }[],
   answers: ReadonlyMap<string, MasterStatus>,
@@ -23,7 +23,7 @@ export function reasonToWait(
 ): string | undefined {
   const silent = masters.filter(({ name }) => !answers.has(name)).map(({ name }) => name);
   if (silent.length > 0) return `${silent.join(', ')} does not answer`;
-  // It answers for a moment yet.
+  // The old process still responds for a moment.
   if (restarted?.beganMs !== undefined && answers.get(restarted.name)?.beganMs === restarted.beganMs)
     return `${restarted.name} has not begun again yet`;
   for (const { name, role, problem, leaderId, problems = {} } of answers.values()) {

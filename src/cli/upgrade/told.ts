@@ -1,6 +1,6 @@
 import type { RestartAnswer } from '../../node-agent/streaming/handle-restart.ts';
 
-/** What a member answered, for people. */
+/** Formats a member's response to a restart request. */
 export function told(
   name: string,
   { restarts, version, installedVersion }: Pick<RestartAnswer, 'restarts' | 'version' | 'installedVersion'>,

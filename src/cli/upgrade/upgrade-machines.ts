@@ -1,6 +1,6 @@
 /**
- * Masters and workers on machines of their own, told one after the other to begin again as what is installed there. The next one's turn comes when the
- * last one is as good as before; where something is wrong the others are left alone.
+ * Upgrades a multi-host cluster by restarting its masters and agents one at a time with the installed version. Each
+ * must be healthy before the next restarts. After a failure, the rest are left alone.
  */
 import { HttpsTransport } from '../../client/https-transport.ts';
 import type { Progress } from '../progress.ts';
@@ -9,9 +9,9 @@ import { upgradeMasters } from './upgrade-masters.ts';
 import { upgradeWorkers } from './upgrade-workers.ts';
 
 export interface UpgradeRequest {
-  /** Also those that run what is installed already. */
+  /** Also restarts members that already run the installed version. */
   readonly all: boolean;
-  /** For each, to be as good as before. */
+  /** The time allowed for each member to become healthy again. */
   readonly timeoutMs: number;
 }
 

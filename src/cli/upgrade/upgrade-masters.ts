@@ -12,10 +12,10 @@ import type { UpgradeRequest } from './upgrade-machines.ts';
 import { waitUntilWell } from './wait-until-well.ts';
 
 const answerTimeoutMs = 10_000;
-/** A master that was just mended is started again within this time, and a busy one has answered. */
+/** Long enough for a just-repaired master to be restarted, and for a busy one to respond. */
 const firstTimeoutMs = 30_000;
 
-/** Followers first. @throws CliError when one is not as good as before */
+/** Restarts followers first. @throws CliError when a master does not become healthy again */
 export async function upgradeMasters(
   reached: ReachedCluster,
   { all, timeoutMs }: UpgradeRequest,
@@ -48,7 +48,7 @@ export async function upgradeMasters(
   }
 }
 
-/** @throws CliError when it was not told */
+/** @throws CliError when the restart request fails or is refused */
 export async function restartMaster(
   { identity }: Pick<ReachedCluster, 'identity'>,
   { name, grpcAddress }: ReachedMaster,

@@ -3,7 +3,10 @@ import { ApiError } from '../../api/status.ts';
 import { Progress } from '../progress.ts';
 import { upgradeWorkers } from './upgrade-workers.ts';
 
-/** Nodes behind an API: each agent answers a few more questions before it ends, and then, unless it is broken, as the new version. */
+/**
+ * A fake API with nodes. Each agent responds a few more times before it exits, and then as the new version unless it is
+ * broken.
+ */
 function workers(names: readonly string[], { broken, unready }: { broken?: string; unready?: string }) {
   const calls: string[] = [];
   const left = new Map<string, number>();

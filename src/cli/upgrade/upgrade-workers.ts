@@ -11,7 +11,7 @@ type Api = Pick<HttpsTransport, 'send'>;
 
 const answerTimeoutMs = 10_000;
 
-/** Only agents begin again; pods go on. @throws CliError when a node that was Ready does not become so again */
+/** Restarts only the agents; pods keep running. @throws CliError when a node does not become Ready again */
 export async function upgradeWorkers(api: Api, { all, timeoutMs }: UpgradeRequest, progress: Progress): Promise<void> {
   for (const { name, ready } of await nodes(api)) {
     if (!ready) {

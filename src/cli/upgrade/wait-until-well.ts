@@ -2,16 +2,16 @@ import { CliError } from '../cli-error.ts';
 import type { Progress } from '../progress.ts';
 
 const pollMs = 200;
-/** Whoever waits for longer is told for what. */
+/** After this long, the reason for waiting is printed. */
 const silentMs = 5_000;
 
 export interface Waiting {
-  /** Undefined once all is well. */
+  /** Returns the reason to keep waiting, or undefined once everything is healthy. */
   reason(): Promise<string | undefined>;
   readonly timeoutMs: number;
   /** For the sentence `stopped WHEN: REASON`. */
   readonly when: string;
-  /** Where somebody finds out more. */
+  /** Tells the user where to find details. */
   readonly advice: string;
 }
 

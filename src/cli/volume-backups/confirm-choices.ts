@@ -1,4 +1,4 @@
-/** Says what is doubtful about the backups that a restore has chosen, and holds back a default that looks wrong. */
+/** Warns about doubtful backups that a restore has chosen, and blocks a default choice that looks wrong. */
 import type { Restorable, StoredVolume } from '../../backup/volumes/catalog.ts';
 import { describeCluster } from '../../backup/volumes/ownership.ts';
 import {
@@ -15,7 +15,7 @@ import { printNote } from './follow.ts';
 export interface ChoiceOptions {
   readonly dryRun?: boolean | undefined;
   readonly yes?: boolean | undefined;
-  /** The user has chosen the backup. */
+  /** The backup ID that the user chose, if any. */
   readonly snapshot?: string | undefined;
   /** This cluster's identity. */
   readonly cluster?: string | undefined;
@@ -30,7 +30,7 @@ const describe = ({ id, takenMs, uid, record }: StoredVolume) =>
 const claimKey = ({ namespace, name }: StoredVolume) => `${namespace}/${name}`;
 const isText = (text: unknown) => typeof text === 'string';
 
-/** Pure. */
+/** Returns the warnings about a chosen backup. Pure. */
 export function warningsOf({ backup, rivals = [] }: PlannedRestore, stored: readonly StoredVolume[]): string[] {
   const { id, uid, takenMs, record } = backup;
   const name = `backup ${id.slice(0, 8)}`;
@@ -48,7 +48,7 @@ export function warningsOf({ backup, rivals = [] }: PlannedRestore, stored: read
 
 interface Doubt {
   readonly text: string;
-  /** False: it is only a warning. */
+  /** Whether the doubt blocks the restore. Otherwise it is only a warning. */
   readonly holdsBack: boolean;
 }
 
@@ -76,7 +76,7 @@ function doubtsOf(restore: PlannedRestore, stored: readonly StoredVolume[], opti
   return doubts;
 }
 
-/** Data that is newer than every backup of its claim, and whose record is missing or damaged. Pure. */
+/** Warns about data that is newer than every backup of its claim, but whose record is missing or damaged. Pure. */
 export function unrecordedWarnings(
   { backups, unrecorded }: Restorable,
   isWanted: (data: StoredVolume) => boolean,
@@ -91,7 +91,9 @@ export function unrecordedWarnings(
   });
 }
 
-/** Returns the restores that go ahead. A doubtful one needs a yes at a terminal, which `--yes` does not give. */
+/**
+ * Returns the restores that may proceed. A doubtful one needs confirmation at a terminal, which `--yes` does not give.
+ */
 export async function confirmChoices(
   planned: readonly PlannedRestore[],
   stored: readonly StoredVolume[],

@@ -1,4 +1,4 @@
-/** What `trimast config set` says about volume backups after it has changed where state backups go. */
+/** The notes about volume backups that `trimast config set` prints after the state backup target has changed. */
 import { backupResources, policyName, type VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
 import { bucketOf, isSameBucket } from '../../backup/s3/merge-settings.ts';
 import { orMissing } from '../../backup/volumes/context.ts';

@@ -1,4 +1,4 @@
-/** Waiting for the leader's work. It goes on without the command, also through a change of leader. */
+/** Waits for work that the leader performs. The work continues without the command, and across leader changes. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { ApiError } from '../../api/status.ts';
 import type { GroupVersionResource, TypedObject } from '../../api/types.ts';
@@ -14,7 +14,9 @@ const watchMs = 30_000;
 export const printLine = (line: string): void => void process.stdout.write(`${line}\n`);
 export const printNote = (line: string): void => void process.stderr.write(`${line}\n`);
 
-/** Calls `isDone` with all objects of the resource, and again after each change, until `stop` aborts. */
+/**
+ * Calls `isDone` with all objects of the resource, and again after each change, until it returns true or `stop` aborts.
+ */
 export async function watchUntil<T extends TypedObject>(
   client: HttpClient,
   resource: GroupVersionResource,

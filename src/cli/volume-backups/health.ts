@@ -12,7 +12,7 @@ import type { ReachedCluster } from '../reach/index.ts';
 const timeoutMs = 3_000;
 const maxPrintedProblems = 20;
 
-/** Undefined: they are off, or the API does not say. */
+/** Returns undefined if volume backups are off or the API cannot be read. */
 export async function readBackupHealth(reached: ReachedCluster): Promise<VolumeBackupHealth | undefined> {
   let client: HttpClient | undefined;
   try {
@@ -29,7 +29,7 @@ export async function readBackupHealth(reached: ReachedCluster): Promise<VolumeB
     );
     return { ...health, problems: [...health.problems, ...held] };
   } catch {
-    // The masters' lines explain an API that does not answer, and older masters lack these kinds.
+    // The masters' rows already explain an unresponsive API, and older masters lack these kinds.
     return undefined;
   } finally {
     client?.close();

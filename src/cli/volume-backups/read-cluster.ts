@@ -1,4 +1,4 @@
-/** What restores and moves are planned from. */
+/** Reads the objects from which restores and moves are planned. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -27,7 +27,7 @@ export function readPolicy(client: HttpClient): Promise<VolumeBackupPolicy | und
   return orMissing(client.get<VolumeBackupPolicy>(backupResources.policies, { name: policyName }));
 }
 
-/** Runs restic on this machine. */
+/** Lists the backups by running restic on this host. */
 export async function readBackups(client: HttpClient): Promise<StoredVolume[]> {
   return withRestic(await readRepository(client).catch(asCliError), readCatalog);
 }
@@ -58,7 +58,7 @@ export async function withRestic<T>(repository: Repository, read: (options: Rest
   }
 }
 
-/** For the plain errors of `src/backup/volumes`, whose messages are meant for users. */
+/** Converts the plain errors of `src/backup/volumes`, whose messages are meant for users, to CliError. */
 export function asCliError(error: unknown): never {
   throw error instanceof Error && error.constructor === Error ? new CliError(error.message) : error;
 }

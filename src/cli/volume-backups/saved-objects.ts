@@ -1,4 +1,4 @@
-/** Gives a deleted claim back what its completion record has kept, so that Helm and its manifest accept it. */
+/** Recreates a deleted claim from its completion record, so that Helm and the claim's manifest accept it. */
 import type { PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
 import { formatQuantity, unitValue } from '../../api/meta/quantity.ts';
 import { resources } from '../../api/types.ts';
@@ -12,7 +12,10 @@ import { parseKey } from '../../client/object-cache.ts';
 import { printNote } from './follow.ts';
 import { withRestic } from './read-cluster.ts';
 
-/** By claim. A copy under another name gets none: its labels would make it a part of the original's release. */
+/**
+ * Returns the saved objects by claim. A copy under another name gets none, because its labels would make it part of the
+ * original's release.
+ */
 export function readObjects(repository: Repository, restores: readonly PlannedRestore[]) {
   return withRestic(repository, async (options) => {
     const found = new Map<string, ClaimObjects>();
@@ -45,7 +48,8 @@ export function claimToCreate(
       ...{ volumeName, accessModes: spec?.accessModes ?? [backup.accessMode], storageClassName: backup.storageClass },
       volumeMode: backup.isBlock ? 'Block' : 'Filesystem',
       resources: (keepsRequest && spec?.resources) || { requests: { storage: capacity } },
-      // They are immutable, so the manifest must find them. A claim that names its volume is not provisioned from them.
+      // These fields are immutable, so they must match the manifest. A claim that names its volume is not provisioned
+      // from them.
       ...{ selector: spec?.selector, dataSource: spec?.dataSource, dataSourceRef: spec?.dataSourceRef },
     },
   };

@@ -1,4 +1,4 @@
-/** What a message about a lost volume says about its backup. Pure. */
+/** Builds the advice about backups in messages about a lost volume. Pure. */
 import type { PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
 import type { VolumeBackup, VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
 import { isInRepository } from '../../backup/volumes/ownership.ts';

@@ -1,4 +1,4 @@
-/** `trimast volume explain`: one sentence for each thing that a volume's owner may want to know. Pure. */
+/** `trimast volume explain`: describes a claim or snapshot, with one sentence per fact. Pure. */
 import type { Event, PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
 import { defaultStorageClassOf } from '../../api/meta/default-class.ts';
 import { humanDuration } from '../../api/table/duration.ts';
@@ -14,7 +14,7 @@ import { usersOf, type VolumeFacts } from './facts.ts';
 import { findOrphans } from './orphans.ts';
 import { newestSnapshot, sizeText, takenAt } from './rows.ts';
 
-/** A problem that is older may be over. */
+/** Older warning events are ignored, because the problem may be over. */
 const recentMs = 10 * 60_000;
 const fullShare = 0.9;
 

@@ -1,4 +1,4 @@
-/** What `trimast volume` knows of the cluster: objects that kubectl sees, too, and how full volumes are, which the nodes say. */
+/** The input of `trimast volume`: API objects, and the volume usage that nodes report. */
 import type { Event, Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
 import type { CSINode, StorageClass } from '../../api/generated/types/storage-v1.ts';
 import { claimNames } from '../../api/meta/pod-claims.ts';
@@ -15,7 +15,7 @@ import type { HttpClient } from '../../client/http-client.ts';
 import { keyOf } from '../../client/object-cache.ts';
 
 const pageSize = 500;
-/** A node that is away must not hold the table up. */
+/** An unreachable node must not delay the table. */
 const usageTimeoutMs = 3_000;
 
 export interface Usage {
@@ -36,12 +36,15 @@ export interface VolumeFacts {
   readonly events: readonly Event[];
   readonly backups?: readonly VolumeBackup[];
   readonly policy?: VolumeBackupPolicy | undefined;
-  /** By `namespace/claim`, of volumes that pods have. */
+  /** The usage of mounted volumes, by `namespace/claim`. */
   readonly usage: ReadonlyMap<string, Usage>;
   readonly nowMs: number;
 }
 
-/** `namespace`: absent for all. `hasUsage`: nodes are asked how full volumes are. What the caller may not see, or the cluster does not have, is as if there were none; claims and pods must be readable. */
+/**
+ * Reads all namespaces if `namespace` is absent, and queries nodes for usage if `hasUsage` is set. Claims and pods must
+ * be readable. Other resources count as empty if they are forbidden or not served.
+ */
 export async function readFacts(client: HttpClient, namespace?: string, hasUsage = true): Promise<VolumeFacts> {
   const all = <T extends TypedObject>(resource: GroupVersionResource, within?: string) =>
     listWithin<T>(client, resource, within);
@@ -103,7 +106,7 @@ async function readUsage(client: HttpClient, pods: readonly Pod[]): Promise<Map<
   return found;
 }
 
-/** Empty when it takes too long, or cannot be had. */
+/** Returns an empty string on a timeout or an error. */
 async function inTime(answer: Promise<string>): Promise<string> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<string>((resolve) => {
@@ -129,7 +132,7 @@ export function readSeries(text: string): Map<string, Usage> {
   return found;
 }
 
-/** Pods that name the claim and have not ended. */
+/** Returns the unfinished pods that use the claim. */
 export function usersOf(claim: PersistentVolumeClaim, pods: readonly Pod[]): Pod[] {
   const key = keyOf(claim);
   return pods.filter((pod) => {

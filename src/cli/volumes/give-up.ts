@@ -1,6 +1,7 @@
 /**
- * Gives up the volumes of a node that is gone for good, or those that a reachable node no longer has: their claims are made anew, so that the pods that need them start elsewhere, with empty
- * volumes. Each step may be repeated: what an interrupted run has left, the next one does.
+ * Gives up the volumes of a permanently lost node, or those that a reachable node no longer has. Their claims are
+ * recreated, so that their pods start elsewhere with empty volumes. Each step can be repeated, so a second run
+ * completes an interrupted one.
  */
 import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
@@ -25,17 +26,17 @@ const retained = { spec: { persistentVolumeReclaimPolicy: 'Retain' } };
 
 export interface Loss {
   readonly node: string;
-  /** The node answers, so only volumes that it says it does not have are lost. */
+  /** Whether the node responds. If so, only the volumes that it reports missing are lost. */
   readonly isReachable?: boolean;
   readonly volumes: readonly PersistentVolume[];
   readonly claims: readonly PersistentVolumeClaim[];
-  /** On the node: they hold the claims. */
+  /** The pods on the node that use the claims, and so block their deletion. */
   readonly pods: readonly Pod[];
   readonly snapshots: readonly VolumeSnapshot[];
   readonly contents: readonly VolumeSnapshotContent[];
 }
 
-/** Everything on the disks of the node. Pure. */
+/** Returns everything that is stored on the node's disks. Pure. */
 export function planLoss(node: string, facts: VolumeFacts): Loss {
   const volumes = facts.volumes.filter((volume) => homeOf(volume, facts.nodes)?.node === node);
   const names = new Set(volumes.map(({ metadata }) => metadata?.name));
@@ -54,14 +55,14 @@ export function planLoss(node: string, facts: VolumeFacts): Loss {
   };
 }
 
-/** What may be given up now. Pure. */
+/** Returns the volumes that may be given up now. Pure. */
 export function planGiveUp(node: string, facts: VolumeFacts): Loss {
   if (homeOn(node, facts.nodes).problem) return planLoss(node, facts);
   const volumes = facts.volumes.filter((volume) => dataProblemOf(volume) === 'DataMissing');
   return { ...planLoss(node, { ...facts, volumes, contents: [] }), isReachable: true };
 }
 
-/** A claim that asks for the same again, and begins empty. Pure. */
+/** Returns a claim with the same request and no data source. Pure. */
 export function claimAnew({ metadata, spec }: PersistentVolumeClaim): PersistentVolumeClaim {
   const own: ReadonlySet<string> = new Set(Object.values(volumeAnnotations));
   const annotations = Object.entries(metadata?.annotations ?? {}).filter(([key]) => !own.has(key));
@@ -82,13 +83,13 @@ export function claimAnew({ metadata, spec }: PersistentVolumeClaim): Persistent
 
 export async function giveUp(client: HttpClient, loss: Loss, tell: (line: string) => void): Promise<void> {
   const { claims, pods, volumes, snapshots, contents } = loss;
-  // Data that turns up after all becomes an orphaned volume.
+  // With Retain, data that reappears later becomes an orphaned volume.
   for (const volume of volumes) await patch(client, resources.persistentVolumes, volume, {}, retained);
-  // Claims first: whoever makes the pods anew must not find the old ones.
+  // Claims are deleted first, so that replacement pods do not bind to the old ones.
   for (const claim of claims) await remove(client, resources.persistentVolumeClaims, claim);
   for (const pod of pods) await remove(client, resources.pods, pod, loss.isReachable ? undefined : 0);
   for (const snapshot of snapshots) await remove(client, snapshotResources.snapshots, snapshot);
-  // Nobody is left whom their drivers could ask.
+  // The finalizers are removed, because the driver can no longer reach the data.
   for (const content of contents) await forget(client, snapshotResources.contents, content);
   for (const claim of claims) {
     const held = await untilGone(client, resources.persistentVolumeClaims, claim, endTimeoutMs);
@@ -99,7 +100,7 @@ export async function giveUp(client: HttpClient, loss: Loss, tell: (line: string
     const isMade = await client.create(resources.persistentVolumeClaims, claimAnew(claim)).then(
       () => true,
       (error: unknown) => {
-        // By whoever makes the pods.
+        // The pods' controller has already recreated the claim.
         if (isReason(error, 'AlreadyExists')) return false;
         throw error;
       },
@@ -119,12 +120,12 @@ async function remove(
   try {
     await client.delete(resource, { namespace, name }, { gracePeriodSeconds, preconditions: { uid } });
   } catch (error) {
-    // Gone, or another one of the same name by now.
+    // The object is gone, or has been replaced by another of the same name.
     if (!isReason(error, 'NotFound') && !isReason(error, 'Conflict')) throw error;
   }
 }
 
-/** Deletes the object, whoever wanted to do something before. */
+/** Deletes the object and removes its finalizers. */
 async function forget(client: HttpClient, resource: GroupVersionResource, object: TypedObject): Promise<void> {
   await remove(client, resource, object);
   await patch(client, resource, object, { finalizers: null });

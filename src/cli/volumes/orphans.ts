@@ -25,7 +25,7 @@ export interface ClaimName {
   readonly name: string;
 }
 
-/** The leader's report may lag, so volumes that have got a PersistentVolume or a claim since are left out. */
+/** The leader's report may lag, so volumes that have since got a PersistentVolume or a claim are omitted. */
 export function findOrphans({ csiNodes, volumes, claims }: VolumeFacts): Orphan[] {
   // While a volume is moved or restored, one of its two copies has no PersistentVolume.
   const moving = claims.filter(({ metadata }) => metadata?.annotations?.[transferAnnotation] !== undefined);
@@ -35,7 +35,7 @@ export function findOrphans({ csiNodes, volumes, claims }: VolumeFacts): Orphan[
     .filter(({ node, handle, name }) => !provisioning.has(name) && !volumes.some((one) => refersTo(one, node, handle)));
 }
 
-/** `typed`: a volume's name, or `NODE/NAME`. @throws CliError unless exactly one orphan has that name */
+/** `typed` is a volume's name or `NODE/NAME`. @throws CliError unless exactly one orphan has that name */
 export function orphanNamed(typed: string, facts: VolumeFacts): Orphan {
   const [orphan, ...others] = findOrphans(facts).filter(({ node, name }) => [name, `${node}/${name}`].includes(typed));
   if (!orphan) throw new CliError(`there is no orphaned volume "${typed}": see "trimast volume list -A"`);
@@ -72,11 +72,14 @@ function formerClaim({ claim }: Orphan): string | undefined {
 
 export interface Adoption {
   readonly volume: PersistentVolume;
-  /** Absent: it exists, and waits for this volume. */
+  /** Absent if the claim already exists and waits for this volume. */
   readonly claim?: PersistentVolumeClaim;
 }
 
-/** The volume is retained, because its former reclaim policy is not known. @throws CliError if the claim has another */
+/**
+ * Plans the objects that adopt an orphan. The volume is retained, because its former reclaim policy is unknown. @throws
+ * CliError if the claim exists and cannot use this volume
+ */
 export function planAdoption(orphan: Orphan, wanted: ClaimName, facts: VolumeFacts): Adoption {
   const name = freeName(orphan, facts);
   const existing = facts.claims.find(
@@ -110,7 +113,8 @@ export function planAdoption(orphan: Orphan, wanted: ClaimName, facts: VolumeFac
 }
 
 /**
- * A PersistentVolume whose claim is gone, so that the provisioner deletes its data. `uid`: of no object.
+ * Returns a PersistentVolume bound to a claim that does not exist, so that the provisioner deletes its data. `uid` must
+ * belong to no object.
  *
  * @throws CliError if a PersistentVolume expects the same volume on another node, as after a node was renamed
  */
@@ -120,7 +124,7 @@ export function planDeletion(orphan: Orphan, facts: VolumeFacts, uid: string): P
     throw new CliError(
       `PersistentVolume ${other.metadata?.name} expects this volume on another node, so it may be the only copy: adopt it, or delete that PersistentVolume first`,
     );
-  // Not the volume's own name: a claim that has lost its PersistentVolume still refers to that.
+  // The volume's own name is not used, because a claim that has lost its PersistentVolume still refers to that name.
   const base = volumeFor(orphan, `deleting-${orphan.handle}`);
   const claimRef = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', namespace: 'default', name: orphan.name, uid };
   return {

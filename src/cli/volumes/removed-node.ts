@@ -1,4 +1,6 @@
-/** What `trimast node remove` says about the node's volumes and about the backup credentials that it may hold. */
+/**
+ * The advice that `trimast node remove` prints about the node's volumes and the backup credentials that it may hold.
+ */
 import { backupResources, policyName } from '../../api/volume-backups/types.ts';
 import { orMissing } from '../../backup/volumes/context.ts';
 import { type ApiOptions, withSession } from '../api/api-session.ts';

@@ -12,10 +12,10 @@ export interface VolumeRow {
   readonly namespace: string;
   readonly claim: string;
   readonly volume?: string | undefined;
-  /** What it has, else what it asks for. */
+  /** The claim's capacity, or else its request. */
   readonly size: string;
   readonly usage?: Usage | undefined;
-  /** On whose disk it lies; else those of its pods. */
+  /** The node that stores the volume, or else the nodes of its pods. */
   readonly nodes: readonly string[];
   readonly pods: readonly string[];
   readonly class: string;
@@ -48,7 +48,7 @@ function rowOf(claim: PersistentVolumeClaim, facts: VolumeFacts): VolumeRow {
   };
 }
 
-/** Of those that can be used. */
+/** Returns the claim's newest snapshot that is ready to use. */
 export function newestSnapshot(
   { metadata }: PersistentVolumeClaim,
   snapshots: readonly VolumeSnapshot[],
@@ -86,7 +86,7 @@ export function tableOf(rows: readonly VolumeRow[], nowMs: number, hasNamespaces
 
 const units = ['', 'Ki', 'Mi', 'Gi', 'Ti', 'Pi'];
 
-/** In the units of claims, such as `3.2Gi`. */
+/** Formats bytes as a short Kubernetes quantity, such as `3.2Gi`. */
 export function sizeText(bytes: number): string {
   const step = bytes < 1 ? 0 : Math.min(units.length - 1, Math.floor(Math.log2(bytes) / 10));
   const value = bytes / 1024 ** step;

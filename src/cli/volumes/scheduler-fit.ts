@@ -1,4 +1,7 @@
-/** Asks the scheduler's filters whether the pods of some claims could run on the node that would get their volumes. */
+/**
+ * Uses the scheduler's filters to check whether the pods of some claims could run on the node that would get their
+ * volumes.
+ */
 import type { Namespace, Pod } from '../../api/generated/types/core-v1.ts';
 import type { CSIDriver, CSIStorageCapacity, StorageClass } from '../../api/generated/types/storage-v1.ts';
 import { claimNames } from '../../api/meta/pod-claims.ts';
@@ -22,7 +25,7 @@ export interface SchedulerFacts {
   readonly rules?: MakeProfiles | undefined;
 }
 
-/** `cluster`, with a {@link Fit} for its nodes. */
+/** Returns `cluster` with a {@link Fit} for its nodes. */
 export async function withSchedulerFit(client: HttpClient, cluster: ClusterVolumes): Promise<ClusterVolumes> {
   const [rules, namespaces, storageClasses, drivers, capacities] = await Promise.all([
     schedulerRules(client, (note) => process.stderr.write(`${note}\n`)),
@@ -36,7 +39,7 @@ export async function withSchedulerFit(client: HttpClient, cluster: ClusterVolum
 
 const claimKeys = (pod: Pod) => claimNames(pod).map((name) => `${pod.metadata?.namespace}/${name}`);
 
-/** Pure. */
+/** A {@link Fit} that runs the scheduler's filters on a snapshot of the cluster. Pure. */
 export class SchedulerFit implements Fit {
   readonly #cluster: ClusterVolumes;
   readonly #facts: SchedulerFacts;
@@ -66,7 +69,7 @@ export class SchedulerFit implements Fit {
     if (roomBytes < bytes) return `node "${node}" has room for ${roomBytes} of ${bytes} bytes`;
     let waiting = this.#usersOf(volumes);
     let pods = this.#without(volumes);
-    // One of these pods may need another beside it, so the order must not matter.
+    // One pod may need another on the same node, so placement repeats until it makes no progress.
     while (waiting.length > 0) {
       const reasons = new Map<Pod, string>();
       for (const pod of waiting) {
@@ -103,7 +106,7 @@ export class SchedulerFit implements Fit {
     return 'refusedBy' in verdict ? verdict.reasons.join(', ') : undefined;
   }
 
-  /** A terminating pod stands for its successor only while there is none. */
+  /** Returns the pods that use the volumes. A terminating pod counts only until its replacement exists. */
   #usersOf(volumes: readonly WantedVolume[]): Pod[] {
     const all = this.#pods.filter((pod) => uses(pod, volumes));
     const live = all.filter(({ metadata }) => !metadata?.deletionTimestamp);
@@ -115,7 +118,10 @@ export class SchedulerFit implements Fit {
     return this.#pods.filter((pod) => !uses(pod, volumes));
   }
 
-  /** Infinite for a node that has not reported yet. Its agent checks again before a transfer begins. */
+  /**
+   * Returns the node's free space, or infinity if it has not reported yet. Its agent checks again before a transfer
+   * starts.
+   */
   #roomOn(name: string): number {
     const { storageClasses, drivers, capacities } = this.#facts;
     const classes = storageClasses.filter(({ provisioner }) => provisioner === localDriver);

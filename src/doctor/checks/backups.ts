@@ -1,4 +1,4 @@
-/** The age of the newest backup on any master: each leader may have written to a directory of its own. */
+/** Checks the age of the newest backup across all masters, since each leader may have written to its own directory. */
 import { backupGraceMs as graceMs } from '../../backup/health.ts';
 import { type BackupTarget, firstDueMs, nextDueMs, parseBackupName, parseSchedule } from '../../backup/index.ts';
 import { findingsOf } from '../findings.ts';
@@ -13,7 +13,7 @@ export async function readBackups(target: BackupTarget, clusterId: string, sched
     .flatMap(({ name }) => parseBackupName(name) ?? [])
     .filter((backup) => backup.clusterId === clusterId)
     .map(({ takenAt }) => Date.parse(takenAt))
-    // A backup dated in the future would hide that no others are made.
+    // A backup dated in the future would hide that no new ones are taken.
     .filter((takenMs) => takenMs <= Date.now() + graceMs);
   return { place: target.description, schedule, newestMs: timesMs.sort((a, b) => b - a)[0] };
 }

@@ -1,4 +1,4 @@
-/** Certificates that are not valid by their member's clock, or that should have been renewed long ago. */
+/** Finds certificates that are invalid by their member's clock, or whose renewal is overdue. */
 import { readFile } from 'node:fs/promises';
 import { parseCertificates } from '../../lib/tls/pem.ts';
 import { alarmAtMs } from '../../pki/renewal/due.ts';
@@ -8,7 +8,7 @@ import type { CertificateFacts, Finding, HostReport } from '../types.ts';
 const { ok, warning, failure } = findingsOf('certificates');
 const iso = (time: string | number) => new Date(time).toISOString().replace('.000', '');
 
-/** Of a chain, the leaf. Of a CA bundle, the one that lasts longest. */
+/** Reads the leaf of a chain, or the last certificate to expire in a CA bundle. */
 export function readCertificates(files: readonly string[]): Promise<CertificateFacts[]> {
   return Promise.all(
     files.map(async (file) => {

@@ -3,7 +3,7 @@ import { findingsOf, label } from '../findings.ts';
 import type { Finding, TimedReport } from '../types.ts';
 
 const { ok, warning, failure } = findingsOf('clocks');
-/** Beyond a minute, fresh tokens and then fresh certificates are not valid yet on other machines. */
+/** With an offset above a minute, other hosts reject new tokens, and eventually new certificates, as not yet valid. */
 const maxOffsetMs = { warning: 1_000, failure: 60_000 } as const;
 
 export function checkClocks(reports: readonly TimedReport[]): Finding[] {

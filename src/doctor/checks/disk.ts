@@ -1,4 +1,4 @@
-/** Latency of small synced appends, as the Raft log makes them, and free space. */
+/** Checks free space, and the latency of small synced appends like those of the Raft log. */
 import { randomBytes, randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { open, rm, statfs } from 'node:fs/promises';
@@ -10,12 +10,12 @@ const { ok, warning, failure } = findingsOf('disk');
 const maxSyncs = 20;
 const budgetMs = 1_000;
 const appendBytes = 4_096;
-/** Of the median. Only masters wait for a sync on every write. */
+/** The limits for the median fsync time. Only masters wait for a sync on every write. */
 const slowSyncMs = { master: 10, node: 100 } as const;
 const mebibyte = 2 ** 20;
 const minFreeBytes = { warning: 1_024 * mebibyte, failure: 128 * mebibyte } as const;
 
-/** Uses the nearest parent of a directory that does not exist yet. Leaves no file. */
+/** If the directory does not exist yet, measures its nearest existing parent. Leaves no file behind. */
 export async function measureDisk(directory: string): Promise<DiskFacts> {
   if (!existsSync(directory)) return measureDisk(dirname(directory));
   const path = join(directory, `.doctor-${randomUUID()}`);

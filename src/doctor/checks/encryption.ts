@@ -1,4 +1,4 @@
-/** Whether every node encrypts its pod traffic, where any does. `ports.ts` probes the tunnels. Pure. */
+/** Checks that every node encrypts pod traffic if any does. `ports.ts` probes the tunnels. Pure. */
 import { findingsOf, label } from '../findings.ts';
 import type { Finding, HostReport } from '../types.ts';
 

@@ -33,13 +33,13 @@ export function checkFirewalls(reports: readonly HostReport[]): Finding[] {
 }
 
 export interface NewMachine {
-  /** The range of its interface, as a guess at where the other machines are. */
+  /** The subnet of the host's interface, where the other hosts probably are. */
   readonly network: string;
   readonly ports: readonly number[];
   readonly runsPods: boolean;
 }
 
-/** Before a machine is set up there is nothing to probe: this says what its firewall must allow. */
+/** Lists what a new host's firewall must allow. There is nothing to probe before the host is set up. */
 export function checkNewFirewall(firewalls: readonly Firewall[], { network, ports, runsPods }: NewMachine): Finding[] {
   return firewalls.flatMap((firewall) => {
     const tcp = openPortsCommand([firewall], network, ports);

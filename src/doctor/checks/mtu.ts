@@ -7,7 +7,7 @@ import type { Finding, HostReport } from '../types.ts';
 
 const { ok, warning, failure } = findingsOf('mtu');
 
-/** Undefined for loopback, and for an address that no interface has. */
+/** Returns the address's interface and MTU, or undefined for loopback or an unassigned address. */
 export async function readLink(address: string): Promise<HostReport['link']> {
   const [alias] =
     Object.entries(networkInterfaces()).find(([, all]) => all?.some((it) => it.address === address && !it.internal)) ??
@@ -15,7 +15,7 @@ export async function readLink(address: string): Promise<HostReport['link']> {
   const name = alias?.split(':')[0];
   if (name === undefined) return undefined;
   try {
-    // /sys may show another network namespace.
+    // Prefers `ip`, because /sys may show another network namespace.
     const [{ mtu }] = JSON.parse(await runTool('ip', ['-json', 'link', 'show', 'dev', name])) as [{ mtu: number }];
     return { name, mtu };
   } catch (error) {
