@@ -64,7 +64,7 @@ it('diagnose accepts healthy hosts, and a recent backup on any one master', () =
   expect(problems({ disk, ...valid('2030-01-01', '2031-01-01'), ...backup(5, '6h') }, backup(99, '6h'))).toEqual([]);
 });
 
-it("diagnose takes neither a slow answer nor the command's own clock for an offset", () => {
+it("diagnose does not mistake a slow response or the command's own clock for a clock offset", () => {
   expect(problems({ receivedAtMs: nowMs + 20_000 })).toEqual([]);
   expect(problems(clock(hourMs), clock(hourMs))).toEqual([]);
 });

@@ -27,7 +27,7 @@ it('createInspector shares measurements, reports those that fail, and leaves no 
   expect(readdirSync(dataDir)).toEqual([]);
 });
 
-it('nodeTargets takes a limited number of the following nodes', () => {
+it('nodeTargets picks a limited number of the nodes whose names follow its own', () => {
   const nodes = Array.from({ length: 100 }, (_, index) => ({
     metadata: { name: `n${100 + index}` },
     status: {

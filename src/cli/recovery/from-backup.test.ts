@@ -61,7 +61,7 @@ function writeKeys(clusterId: string, name = 'keys'): string {
 const revisionIn = async (place: string, keys?: string) =>
   (await findBackupAndKeys(place, { keys }, progress)).manifest.revision;
 
-test('the highest revision is restored, whatever the clocks said, and a damaged one is skipped aloud', async () => {
+test('restores the highest revision regardless of timestamps, and skips a damaged backup with a warning', async () => {
   const target = openTarget(dir);
   const names = [
     await write(target, 'a', 9, 2999),
@@ -96,7 +96,7 @@ test('a restore does not choose between a cluster and a copy that wrote at the s
   await expect(revisionIn(dir)).rejects.toThrow('at the same time');
 });
 
-test('epochs that were counted up overlap only by the dates of their backups', async () => {
+test('consecutive epochs count as concurrent only if the dates of their backups overlap', async () => {
   const target = openTarget(dir);
   const epoch = laterEpoch(Date.UTC(2026, 0));
   await write(target, 'a', 10, 2027, epoch);
@@ -106,7 +106,7 @@ test('epochs that were counted up overlap only by the dates of their backups', a
   await expect(revisionIn(dir)).rejects.toThrow('at the same time');
 });
 
-test('the keys choose the cluster, and those of another one are refused', async () => {
+test('the keys file selects the cluster, and keys of another cluster are rejected', async () => {
   await expect(revisionIn(dir)).rejects.toThrow('there is no backup in');
   const name = await write(openTarget(dir), 'a', 1, 2020);
   await write(openTarget(dir), 'b', 2, 2021);
@@ -134,7 +134,7 @@ test('the keys file alone opens the bucket; the environment overrides it', async
   await expect(revisionIn('s3://bucket/p', keys)).rejects.toThrow('SignatureDoesNotMatch');
 });
 
-test("the keys that another setup left are refused, and those of the same restore's earlier run are not", async () => {
+test('rejects keys left by another setup, but accepts those from an earlier run of the same restore', async () => {
   const file = join(dir, await write(openTarget(dir), 'a', 5, 2020));
   const [keys, etc] = [join(dir, 'keys'), join(dir, 'etc')];
   const files = ['pki/ca.crt', 'pki/ca.key'].map((path) => ({ path, content: btoa(path) }));

@@ -27,7 +27,7 @@ function config(): MasterConfig {
   } as unknown as MasterConfig;
 }
 
-test('keys lie beside their backup, for their owner only, and come to a new place where none are yet', async () => {
+test('writes an owner-only keys file next to the backup, and restores only the keys that are missing', async () => {
   const { name } = await writeKeys(openTarget(dir), 'x.backup', config());
   expect(statSync(join(dir, name)).mode & 0o777).toBe(0o600);
   const keys = await readKeys(join(dir, 'x.backup'), {});
@@ -42,7 +42,7 @@ test('keys lie beside their backup, for their owner only, and come to a new plac
   expect([read('ca.crt'), read('ca.key')]).toEqual(['there already', 'old ca.key']);
 });
 
-test('no keys, damaged ones, and ones that point elsewhere', async () => {
+test('handles a missing keys file, and rejects a damaged one and paths outside the directory', async () => {
   expect(await readKeys(join(dir, 'x.backup'), {})).toBeUndefined();
   writeFileSync(join(dir, 'x.keys'), '{"format":');
   await expect(readKeys(join(dir, 'x.backup'), {})).rejects.toThrow('cannot be read');

@@ -16,7 +16,7 @@ const report: FolderReport = {
 const silent = (name: string) => ({ name, answer: undefined });
 const situation = { name: 'm3', raftClusterId: 'c#2', report, others: [silent('m1'), silent('m2')] };
 
-test('a cluster that works, or may at any time, needs no recovery', () => {
+test('refuses to recover a cluster that has a leader or a quorum', () => {
   const alive = { name: 'm1', answer: { lastIndex: 12 } };
   const others = [alive, silent('m2')];
   expect(refusalByLife({ name: 'm3', others: situation.others, leader: undefined })).toBeUndefined();
@@ -30,7 +30,7 @@ test('a cluster that works, or may at any time, needs no recovery', () => {
   expect(refusalByLife({ name: 'm3', others: five, leader: undefined })).toBeUndefined();
 });
 
-test('says what may be lost, and that the others must not go on by themselves', () => {
+test('lists what may be lost, and warns that the other masters must not restart with their old data', () => {
   const plan = planOnMachine(situation);
   expect(plan.type === 'recover' && plan.losses.join('\n')).toMatch(
     /^Writes that were acknowledged by m1 and m2[\s\S]*must not start again[\s\S]*last 2 entries were committed/,

@@ -18,12 +18,12 @@ const candidate = (name: string, changes: Partial<Candidate> = {}): Candidate =>
 const missing = (name: string) => candidate(name, { state: 'missing', lastIndex: 0, lastTerm: 0 });
 
 describe('planRecovery', () => {
-  test('refuses while the data of a quorum is there, also when nobody runs', () => {
+  test('refuses while a quorum of masters has its data, even if none is running', () => {
     const plan = planRecovery([candidate('m1'), candidate('m2'), missing('m3')], 'c');
     expect(plan).toMatchObject({ type: 'refuse', reason: expect.stringContaining('2 of 3') });
   });
 
-  test('takes the higher term before the longer log', () => {
+  test('prefers a higher term to a longer log', () => {
     const all = ['m1', 'm2', 'm3', 'm4', 'm5'];
     const plan = planRecovery(
       all.map((name) =>
@@ -71,7 +71,7 @@ describe('planRecovery with data that was set aside', () => {
     expect(planRecovery(all, 'c')).toMatchObject({ from: current[0] });
   });
 
-  test('passes over data of a newer version only when told to', () => {
+  test('skips data of a newer version only if --from chooses other data', () => {
     const all = [...current, aside('m2', { state: 'damaged', problemReason: 'format' })];
     expect(planRecovery(all, 'c')).toMatchObject({ reason: expect.stringContaining('newer version') });
     expect(planRecovery(all, 'c', '/data/m1')).toMatchObject({ from: current[0] });

@@ -5,7 +5,7 @@ const network = { podCidr: '10.128.0.0/16', serviceCidr: '10.96.0.0/16', nodeCid
 const old = { network: { ...network, virtualAddress: '192.0.2.100' } };
 const backup = { 'backup.to': 's3://bucket', 'backup.s3.region': 'r', 'backup.keep': 30 };
 
-test('the names of the API go through the checks of init, and other settings stay stored', () => {
+test('moves the API names into the configuration that init validates, and leaves other settings stored', () => {
   const stored = { ...backup, apiNames: ['api.example'], 'network.virtualAddress': null };
   expect(planRestoredSettings(stored, old, {})).toEqual({
     config: { network, apiNames: ['api.example'] },

@@ -16,12 +16,12 @@ const status = (name: string, more: Partial<MasterStatus> = {}): MasterStatus =>
 });
 const answers = (...statuses: MasterStatus[]) => new Map(statuses.map((one) => [one.name, one]));
 
-test('leaderLast: the others keep their order, and without a leader all do', () => {
+test('leaderLast moves the leader to the end and otherwise keeps the order', () => {
   expect(leaderLast(masters, 'a').map(({ name }) => name)).toEqual(['b', 'c', 'a']);
   expect(leaderLast(masters, undefined)).toEqual(masters);
 });
 
-test('reasonToWait: a master that is silent, behind, broken or without a leader; nothing when all is well', () => {
+test('reasonToWait names a master that is unresponsive, behind, broken or leaderless, and nothing when all are healthy', () => {
   const well = [status('a', { role: 'leader' }), status('b')];
   expect(reasonToWait(masters, answers(...well, status('c')))).toBeUndefined();
   expect(reasonToWait(masters, answers(...well))).toBe('c does not answer');
@@ -31,7 +31,7 @@ test('reasonToWait: a master that is silent, behind, broken or without a leader;
   expect(reasonToWait(masters, answers(...well, status('c', { problems: { 2: 'b differs' } })))).toBe('b differs');
 });
 
-test('reasonToWait: one that was told to begin again still answers for a moment', () => {
+test('reasonToWait waits while a restarting master still responds from its old process', () => {
   const all = (beganMs: number) => answers(status('a', { role: 'leader' }), status('b', { beganMs }), status('c'));
   expect(reasonToWait(masters, all(5), { name: 'b', beganMs: 5 })).toBe('b has not begun again yet');
   expect(reasonToWait(masters, all(9), { name: 'b', beganMs: 5 })).toBeUndefined();

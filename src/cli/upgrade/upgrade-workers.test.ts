@@ -44,7 +44,7 @@ class Heard extends Progress {
   }
 }
 
-test('the next worker is told when the last one has begun again; one that is not Ready is left alone', async () => {
+test('restarts each worker after the previous one is back, and skips a worker that is not Ready', async () => {
   lines.length = 0;
   const { api, calls, isOld } = workers(['a', 'b', 'c'], { unready: 'b' });
   await upgradeWorkers(api, { all: false, timeoutMs: 10_000 }, new Heard());
@@ -57,7 +57,7 @@ test('the next worker is told when the last one has begun again; one that is not
   ]);
 });
 
-test('a worker that would not start again is left as it is, with the reason', async () => {
+test('does not restart a worker that could not start again, and reports why', async () => {
   const { api, calls } = workers(['a', 'b'], {});
   const refusing = {
     async send(request: { method: string; path: string }) {
@@ -71,7 +71,7 @@ test('a worker that would not start again is left as it is, with the reason', as
   expect(calls).toEqual([]);
 });
 
-test('where a worker does not come back the others are left alone, and somebody knows where to look', async () => {
+test('stops at a worker that does not come back, and points to its log', async () => {
   const { api, calls } = workers(['a', 'b'], { broken: 'a' });
   await expect(upgradeWorkers(api, { all: false, timeoutMs: 600 }, new Heard())).rejects.toThrow(
     /stopped after a was told to begin again: a does not answer .*connection refused.*trimast-agent.*run "trimast upgrade" again/,

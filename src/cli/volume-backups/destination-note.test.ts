@@ -9,7 +9,7 @@ test.each([
   ['backup.to', 's3://old/prod/', /^$/],
   ['backup.s3.credentials', 's3://old/prod', /^Volume backups take each changed/],
   ['backup.s3.credentials', 's3://new/prod', /^Volume backups keep their own/],
-])('a change of %s, with state backups in %s', (key, stateTo, expected) => {
+])('notes the effect on volume backups of changing %s, with state backups in %s', (key, stateTo, expected) => {
   expect(destinationNotes(policy, [key], stateTo).join('\n')).toMatch(expected);
   expect(destinationNotes(undefined, [key], stateTo)).toEqual([]);
 });

@@ -14,7 +14,7 @@ const withData = (uid: string, hours: number, dataBytes: number) =>
     record: { id: 'r', cluster: '', counter: 1, dataBytes, inodes: 0, consistency: 'snapshot' },
   });
 
-test('the backup of a claim that was created again empty is restored only by its ID', async () => {
+test('the backup of a claim that was recreated empty is restored only by its ID', async () => {
   const chosen = async (newBytes: number, snapshot?: string) => {
     const backups = [withData('new', 1, newBytes), withData('old', 9, 1000)];
     const { restores } = planRestores({ namespace: 'shop', claims: ['a'], snapshot }, backups, cluster);
@@ -27,7 +27,7 @@ test('the backup of a claim that was created again empty is restored only by its
   ]);
 });
 
-test('a deleted claim returns with its labels, its own annotations and its request as it was written', () => {
+test('a deleted claim is recreated with its labels, user annotations and original storage request', () => {
   const annotations = { 'meta.helm.sh/release-name': 'wiki' };
   const metadata = {
     labels: { app: 'wiki' },

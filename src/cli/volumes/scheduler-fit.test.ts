@@ -72,7 +72,7 @@ describe('a move', () => {
     expect(targets(cluster(both, three, [], { n2: '1500Mi' }))).toEqual(['n2', 'n3']);
   });
 
-  test('to the node that has the volume asks nothing', () => {
+  test('skips the checks when the target node already has the volume', () => {
     expect(target(cluster(homes, three, [], { n1: '0' }), 'n1')).toBe('n1');
   });
 });

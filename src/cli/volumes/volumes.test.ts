@@ -90,7 +90,7 @@ const warningOf = (uid: string, reason: string, message: string): Event => ({
   lastTimestamp: '2030-01-01T11:59:00Z',
 });
 
-it('the table says how full a volume is, where it lies, who uses it, and how old its newest snapshot is', () => {
+it("the table shows a volume's usage, node, pods and the age of its newest snapshot", () => {
   expect(renderTable(tableOf(rowsOf(facts()), nowMs, false))).toBe(
     [
       'CLAIM   SIZE   USED   NODE   PODS    CLASS   STATE   SNAPSHOT',
@@ -102,7 +102,7 @@ it('the table says how full a volume is, where it lies, who uses it, and how old
   expect(row).toMatchObject({ state: 'Unreachable', nodes: ['a'] });
 });
 
-it('a volume that is well has four sentences', () => {
+it('explains a healthy volume in four sentences', () => {
   expect(explainClaim(claim, facts())).toEqual([
     'The data of claim "data" lies on the disk of node a, 2Gi of 10Gi used.',
     'It is used by pod web-0 (on a).',
@@ -129,7 +129,7 @@ it.each(problems)('explain says: %s', (text, one, more) => {
   expect(explainClaim(one, facts(more)).join('\n')).toContain(text);
 });
 
-it('a snapshot that fails says why, one that is there says what to do with it', () => {
+it('explains why a snapshot failed, and how to use a ready one', () => {
   expect(explainSnapshot(snapshot, facts())).toEqual([
     'Snapshot "monday" of claim "data" is 3h old and lies on the disk of node a.',
     '"trimast volume restore monday NEW-CLAIM" makes a volume of it, 10Gi or larger.',
@@ -144,7 +144,7 @@ it('a snapshot that fails says why, one that is there says what to do with it', 
   expect(explainSnapshot(failed, facts())[1]).toBe('no such class. When that is put right, it goes on by itself.');
 });
 
-it('what is lost with a node is what lies on its disk, and its claims ask for the same again', () => {
+it('a lost node takes only its own volumes and snapshots with it, and its claims are recreated with the same request', () => {
   const elsewhere: PersistentVolume = { metadata: { name: 'other' }, spec: { nfs: { server: 's', path: '/' } } };
   const loss = planLoss('a', facts({ volumes: [volume, elsewhere] }));
   expect(loss).toEqual({
@@ -163,7 +163,7 @@ it('what is lost with a node is what lies on its disk, and its claims ask for th
   expect(claimAnew(claim).spec).not.toHaveProperty('volumeName');
 });
 
-it('sizes are short, and the series of nodes are read', () => {
+it("formats sizes compactly, and parses the nodes' volume metrics", () => {
   expect([0, 900, 2 ** 20, 3.25 * 2 ** 30, 700 * 2 ** 30].map(sizeText)).toEqual(['0', '900', '1Mi', '3.3Gi', '700Gi']);
   const text = ['used', 'capacity'].map(
     (what, index) => `kubelet_volume_stats_${what}_bytes{namespace="shop",persistentvolumeclaim="data"} ${index + 1}`,
@@ -173,7 +173,7 @@ it('sizes are short, and the series of nodes are read', () => {
   );
 });
 
-it('a claim without data says so, and only such claims of a reachable node can be given up', () => {
+it('reports a claim whose data is missing, and gives up only such claims on a reachable node', () => {
   const having = (problem: string) =>
     facts({ volumes: [{ ...volume, metadata: { name: 'pv', annotations: { [dataProblemAnnotation]: problem } } }] });
   expect(rowsOf(having('DataMissing'))).toMatchObject([{ state: 'DataMissing' }]);
@@ -190,7 +190,7 @@ const reporting = (name: string, ...orphans: unknown[]) => ({
   spec: { drivers: [] },
 });
 
-it('a reported orphan that has a volume or a claim by now is none, nor is a malformed one', () => {
+it('ignores a reported orphan that is malformed or has since got a volume or claim', () => {
   const others = [{ ...orphan, handle: 'v' }, { ...orphan, name: 'pvc-c1' }, { ...orphan, name: '\u001b[2J' }, null];
   expect(findOrphans(facts({ claims: [waiting], csiNodes: [reporting('a', orphan, ...others)] }))).toEqual([orphan]);
   const twice = facts({ csiNodes: [reporting('a', orphan), reporting('b', orphan)] });
@@ -199,7 +199,7 @@ it('a reported orphan that has a volume or a claim by now is none, nor is a malf
   expect(() => orphanNamed('', twice)).toThrow('there is no orphaned volume');
 });
 
-it('an orphan goes to a new claim, or to the one that has lost it, and to no other', () => {
+it('an orphan can be adopted only by a new claim or by the claim that lost it', () => {
   expect(planAdoption(orphan, { namespace: 'shop', name: 'new' }, facts())).toMatchObject({
     claim: { spec: { volumeName: 'pvc-old', storageClassName: 'local', resources: { requests: { storage: '1Gi' } } } },
     volume: {

@@ -12,7 +12,7 @@ const objects = {
   ],
 };
 
-test('doctor warns of a claim whose backups a restore holds', () => {
+test('doctor warns about a claim whose backups a restore has suspended', () => {
   expect(checkVolumeBackups(objects, 0)).toMatchObject([
     { severity: 'warning', message: expect.stringContaining('shop/a is not backed up') },
   ]);
