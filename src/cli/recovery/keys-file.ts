@@ -135,7 +135,7 @@ export function placeKeys(folder: string, { files }: KeysFile): void {
   for (const { path, content } of files) {
     const file = resolve(folder, path);
     if (!file.startsWith(`${folder}/`))
-      throw new CliError(`the file of keys names ${file}, which is outside of ${folder}`);
+      throw new CliError(`the keys file names ${file}, which is outside of ${folder}`);
     if (existsSync(file)) continue;
     makeDirectorySync(dirname(file));
     writeAtomically(file, Buffer.from(content, 'base64').toString('utf8'), file.endsWith('.crt') ? 0o644 : 0o600);

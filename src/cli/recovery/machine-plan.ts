@@ -35,8 +35,8 @@ export function refusalByLife({
 }: Omit<MachineSituation, 'report' | 'raftClusterId'>) {
   if (leader !== undefined)
     return leader === name
-      ? `${leader} leads, and a majority stands behind it: nothing needs recovery`
-      : `${leader} leads a cluster that works: nothing needs recovery. If this machine is not taken in there, "trimast reset --master-only" and "trimast join" make it a new master`;
+      ? `${leader} leads and has a quorum: nothing needs recovery`
+      : `${leader} leads a cluster that works: nothing needs recovery. If this machine is not a member of it, "trimast reset --master-only" and "trimast join" make it a new master`;
   if (others.length === 0 && !hasFormerData)
     return `${name} is the only master and waits for no other: start it ("systemctl start trimast-master"); if its data is damaged, restore a backup`;
   const answering = others.filter(({ answer }) => answer).map((other) => other.name);
@@ -54,7 +54,7 @@ export function planOnMachine({ name, raftClusterId, report, others }: Omit<Mach
   const refuse = (reason: string): MachinePlan => ({ type: 'refuse', reason });
   if (report.state === 'missing')
     return refuse(
-      `there is no data in ${report.dataDir}: run this on a master that has its disk, or begin with a backup ("trimast backup restore FILE")`,
+      `there is no data in ${report.dataDir}: run this on a master that has its disk, or restore a backup ("trimast backup restore FILE")`,
     );
   if (report.state === 'damaged') return refuse(`the data in ${report.dataDir} cannot be used: ${report.problem}`);
   if (report.identity?.clusterId !== raftClusterId)

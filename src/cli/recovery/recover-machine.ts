@@ -81,7 +81,9 @@ function choose(
   if (refusal !== undefined) throw new CliError(refusal);
   const better = others.find(({ answer }) => answer && answer.lastIndex >= from.lastIndex);
   if (better && fromDir === undefined && (from.rebuilding || from.setAsideReason !== undefined))
-    throw new CliError(`${better.name} has at least as much as ${from.dataDir}: run this there, or insist with --from`);
+    throw new CliError(
+      `${better.name} has a log at least as long as ${from.dataDir}: run this there, or insist with --from`,
+    );
   return from;
 }
 

@@ -25,7 +25,7 @@ export function reasonToWait(
   if (silent.length > 0) return `${silent.join(', ')} does not answer`;
   // The old process still responds for a moment.
   if (restarted?.beganMs !== undefined && answers.get(restarted.name)?.beganMs === restarted.beganMs)
-    return `${restarted.name} has not begun again yet`;
+    return `${restarted.name} has not restarted yet`;
   for (const { name, role, problem, leaderId, problems = {} } of answers.values()) {
     if (problem) return `${name}: ${problem}`;
     if (role === 'learner') return `${name} has not caught up yet`;

@@ -40,7 +40,7 @@ export async function upgradeMasters(
     for (const master of leaderLast(masters, leaderOf(before.values())?.name)) {
       const answer = await restartMaster(reached, master, !all);
       const restarted = { name: master.name, beganMs: before.get(master.name)?.beganMs };
-      if (answer.restarts) await untilWell(`after ${master.name} was told to begin again`, timeoutMs, restarted);
+      if (answer.restarts) await untilWell(`after ${master.name} was told to restart`, timeoutMs, restarted);
       progress.done(told(`master ${master.name}`, answer));
     }
   } finally {
@@ -61,15 +61,15 @@ export async function restartMaster(
   } catch (error) {
     if ((error as grpc.ServiceError).code === grpc.status.UNIMPLEMENTED) {
       throw new CliError(
-        `${name} is of a version that cannot begin again by itself: run "systemctl restart trimast-master" on its machine, then "trimast upgrade" again`,
+        `${name} runs a version that cannot restart itself: run "systemctl restart trimast-master" on its machine, then "trimast upgrade" again`,
       );
     }
     if ((error as grpc.ServiceError).code === grpc.status.FAILED_PRECONDITION) {
       throw new CliError(
-        `${name} goes on as it is: ${(error as grpc.ServiceError).details}. Mend that, then run "trimast upgrade" again. The others were left alone`,
+        `${name} was not restarted: ${(error as grpc.ServiceError).details}. Fix that, then run "trimast upgrade" again. The others were left alone`,
       );
     }
-    throw new CliError(`${name} was not told to begin again: ${describeError(error)}. The others were left alone`);
+    throw new CliError(`the restart request to ${name} failed: ${describeError(error)}. The others were left alone`);
   } finally {
     client.close();
   }

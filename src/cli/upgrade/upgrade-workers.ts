@@ -23,7 +23,7 @@ export async function upgradeWorkers(api: Api, { all, timeoutMs }: UpgradeReques
       const waiting = {
         reason: () => reasonToWait(api, name, answer),
         timeoutMs,
-        when: `after ${name} was told to begin again`,
+        when: `after ${name} was told to restart`,
         advice:
           'Its log says more: "journalctl -u trimast-agent" on its machine, /var/log/trimast/agent.log without systemd',
       };
@@ -59,19 +59,19 @@ async function restart(api: Api, name: string, onlyIfOutdated: boolean): Promise
   } catch (error) {
     if (error instanceof ApiError && error.reason === 'Conflict') {
       throw new CliError(
-        `${name} goes on as it is: ${error.message}. Mend that, then run "trimast upgrade" again. The others were left alone`,
+        `${name} was not restarted: ${error.message}. Fix that, then run "trimast upgrade" again. The others were left alone`,
       );
     }
     throw new CliError(
-      `${name} was not told to begin again: ${describeError(error)}. Run "systemctl restart trimast-agent" on its machine ` +
-        '(its pods go on), then "trimast upgrade" again. The others were left alone',
+      `the restart request to ${name} failed: ${describeError(error)}. Run "systemctl restart trimast-agent" on its machine` +
+        '(its pods keep running), then "trimast upgrade" again. The others were left alone',
     );
   }
 }
 
 async function reasonToWait(api: Api, name: string, before: RestartAnswer): Promise<string | undefined> {
   try {
-    if ((await ask(api, 'GET', name)).beganMs === before.beganMs) return `${name} has not begun again yet`;
+    if ((await ask(api, 'GET', name)).beganMs === before.beganMs) return `${name} has not restarted yet`;
     return (await nodes(api)).some((node) => node.name === name && node.ready) ? undefined : `${name} is not Ready`;
   } catch (error) {
     return `${name} does not answer (${describeError(error)})`;

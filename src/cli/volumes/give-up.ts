@@ -95,7 +95,7 @@ export async function giveUp(client: HttpClient, loss: Loss, tell: (line: string
     const held = await untilGone(client, resources.persistentVolumeClaims, claim, endTimeoutMs);
     if (held)
       throw new CliError(
-        `claim "${keyOf(claim)}" does not go: ${held.metadata?.finalizers?.join(', ')} holds it. Run this again once that is settled`,
+        `claim "${keyOf(claim)}" is still being deleted: ${held.metadata?.finalizers?.join(', ')} holds it. Run this again once that is resolved`,
       );
     const isMade = await client.create(resources.persistentVolumeClaims, claimAnew(claim)).then(
       () => true,
