@@ -13,7 +13,7 @@ import { type RepositoryContext, type ResticJobContext, requireDirectory, restic
 const vanished = /(no such file or directory|"Err":2\})$/;
 const someUnread = /at least one source file could not be read/;
 
-/** What `read` has read is a valid backup only if the returned promise resolves. */
+/** The data that `read` has read is a valid backup only if the returned promise resolves. */
 export type WithSource = <T>(read: (source: BackupSource) => Promise<T>) => Promise<T>;
 
 export function backUp(job: JobRequests['backup'], context: ResticJobContext): Promise<JobResults['backup']> {
@@ -26,7 +26,7 @@ export async function backUpFrom(
   context: RepositoryContext,
 ): Promise<JobResults['backup']> {
   const options = resticOptions(job.repository, context);
-  // Whatever is wrong with the repository shows before the volume's writers are paused.
+  // Opens the repository first, so that its problems show before the volume's writers are paused.
   context.report('opening the repository');
   await requireDirectory(job.repository.url);
   const before = catalogOf(await readSnapshots(options));
@@ -47,7 +47,8 @@ export async function backUpFrom(
   const { consistency, inodes } = await withSource(async (source) => {
     const { isBlock, capacityBytes } = source.record;
     const labels = attemptArguments({ ...job.claim, isBlock, bytes: capacityBytes }, attempt);
-    // restic reuses the parent's unchanged files, and by itself would take any snapshot for it, a torn one too.
+    // restic reuses the parent's unchanged files. By default it would pick any snapshot as the parent, even an
+    // inconsistent one.
     const parent = before.backups.find(
       ({ uid, record }) =>
         uid === job.claim.uid && record && (record.consistency !== 'live' || source.consistency === 'live'),
@@ -62,7 +63,7 @@ export async function backUpFrom(
     });
     return source;
   }).catch(async (error: unknown) => {
-    // If this record cannot be written, the data is still no backup. It only stays for longer.
+    // Even without this record, the data does not count as a backup. It is only kept longer.
     if (seen.snapshot) await writeRecord(failureTags(attempt, seen.snapshot), options).catch(() => undefined);
     throw error;
   });

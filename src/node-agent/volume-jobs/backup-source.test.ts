@@ -1,4 +1,4 @@
-/** What a backup reads, on real volumes whose disks are too small for a whole snapshot. */
+/** Tests what a backup reads, on real volumes whose disks are too small for a whole snapshot. */
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -76,7 +76,7 @@ describe.skipIf(!canMount)('withBackupSource', () => {
   });
 
   test('data that is not flushed yet counts for the room', async () => {
-    // A volume that is nearly full would flush by itself.
+    // A nearly full volume would flush on its own.
     await start('ext4', [320, 256, 1]);
     await writeFile(join(place, 'dirty'), Buffer.alloc(40 * mib, 1));
     await expect(backUp({}, note)).rejects.toThrow(/no room for a snapshot: it needs/);

@@ -22,7 +22,7 @@ export interface BackupSource {
   readonly consistency: Consistency;
   /** The number of inodes of the file system, used or free. 0 for a block volume. */
   readonly inodes: number;
-  /** Aborted when the job is canceled or the source becomes invalid. The reader must then end its command. */
+  /** Aborted when the job is canceled or the source becomes invalid. The reader must then stop its command. */
   readonly signal: AbortSignal;
   /** A command prefix. The command that follows it finds the data in its working directory. */
   readonly within: readonly string[];
@@ -37,8 +37,8 @@ const annotated = (key: keyof typeof sourceAnnotations, value: string) => `${sou
 const orLive = `or give its pod a hook that dumps the data and annotate the claim with ${annotated('consistency', 'live')}`;
 
 /**
- * What `read` has read is a valid backup only if the returned promise resolves. A backup is `live` only on the claim's
- * request: as a fallback, torn copies of a database would take the place of its good backups.
+ * The data that `read` has read is a valid backup only if the returned promise resolves. A backup is `live` only if the
+ * claim requests it: as a fallback, inconsistent copies of a database would displace its good backups.
  */
 export async function withBackupSource<T>(
   job: JobRequests['backup'],
@@ -80,7 +80,7 @@ const readSnapshot: typeof withBackupSource = async (job, { disks, hooks, signal
       },
       { maxPauseMs, signal },
     );
-  // A leader that sends no options knows no limit, and would not pass on the annotation that raises it.
+  // An older leader sends no options. It has no pause limit, and would not pass on the annotation that raises it.
   const { maxPauseMs = defaultMaxPauseMs, mayPauseLonger }: SourceOptions = job.source ?? { mayPauseLonger: true };
   report('taking a snapshot');
   try {

@@ -1,6 +1,6 @@
 /**
- * Ends all processes of a hook. The runtime kills only the command itself, which leaves the rest of a pipeline running.
- * The others are found in the container's cgroup, by their session or by a variable that they inherit.
+ * Kills all processes of a hook. The runtime kills only the command itself, which leaves the rest of a pipeline
+ * running. The others are found in the container's cgroup, by their session or by a variable that they inherit.
  */
 import { endProcesses, listProcesses, readProcessFile } from '../../lib/process/process-table.ts';
 
@@ -13,13 +13,13 @@ export interface HookRun {
   readonly containerId: string;
   /** `NAME=VALUE` in its environment, with a value that no other run has. */
   readonly variable: string;
-  /** Of the command, which leads a session. Absent until it has started. */
+  /** The PID of the command, which is a session leader. Absent until it has started. */
   readonly pid?: number | undefined;
-  /** Processes that have left the command's session stay. */
+  /** Spares processes that have left the command's session. */
   readonly sparesDaemons?: boolean | undefined;
 }
 
-/** Resolves to whether none is left. */
+/** Resolves to whether all of the run's processes are gone. */
 export async function endHookProcesses(run: HookRun): Promise<boolean> {
   const { containerId, variable, pid: leader, sparesDaemons } = run;
   const hasVariable = async (pid: number) => (await readProcessFile(pid, 'environ')).split('\0').includes(variable);

@@ -1,7 +1,7 @@
 /**
- * Runs the hooks around a snapshot. A pre hook may lock a database, so its post hook is written to disk first and
- * runs in any case: after a failure, and after a restart of the agent. Only a hook that cannot be killed holds it back,
- * because no hook starts in a container while a failed one lives there.
+ * Runs the hooks around a snapshot. A pre hook may lock a database, so its post hook is saved to disk first and runs
+ * even after a failure or an agent restart. The only exception is a failed hook that cannot be killed: no further hook
+ * starts in its container.
  */
 import { randomUUID } from 'node:crypto';
 import { rmSync } from 'node:fs';
@@ -16,7 +16,7 @@ import { endHookProcesses, type HookRun } from './hook-processes.ts';
 
 const maxErrorLength = 300;
 const containerWaitMs = 15_000;
-/** How long the runtime may take to report the end of a hook that was killed. */
+/** How long the runtime may take to report the exit of a killed hook. */
 const killedWaitMs = 10_000;
 
 interface Command {
@@ -33,9 +33,9 @@ export class HookRunner {
   readonly #pods: PodLookup;
   readonly #file: string;
   readonly #endProcesses: typeof endHookProcesses;
-  /** By container: the hook that runs, or that has failed and may have processes left. */
+  /** For each container, the hook that is running, or that has failed and may have processes left. */
   readonly #runs = new Map<string, HookRun>();
-  /** By container: resolves when the runtime has reported the end of the last hook. */
+  /** For each container, a promise that resolves when the runtime has reported the exit of the last hook. */
   readonly #endings = new Map<string, Promise<unknown>>();
 
   constructor(executor: CommandExecutor, pods: PodLookup, file: string, endProcesses = endHookProcesses) {
@@ -47,7 +47,7 @@ export class HookRunner {
     for (const run of Array.isArray(runs) ? (runs as HookRun[]) : []) this.#runs.set(run.containerId, run);
   }
 
-  /** One call at a time. @throws Error if a hook or `work` fails */
+  /** Runs `work` between the pre and post hooks. Calls must not overlap. @throws Error if a hook or `work` fails */
   async around(
     namespace: string,
     hooks: readonly Hook[],
@@ -75,7 +75,7 @@ export class HookRunner {
     await this.#runPosts(posts);
   }
 
-  /** Kills the hook that an earlier agent left, and runs the post hooks that it owed. @throws Error if one fails */
+  /** Kills any hook that an earlier agent left running, and runs its pending post hooks. @throws Error if one fails */
   async finishInterrupted(): Promise<void> {
     for (const containerId of [...this.#runs.keys()]) await this.#endLastRun(containerId);
     const posts = readKept(this.#file);
@@ -137,7 +137,7 @@ export class HookRunner {
     // The executor kills the command, but its children can keep the runtime from reporting that.
     const stopped = new Promise<undefined>((resolve) => signal.addEventListener('abort', () => resolve(undefined)));
     const outcome = await Promise.race([ended, stopped]);
-    // What a successful hook leaves in the background stays: it may hold a lock until the post hook.
+    // Background processes of a successful hook are kept, because they may hold a lock until the post hook.
     if (outcome?.status === 'Success') return this.#keepRun(containerId, undefined);
     // A post hook may have started a server again before one of its later commands failed.
     if (kind === 'post' && !signal.aborted)
@@ -149,7 +149,7 @@ export class HookRunner {
     throw new Error([title, outcome.message, words].filter(Boolean).join(': '));
   }
 
-  /** Resolves to whether no process is left of the container's last failed or interrupted hook. */
+  /** Kills the container's last failed or interrupted hook, and resolves to whether all its processes are gone. */
   async #endLastRun(containerId: string): Promise<boolean> {
     const run = this.#runs.get(containerId);
     if (!run) return true;

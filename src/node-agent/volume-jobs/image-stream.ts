@@ -66,7 +66,7 @@ export async function decodeImage(
   }
 }
 
-/** Reads the whole image. */
+/** Computes the stream's digest by reading the whole image. */
 export async function digestOf(image: string, signal?: AbortSignal): Promise<Buffer> {
   let last: Buffer = zeros;
   for await (const frame of encodeImage(image)) {

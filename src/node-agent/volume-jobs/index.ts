@@ -65,7 +65,7 @@ export class VolumeJobs {
       throw new ApiError('RequestEntityTooLarge', `a volume job needs a Content-Length of at most ${maxRequestBytes}`);
     const left = new AbortController();
     response.once('close', () => left.abort());
-    // A parser's message would quote the credentials.
+    // The parser's message is dropped, because it would quote the credentials.
     const job = (await json(request).catch(() => {
       throw new ApiError('BadRequest', 'the volume job is not JSON');
     })) as Job;
@@ -88,7 +88,7 @@ export class VolumeJobs {
     const context = { ...control, disks, hooks: this.#hooks, folder: this.#folder };
     if (job.type === 'restore' || job.type === 'pull') {
       if (!volumeIdPattern.test(job.volumeId)) throw new Error('the ID of a new volume must be a UUID');
-      // A finished copy does not wait for a turn.
+      // A copy that has already finished does not wait for the semaphore.
       if (await disks.has(job.volumeId)) return {};
     }
     switch (job.type) {

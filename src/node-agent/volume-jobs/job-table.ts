@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { ApiError } from '../../api/status.ts';
 import type { JobAnswer } from '../../backup/volumes/jobs.ts';
 
-/** Those that run, wait for their turn, or have a result that nobody has fetched. */
+/** Counts jobs that are running, queued, or have a result that was not fetched. */
 const maxJobs = 1_000;
 const defaultWaitMs = 4_000;
 const maxMessageLength = 1_500;
@@ -28,8 +28,8 @@ export class JobTable {
   }
 
   /**
-   * Starts the job unless it is known, and waits a while for its end. A job is forgotten once its result is returned,
-   * so it is kept if the caller has `left`.
+   * Starts the job unless it is known, and waits a while for it to finish. A job is forgotten once its result is
+   * returned. If `left` has aborted, the caller is gone and the result is kept.
    */
   async follow(id: string, run: (control: JobControl) => Promise<object>, left: AbortSignal): Promise<JobAnswer> {
     const entry = this.#jobs.get(id) ?? this.#start(id, run);
@@ -40,7 +40,7 @@ export class JobTable {
     return entry.answer;
   }
 
-  /** Resolves when the job has ended. */
+  /** Resolves when the job has stopped. */
   async abort(id: string): Promise<void> {
     const entry = this.#jobs.get(id);
     entry?.abort.abort();

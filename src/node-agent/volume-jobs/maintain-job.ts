@@ -14,13 +14,16 @@ import { replaceFile } from '../../lib/fs/durable-file.ts';
 import { type RepositoryContext, requireDirectory, resticOptions } from './restic-context.ts';
 
 const maxIdsPerCommand = 1_000;
-/** A check reads about this many packs, which is 1 GiB, or more if a round would take more than `maxParts` checks. */
+/** A check reads about this many packs (1 GiB), or more if a full round would take more than `maxParts` checks. */
 const packsPerCheck = 64;
 const maxParts = 14;
 const maxDamageLength = 1_000;
 const maxLostNamed = 10;
 const maxLostReported = 1_000;
-/** restic must write a lock and an index before it can free anything. In a directory, this file keeps room for them. */
+/**
+ * restic must write a lock and an index before it can free anything. In a directory repository, this file reserves
+ * space for them.
+ */
 const reserve = { name: 'trimast-reserve', bytes: 4 * 2 ** 20 };
 
 export async function maintain(
@@ -32,9 +35,9 @@ export async function maintain(
   const short = { ...options, timeoutMs: shortTimeoutMs };
   await requireDirectory(mayCreate ? dirname(repository.url) : repository.url);
   const isNew = mayCreate && (await create(short));
-  // This also proves the password.
+  // This also verifies the password.
   let catalog = catalogOf(await readSnapshots(options));
-  // A leader that knows no owners cannot show that the backups are its own, so nothing is removed.
+  // A leader that predates ownership cannot prove that the backups are its own, so nothing is removed.
   if (!order) return {};
   if (becomesOwner(catalog, order, isNew)) {
     await withReserve(options, () => writeRecord(ownerTags(catalog, order.cluster, order.takeOver), options));
@@ -64,20 +67,20 @@ export async function maintain(
     await keepReserve(options);
     return { ...opened, removed, damage, isPruned: order.prune };
   } catch (error) {
-    // A check that found nothing clears an earlier report only if the search for vanished backups ended too.
+    // A clean check clears an earlier damage report only if the search for vanished backups also completed.
     if (removed === undefined) damage ||= undefined;
     return { ...opened, removed, damage, problem: (error as Error).message };
   }
 }
 
-/** False: it exists already. */
+/** Creates the repository, and returns false if it already exists. */
 function create(options: ResticOptions): Promise<boolean> {
   return runRestic(['init'], options).then(
     () => true,
     async (error: Error) => {
       if (/config file already exists|already initialized/.test(error.message)) return false;
       if (!/BucketExists: Access Denied/.test(error.message)) throw error;
-      // restic 0.14 asks for the whole bucket first, which keys that are limited to the repository may not do.
+      // restic 0.14 first checks the whole bucket, which keys that are limited to the repository may not do.
       await runRestic(['cat', 'config', '--no-lock'], options).catch(({ message }: Error) => {
         throw new Error(
           `${error.message}. These keys cannot create a repository, and none could be opened: ${message}`,
@@ -92,7 +95,7 @@ async function listPacks(options: ResticOptions): Promise<string[]> {
   return (await runRestic(['list', 'packs', '--no-lock'], options)).split('\n').filter(Boolean);
 }
 
-/** Empty: the structure, and the part of the data that was read, have no error. */
+/** Checks the structure and a part of the data. Returns the errors, or an empty string. */
 async function findDamage(turn: number | 'all', options: ResticOptions): Promise<string> {
   const parts = Math.min(maxParts, Math.ceil((await listPacks(options)).length / packsPerCheck));
   const data = turn === 'all' || parts <= 1 ? '--read-data' : `--read-data-subset=${(turn % parts) + 1}/${parts}`;
@@ -111,10 +114,13 @@ async function findDamage(turn: number | 'all', options: ResticOptions): Promise
 
 const shortId = (id: string) => id.slice(0, 8);
 
-/** `others` are of deleted or skipped claims. Users remove such backups by hand, and no later backup outdates them. */
+/**
+ * Finds vanished backups. `others` belong to deleted or skipped claims: users remove such backups by hand, and no later
+ * backup expires them.
+ */
 function findLosses(catalog: Catalog, { keep, claims, expected = [] }: MaintenanceOrder) {
   const uids = new Set(claims);
-  // A full list may lack claims.
+  // A list that has reached its limit may omit claims, so all count as protected.
   const isProtected = ({ uid }: Orphan) => uids.has(uid) || claims.length >= maxClaimsInOrder;
   const gone = lostBackups(catalog, keep);
   const listed = catalog.backups.flatMap(({ id, originalId = id }) => [id, originalId]);
@@ -161,7 +167,7 @@ function reservePath({ repository }: ResticOptions): string | undefined {
   return repository.url.startsWith('/') ? join(repository.url, reserve.name) : undefined;
 }
 
-/** If the repository is full, gives up the reserve and tries again. */
+/** Runs an operation. If the repository is full, deletes the reserve and retries. */
 async function withReserve<T>(options: ResticOptions, run: () => Promise<T>): Promise<T> {
   return run().catch(async (error: Error) => {
     const path = reservePath(options);
@@ -174,7 +180,7 @@ async function withReserve<T>(options: ResticOptions, run: () => Promise<T>): Pr
 async function keepReserve(options: ResticOptions): Promise<void> {
   const path = reservePath(options);
   if (path === undefined || existsSync(path)) return;
-  // Random bytes take their room on a file system that compresses, too.
+  // Random bytes take up their full size even on a compressing file system.
   await replaceFile(path, randomBytes(reserve.bytes)).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'ENOSPC' && error.code !== 'EDQUOT') throw error;
   });

@@ -27,7 +27,7 @@ const [sourceTls, targetTls] = await Promise.all(
 interface Trouble {
   /** Changes the frames that the source sends. The last one holds the digest. */
   readonly frames?: (frames: Buffer[]) => Buffer[];
-  /** Acts on the target's image when it has been written. */
+  /** Modifies the target's image after it has been written. */
   readonly disk?: (image: string) => void;
   readonly sealedFor?: string;
   readonly nodeName?: string;

@@ -25,7 +25,7 @@ export async function serveImage(disks: Transfers, id: string, request: Incoming
     throw new ApiError('Forbidden', cause.message, undefined, { cause });
   });
   response.writeHead(200, { [recordHeader]: encodeURIComponent(JSON.stringify(record)) });
-  // The receiver notices a stream without its end.
+  // The receiver detects a truncated stream.
   await pipeline(encodeImage(image), response).catch(() => response.destroy());
 }
 

@@ -1,6 +1,6 @@
 /**
- * Shows an image to restic in a mount namespace of its own. Every job has the same path, by which restic finds the
- * previous backup, and the mount ends with the process however the agent ends.
+ * Mounts an image for restic in a private mount namespace. Every job uses the same path, by which restic finds the
+ * previous backup. The mount disappears with the process, even if the agent is killed.
  */
 import { deviceEntry, volumeEntry } from '../../backup/volumes/catalog.ts';
 import { dependentCommand } from '../../lib/process/dependent-process.ts';
@@ -9,7 +9,7 @@ import { deviceId, type MountedVolume } from '../../storage/local/loop-devices.t
 /** A snapshot is a private copy, and is mounted writable so that its journal can be replayed. */
 const mountOptions = 'loop,nosuid,nodev,noexec,noatime,nodiscard,noinit_itable';
 
-/** Before 0.16, restic silently replaces such bytes. */
+/** Rejects symbolic links whose target is not UTF-8, because restic before 0.16 silently replaces such bytes. */
 const refuseLinksNotUtf8 = `
 if find ${volumeEntry} -type l -printf '%l\\0' | LC_ALL=C.UTF-8 grep -zaqxv '.*' &&
   restic version | grep -q '^restic 0\\.1[45]\\.'; then
@@ -57,7 +57,7 @@ export function withImage(use: keyof typeof scripts, image: string): string[] {
   return inNamespace(scripts[use], [image]);
 }
 
-/** Shows the files of a mounted volume, or only its top-level `directory`. */
+/** Exposes the files of a mounted volume, or only its top-level `directory`. */
 export function withLiveFiles({ mountPoint, device }: MountedVolume, directory = ''): string[] {
   const script = `${showingLive}; ${refuseLinksNotUtf8}; exec "$@"`;
   return inNamespace(script, [mountPoint, String(deviceId(device)), directory]);

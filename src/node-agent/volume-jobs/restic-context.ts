@@ -1,4 +1,4 @@
-/** What the jobs that run restic have in common. */
+/** Options and checks shared by the jobs that run restic. */
 import { stat } from 'node:fs/promises';
 import type { Repository } from '../../backup/volumes/repository.ts';
 import type { ResticOptions } from '../../backup/volumes/restic.ts';
@@ -6,11 +6,11 @@ import type { Transfers } from '../../storage/local/transfers.ts';
 import type { HookRunner } from './hook-runner.ts';
 import type { JobControl } from './job-table.ts';
 
-/** A job that hangs must not block the node's other backups for good. */
+/** A job that hangs must not block the node's other backups forever. */
 const longTimeoutMs = 48 * 3_600_000;
 
 export interface RepositoryContext extends JobControl {
-  /** For restic's cache and the mount point. */
+  /** The directory for restic's cache and the mount point. */
   readonly folder: string;
 }
 

@@ -118,7 +118,7 @@ describe.each(programs.map((program, index) => ({ program, name: index === 0 ? '
     test("a dead process's lock is removed, and a live one is reported before the volume is frozen", async () => {
       await repo.create().maintain();
       const env = { ...process.env, ...repo.repository.env, RESTIC_REPOSITORY: repo.repository.url };
-      // It takes an exclusive lock and then waits for the new password.
+      // This command takes an exclusive lock and then waits for the new password.
       execFileSync('mkfifo', [join(repo.dir, 'never')]);
       const holder = spawn('restic', ['--no-cache', 'key', 'passwd', '--new-password-file', join(repo.dir, 'never')], {
         env,
@@ -155,7 +155,7 @@ describe.each(programs.map((program, index) => ({ program, name: index === 0 ? '
         expect(lost).toHaveLength(1);
         expect(String(read(damageListName))).toContain(`/f${lost[0]}`);
       }
-      // The manual's repair.
+      // Follows the repair steps in the manual.
       if ((await resticMinor(repo.options)) >= 17) {
         execFileSync('sh', ['-ec', 'restic --no-cache repair packs "$0"', basename(pack!)], {
           ...{ cwd: repo.dir, stdio: 'pipe' },

@@ -1,4 +1,7 @@
-/** Restores a backup into a new volume, for good or as a trial. It takes no lock and writes nothing to the repository. */
+/**
+ * Restores a backup into a new volume, permanently or as a trial. It takes no lock and writes nothing to the
+ * repository.
+ */
 import { randomUUID } from 'node:crypto';
 import { dirname, join } from 'node:path';
 import { damageListName } from '../../api/volume-backups/types.ts';
@@ -26,7 +29,10 @@ const unreadSnapshot = /<snapshot\/.*invalid data/;
 /** An unverified backup does not say how many inodes its volume had. It gets this many for each of its files. */
 const inodesPerFile = 1.25;
 
-/** Succeeds if restic got to its end and only could not read some data. The list of those files is left in the volume. */
+/**
+ * A wrapper that succeeds if restic finished and only failed to read some data. It writes the list of those files into
+ * the volume.
+ */
 const toleratingDamage = [
   'sh',
   '-c',
@@ -75,12 +81,12 @@ export async function restore(job: JobRequests['restore'], context: ResticJobCon
   return {};
 }
 
-/** Restores the claim's newest backup into a volume that never appears. Without room for one, it reads all the data. */
+/** Restores the claim's newest backup into a temporary volume. Without space for one, it only reads all the data. */
 export async function verify(job: JobRequests['verify'], context: ResticJobContext): Promise<JobResults['verify']> {
-  // After a disaster, no node has the cache of the one that wrote the backup.
+  // Bypasses the cache, because after a disaster no node has the cache of the node that wrote the backup.
   const options = { ...resticOptions(job.repository, context), bypassesCache: true };
   const { backups, warnings } = await readBackups(options, context);
-  // What restic could not read may be this claim's newest backup.
+  // An unreadable snapshot may be this claim's newest backup.
   if (warnings.some((text) => unreadSnapshot.test(text)))
     throw new Error(`some snapshots of the repository cannot be read: ${warnings.join('; ')}`);
   const stored = backups.find(({ uid }) => uid === job.claimUid);
@@ -112,7 +118,7 @@ export async function restoreImage(stored: StoredVolume, target: Target, image: 
   };
   const options = { ...resticOptions(target.repository, context), onError, bypassesCache: target.bypassesCache };
   const isSparse = (await resticMinor(options)) >= firstMinorWithSparse;
-  // Without a lock, neither a dead cluster's locks nor read-only credentials are in the way.
+  // Without a lock, neither a dead cluster's locks nor read-only credentials block the restore.
   const args = ['restore', stored.id, '--no-lock', '--verify', '--quiet', ...(isSparse ? ['--sparse'] : [])];
   const written = stored.isBlock ? join(dirname(image), deviceEntry) : image;
   const tell = async () => context.report(`restored ${mibText(await writtenBytes(written))}`);

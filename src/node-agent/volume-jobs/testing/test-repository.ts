@@ -10,7 +10,9 @@ import { backUpFrom, type WithSource } from '../backup-job.ts';
 import type { BackupSource } from '../backup-source.ts';
 import { maintain } from '../maintain-job.ts';
 
-/** Two backups of the claim shop/a by a version without records. Its key is derived cheaply, to keep tests fast. */
+/**
+ * Two backups of the claim shop/a by a version that predates records. The key derivation is cheap, to keep tests fast.
+ */
 const fixture = join(import.meta.dirname, '../../../backup/volumes/testdata/without-records');
 export const production = 'production#1';
 const volumeBytes = 2 ** 26;
@@ -22,7 +24,7 @@ export class TestRepository {
   readonly context = { folder: join(this.dir, 'node'), signal: new AbortController().signal, report: () => undefined };
   readonly options = { repository: this.repository, folder: this.context.folder };
   readonly volume = join(this.context.folder, 'volume');
-  /** How often a backup has asked for the volume's data. */
+  /** How often a backup has opened the volume's data. */
   freezes = 0;
 
   constructor() {
@@ -58,7 +60,7 @@ export class TestRepository {
       .sort();
   }
 
-  /** `afterwards` runs once the data is read, as the end of a real source does. */
+  /** `afterwards` runs once the data is read, like the final check of a real source. */
   backUp(job: Partial<JobRequests['backup']> = {}, source: Partial<BackupSource> = {}, afterwards?: () => unknown) {
     const record = {
       id: 'id',
@@ -68,7 +70,7 @@ export class TestRepository {
       fileSystemBytes: 0,
       sharedBytes: 0,
     };
-    // Root could read a directory without permissions.
+    // Drops the capabilities with which root could read a directory that has no permissions.
     const within = process.getuid?.() === 0 ? ['setpriv', '--bounding-set=-dac_override,-dac_read_search'] : [];
     const withSource: WithSource = async (read) => {
       this.freezes++;
@@ -115,7 +117,7 @@ export class TestRepository {
     return execFileSync('restic', ['--no-cache', ...args], { env, encoding: 'utf8', stdio: 'pipe' });
   }
 
-  /** Restores as the manual does with restic alone. */
+  /** Restores a file with restic alone, as the manual describes. */
   restoredFile(name: string, snapshot = 'latest'): Buffer {
     const target = mkdtempSync(join(this.dir, 'out-'));
     this.restic('restore', snapshot, '--host', 'shop/a', '--target', target);
