@@ -67,7 +67,7 @@ describe.skipIf(!canMount)('withBackupSource', () => {
   const note = (source: BackupSource) => sh(source, 'cat volume/note');
   const aborted = async ({ signal }: BackupSource) => void (signal.aborted || (await once(signal, 'abort')));
 
-  test('a used volume without room for a snapshot fails with advice, and is never read live by default', async () => {
+  test('a volume in use without space for a snapshot fails with advice, and is never read live by default', async () => {
     await start();
     await expect(backUp({}, note)).rejects.toThrow(/no room for a snapshot.*backup.trimast.io\/consistency=live/);
     await expect(backUp({ consistency: 'unused' }, note)).rejects.toThrow('a pod uses the volume');
@@ -75,14 +75,14 @@ describe.skipIf(!canMount)('withBackupSource', () => {
     expect(await driver.transfers.snapshotShortage(volumeId)).toContain('needs up to 64 MiB');
   });
 
-  test('data that is not flushed yet counts for the room', async () => {
+  test('unflushed data counts toward the space that a snapshot needs', async () => {
     // A nearly full volume would flush on its own.
     await start('ext4', [320, 256, 1]);
     await writeFile(join(place, 'dirty'), Buffer.alloc(40 * mib, 1));
     await expect(backUp({}, note)).rejects.toThrow(/no room for a snapshot: it needs/);
   });
 
-  test('a snapshot is given up when its disk fills up during the copy', async () => {
+  test('a snapshot is aborted when its disk fills up during the copy', async () => {
     await start('ext4', [96, 64, 1]);
     const fillDisk: Around = async (take) => {
       await writeFile(join(driver.disk, 'filler'), Buffer.alloc(32 * mib, 1), { flush: true }).catch(() => undefined);
@@ -102,7 +102,7 @@ describe.skipIf(!canMount)('withBackupSource', () => {
     expect(await backUp(undefined, note)).toBe('snapshot: old');
   });
 
-  test('unstaging a volume ends its snapshot instead of waiting for the hook', async () => {
+  test('unstaging a volume cancels its snapshot instead of waiting for the hook', async () => {
     await start('ext4', [96, 64, 1]);
     let unmounting: Promise<void> | undefined;
     preHook = async (signal) => {
@@ -131,7 +131,7 @@ describe.skipIf(!canMount)('withBackupSource', () => {
     await vi.waitFor(async () => expect(await driver.loopDevices()).toEqual([]), { timeout: 30_000 });
   });
 
-  test('the blocks of deleted files need no room, and the volume stays allocated', async () => {
+  test('the blocks of deleted files need no snapshot space, and the volume stays allocated', async () => {
     await start();
     rmSync(join(place, 'large'));
     expect(await backUp({}, note)).toBe('snapshot: old');
@@ -139,7 +139,7 @@ describe.skipIf(!canMount)('withBackupSource', () => {
     expect(Number(blocks) * 512).toBeGreaterThanOrEqual(64 * mib);
   });
 
-  test('the snapshot goes to another disk that has room, and is removed', async () => {
+  test('the snapshot is placed on another disk with enough space, and is removed afterwards', async () => {
     await start();
     const second = join(driver.folder, 'second');
     await driver.start({ disks: [driver.disk, second] });
@@ -151,7 +151,7 @@ describe.skipIf(!canMount)('withBackupSource', () => {
     expect(await driver.transfers.snapshotShortage(volumeId)).toBeUndefined();
   });
 
-  test('an unused volume is read in place, with what its journal holds after a power cut', async () => {
+  test('an unused volume is read in place, after replaying the journal that a power cut left', async () => {
     await start();
     const image = join(driver.disk, 'volumes', volumeId, 'image');
     const crashed = join(driver.folder, 'crashed');
@@ -175,7 +175,7 @@ describe.skipIf(!canMount)('withBackupSource', () => {
     await writeFile(join(await mounting!, 'note'), 'writable');
   });
 
-  test('an unused volume that is written behind the driver gives no backup', async () => {
+  test("the backup of an unused volume fails if the image is written behind the driver's back", async () => {
     await start();
     await driver.unmount(volumeId);
     const write = () => run('debugfs', ['-w', '-R', 'mkdir new', join(driver.disk, 'volumes', volumeId, 'image')]);
@@ -200,7 +200,7 @@ describe.skipIf(!canMount)('withBackupSource', () => {
     await expect(backUp({ consistency: 'live', directory: 'link' }, list)).rejects.toThrow('has no directory "link"');
   });
 
-  test.runIf(hasXfs)('a reflink needs room only for changes, and is dropped before they fill the disk', async () => {
+  test.runIf(hasXfs)('a reflink needs space only for changes, and is dropped before they fill the disk', async () => {
     await start('xfs', [800, 420, 360]);
     expect(await backUp({}, note)).toBe('snapshot: old');
     const overwrite = async (source: BackupSource) => {

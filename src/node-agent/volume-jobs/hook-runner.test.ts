@@ -70,7 +70,7 @@ test.each([
   { pre: ['fail'], post: undefined, sparesDaemons: undefined },
   { pre: undefined, post: ['fail'], sparesDaemons: true },
   { pre: undefined, post: ['hang'], sparesDaemons: undefined },
-])('only a post hook that fails by itself keeps its daemons: %j', async ({ pre, post, sparesDaemons }) => {
+])('only a post hook that fails without a timeout keeps its daemons: %j', async ({ pre, post, sparesDaemons }) => {
   const { node, start } = fakeNode();
   const hook = {
     pod: 'db',

@@ -21,13 +21,13 @@ async function receive(stream: Buffer, bytes = content.length): Promise<boolean>
   return (await decodeImage(pieces, target, () => undefined)).equals(await digestOf(target));
 }
 
-test('an image arrives whole without its zeros being sent', async () => {
+test('an image arrives intact, and its zero chunks are not sent', async () => {
   expect(encoded.length).toBeLessThan(2 * 2 ** 20);
   expect(await receive(encoded)).toBe(true);
   expect(readFileSync(target).equals(content)).toBe(true);
 });
 
-test('a changed byte, a cut stream and data beyond the volume are noticed', async () => {
+test('detects a changed byte, a truncated stream and data beyond the volume', async () => {
   expect(await receive(Buffer.from(encoded).fill(1, 100, 101))).toBe(false);
   await expect(receive(encoded.subarray(0, -1))).rejects.toThrow('ended the transfer early');
   await expect(receive(encoded, 2 ** 20)).rejects.toThrow('outside the volume');

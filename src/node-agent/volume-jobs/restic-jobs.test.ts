@@ -60,7 +60,7 @@ describe.each(programs.map((program, index) => ({ program, name: index === 0 ? '
       };
     }
 
-    test('partial and torn snapshots are no backups, expire none, and are removed', async () => {
+    test('partial and inconsistent snapshots do not count as backups, expire no others, and are removed', async () => {
       await repo.create().maintain();
       const objects = { claim: { metadata: { labels: { app: 'wiki' } } } };
       const good = await repo.backUp({ objects });
@@ -206,7 +206,7 @@ describe.each(programs.map((program, index) => ({ program, name: index === 0 ? '
       expect(report).toMatchObject({ damage: '', isPruned: true });
     });
 
-    test("a deleted claim's forgotten backup is noted, and stops no prune", async () => {
+    test("a deleted claim's forgotten backup is reported, and does not block the prune", async () => {
       await repo.create().maintain();
       const { snapshot } = await repo.backUp();
       repo.restic('forget', snapshot);
@@ -273,7 +273,7 @@ describe.each(programs.map((program, index) => ({ program, name: index === 0 ? '
       expect((await trial(0)).summary).toContain('read all data');
     });
 
-    test.runIf(isRoot)('a repository without one free byte is pruned, and backups resume', async () => {
+    test.runIf(isRoot)('a completely full repository is pruned, and backups resume', async () => {
       execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=24m', 'none', repo.place]);
       try {
         await repo.create().maintain();
