@@ -5,7 +5,7 @@ import { PauseError } from './freeze.ts';
 
 const maxPauseMs = 5_000;
 
-/** A volume of numbered blocks, whose writer goes on at every step unless the volume is frozen. */
+/** A volume of numbered blocks, whose writer writes at every step unless the volume is frozen. */
 class FakeDisk {
   readonly image = Array.from({ length: 16 }, () => 0);
   copy: number[] = [];

@@ -1,13 +1,13 @@
 /**
- * Copies the image of a mounted volume, as of one moment, with a bounded pause of its writes. The first way that the
- * host supports is taken:
+ * Makes a point-in-time copy of a mounted volume's image, with a bounded pause of its writes. It uses the first method
+ * that the host supports:
  *
  * 1. A reflink under the freeze.
- * 2. A copy while the volume runs, then passes over what has changed, and only the last pass under the freeze.
+ * 2. A copy while the volume is in use, then passes over the changes, with only the last pass under the freeze.
  * 3. A whole copy under the freeze.
  *
- * A freeze follows only a flush that was short, and in ways 2 and 3 a trial of the same copy that was fast enough. The
- * effects come in as {@link CopySteps}.
+ * The volume is frozen only after a short flush and, for methods 2 and 3, after a trial of the same copy was fast
+ * enough. {@link CopySteps} provides the effects.
  */
 import { type ByteRange, MissedWritesError } from './changed-chunks.ts';
 import { PauseError } from './freeze.ts';
@@ -34,13 +34,16 @@ export interface CopySteps {
   syncCopy(): Promise<void>;
 }
 
-/** Calls `take` once. It is called again for each further way, and the copy shows a moment during the last `take`. */
+/**
+ * Calls `take` once. It is called again for each fallback method, and the copy reflects a moment during the last
+ * `take`.
+ */
 export type Around = (take: () => Promise<void>) => Promise<void>;
 
 export interface CopyLimits {
   readonly maxPauseMs: number;
   readonly canReflink: boolean;
-  /** Whether the disk has room for a copy that shares no blocks. Asked when a reflink has failed. */
+  /** Whether the disk has space for a copy that shares no blocks. Called when a reflink has failed. */
   hasRoomForCopy(): boolean;
   readonly around: Around;
 }
@@ -127,7 +130,10 @@ async function copyWhole(steps: CopySteps, maxPauseMs: number, around: Around, w
   });
 }
 
-/** The device's own counter proves that nothing was written, whoever else may have frozen or thawed the volume. */
+/**
+ * Copies under the freeze. The device's write counter proves that nothing was written, even if another process froze or
+ * thawed the volume.
+ */
 function underFreeze(steps: CopySteps, maxPauseMs: number, copy: (signal: AbortSignal) => Promise<void>) {
   return steps.whileFrozen(maxPauseMs, async (signal) => {
     const before = await steps.writtenSectors();

@@ -1,4 +1,4 @@
-/** What of a volume's wanted use a disk of one node can give. */
+/** Validates the CSI volume capabilities that a local disk can support. */
 import { VolumeCapability_AccessMode_Mode as Mode, type VolumeCapability } from '../../gen/csi/v1/csi_pb.ts';
 import { GrpcError, grpcStatus } from '../../lib/lean-grpc/status.ts';
 
@@ -10,7 +10,7 @@ const modes: ReadonlySet<number> = new Set([
   Mode.SINGLE_NODE_MULTI_WRITER,
 ]);
 
-/** Undefined: all of it. */
+/** Returns why the capabilities are unsupported, or undefined if all are supported. */
 export function whyNot(capabilities: readonly VolumeCapability[]): string | undefined {
   for (const { accessType, accessMode } of capabilities) {
     if (accessType.case === undefined) return 'it is not said whether the volume is a device or has a file system';
@@ -22,7 +22,7 @@ export function whyNot(capabilities: readonly VolumeCapability[]): string | unde
   return kindsOf(capabilities).size > 1 ? 'a volume is a device or has a file system, not both' : undefined;
 }
 
-/** Is it to be a device? @throws GrpcError INVALID_ARGUMENT when it cannot be as wanted */
+/** Whether a block volume is requested. @throws GrpcError INVALID_ARGUMENT for missing or unsupported capabilities */
 export function isBlockWanted(capabilities: readonly VolumeCapability[]): boolean {
   if (capabilities.length === 0) throw new GrpcError(grpcStatus.invalidArgument, 'volume_capabilities are missing');
   const problem = whyNot(capabilities);

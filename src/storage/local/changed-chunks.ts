@@ -27,7 +27,10 @@ export class ChangedChunks {
     this.#isChanged = new Uint8Array(Math.ceil(imageBytes / this.#chunkBytes));
   }
 
-  /** Every request but a read counts as a write. A line that is no event, such as a notice of lost ones, is a gap. */
+  /**
+   * Every request except a read counts as a write. A line that is not an event, such as a notice of lost events, marks
+   * a gap in the trace.
+   */
   add(line: string): void {
     const [, kind, first, count] = eventPattern.exec(line) ?? [];
     if (kind === undefined) this.#gap ??= `the kernel's trace says "${line.slice(0, 100)}"`;
@@ -38,7 +41,7 @@ export class ChangedChunks {
     this.#sectors += Number(count);
   }
 
-  /** Returns what was written since the last call. */
+  /** Returns the ranges written since the last call. */
   take(): ByteRange[] {
     const ranges: ByteRange[] = [];
     for (let first = this.#isChanged.indexOf(1); first >= 0; first = this.#isChanged.indexOf(1, first)) {
@@ -51,7 +54,10 @@ export class ChangedChunks {
     return ranges;
   }
 
-  /** `countedSectors`: what the device's own statistics say was written. @throws MissedWritesError unless every write was seen */
+  /**
+   * `countedSectors` is the number of written sectors in the device's statistics. @throws MissedWritesError unless
+   * every write was seen
+   */
   requireComplete(countedSectors: number): void {
     if (this.#sectors < countedSectors) this.#gap ??= `${this.#sectors} of ${countedSectors} sectors were traced`;
     if (this.#gap !== undefined) throw new MissedWritesError(`writes were missed: ${this.#gap}`);

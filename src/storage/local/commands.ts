@@ -13,7 +13,10 @@ interface CommandError extends Error {
 /** The exit code of `setpriv` for a program that it cannot find. */
 const notFound = 127;
 
-/** For programs that tell something by their exit code. They are killed with the driver. @throws Error if there is none */
+/**
+ * Runs a program and resolves to its exit code. The program is killed if the driver dies. @throws Error if the program
+ * is missing or exits without a code
+ */
 export async function runForCode(program: string, args: readonly string[]): Promise<number> {
   const [command, ...rest] = dependentCommand(program, args);
   try {
@@ -27,7 +30,7 @@ export async function runForCode(program: string, args: readonly string[]): Prom
   }
 }
 
-/** Resolves to what the program prints. @throws Error in the words of the program */
+/** Resolves to the program's standard output. @throws Error with its standard error */
 export async function run(program: string, args: readonly string[]): Promise<string> {
   try {
     return (await execute(program, args)).stdout;
@@ -40,8 +43,8 @@ export async function run(program: string, args: readonly string[]): Promise<str
 }
 
 /**
- * Runs a program that is killed with the driver, or when `signal` is aborted. Settles only after it has ended, so that
- * it writes nothing later.
+ * Runs a program that is killed if the driver dies or `signal` aborts. Settles only after the program has exited, so
+ * that it writes nothing later.
  */
 export async function runToEnd(program: string, args: readonly string[], signal?: AbortSignal): Promise<void> {
   signal?.throwIfAborted();

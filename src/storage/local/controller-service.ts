@@ -1,4 +1,4 @@
-/** CSI's Controller service: what volumes and snapshots there are. */
+/** The CSI Controller service, which creates, lists and deletes volumes and snapshots. */
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { timestampFromMs } from '@bufbuild/protobuf/wkt';
 import {
@@ -166,7 +166,7 @@ function sourceMessage({ kind, id }: ContentSource): MessageInitShape<typeof Vol
   return { type: { case: 'volume', value: { volumeId: id } } };
 }
 
-/** There are none, and a typing error should not go unseen. Names and the like that provisioners add are no settings. */
+/** The driver has no parameters, so any is rejected to expose typos. The metadata that provisioners add is allowed. */
 function refuseParameters(parameters: Readonly<Record<string, string>>): void {
   const unknown = Object.keys(parameters).find((name) => !name.startsWith('csi.storage.k8s.io/'));
   if (unknown !== undefined) throw new GrpcError(grpcStatus.invalidArgument, `there is no parameter "${unknown}"`);

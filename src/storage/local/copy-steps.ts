@@ -58,7 +58,7 @@ export async function canReflink(image: string, directory: string): Promise<bool
   }
 }
 
-/** For an image that nobody should have mounted. @throws Error if it was written during `read` */
+/** Runs `read` on an image that should not be mounted. @throws Error if it was written during `read` */
 export async function whileUnchanged<T>(image: string, read: () => Promise<T>): Promise<T> {
   const modifiedNs = async () => (await stat(image, { bigint: true })).mtimeNs;
   const before = await modifiedNs();

@@ -1,4 +1,4 @@
-/** One disk: a folder with volumes and snapshots, and how much it can still promise. */
+/** One disk: a directory with volumes and snapshots, and its remaining capacity. */
 import { mkdir, stat, statfs } from 'node:fs/promises';
 import { allocatedBytes } from './images.ts';
 import { rebuildRecord } from './rebuild-record.ts';
@@ -10,11 +10,11 @@ export class Disk {
   readonly folder: string;
   readonly volumes: Shelf<VolumeRecord>;
   readonly snapshots: Shelf<SnapshotRecord>;
-  /** For what is being made. */
+  /** The space reserved for volumes and snapshots that are being created. */
   readonly reservations = new Set<Held>();
   readonly #systemFolders: readonly string[];
 
-  /** `systemFolders`: whose file systems must not become full. */
+  /** `systemFolders` are directories whose file systems must not fill up. */
   constructor(folder: string, systemFolders: readonly string[]) {
     this.folder = folder;
     this.volumes = new Shelf(folder, 'volumes');
@@ -22,15 +22,15 @@ export class Disk {
     this.#systemFolders = systemFolders;
   }
 
-  /** Resolves to what is there and cannot be read. */
+  /** Loads the disk's volumes and snapshots. Resolves to the directories that cannot be read. */
   async load(): Promise<string[]> {
     await mkdir(this.folder, { recursive: true, mode: 0o700 });
     return [...(await this.volumes.load(rebuildRecord)), ...(await this.snapshots.load())];
   }
 
-  /** Of the largest volume that can be made here, in bytes. */
+  /** The size in bytes of the largest volume that can be created here. */
   async room(): Promise<number> {
-    // Before free space is read: an image may be allocated in between.
+    // Copies the reservations before reading the free space, because an image may be allocated in between.
     const reservations = [...this.reservations];
     const [{ blocks, bavail, bsize }, isShared] = await Promise.all([statfs(this.folder), this.#isShared()]);
     const held: Held[] = [];
@@ -50,7 +50,7 @@ export class Disk {
     });
   }
 
-  /** What can be allocated now without taking the share that stays free, whatever was promised. */
+  /** The bytes that can be allocated now without using the free-space reserve. Unallocated commitments are ignored. */
   async allocatable(): Promise<number> {
     const [{ blocks, bavail, bsize }, isShared] = await Promise.all([statfs(this.folder), this.#isShared()]);
     return roomOf({ sizeBytes: blocks * bsize, freeBytes: bavail * bsize, isShared, held: [] });

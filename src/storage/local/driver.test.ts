@@ -1,4 +1,4 @@
-/** The driver as its users see it: over gRPC, on real loop devices and file systems. */
+/** Tests the driver as its users see it: over gRPC, on real loop devices and file systems. */
 import { spawnSync } from 'node:child_process';
 import {
   existsSync,
@@ -19,7 +19,7 @@ import { grpcStatus } from '../../lib/lean-grpc/status.ts';
 import { run } from './commands.ts';
 import { asDevice, asFileSystem, type Capability, mib, TestDriver } from './testing/test-driver.ts';
 
-/** Linux asks for the capability SYS_RESOURCE, which not every root has. */
+/** Growing a mounted file system needs CAP_SYS_RESOURCE, which root lacks in some environments. */
 const capabilities = /CapEff:\s*(\w+)/.exec(readFileSync('/proc/self/status', 'utf8'))?.[1] ?? '0';
 const canGrowMounted = ((BigInt(`0x${capabilities}`) >> 24n) & 1n) === 1n;
 const canMount = process.getuid?.() === 0 && spawnSync('losetup', ['--find']).status === 0;
@@ -227,7 +227,7 @@ describe.skipIf(!canMount)('volumes on the disks of a node', () => {
     writeFileSync(join(building, 'image'), 'half');
     await run('fsfreeze', ['--freeze', place]);
     await driver.start();
-    // Hangs while it is frozen, so the driver must be free to act.
+    // This write blocks while the volume is frozen, so it is asynchronous to let the driver run.
     await writeFile(join(place, 'file'), 'goes on');
     await vi.waitFor(() => expect(entries(join(driver.disk, 'unfinished'))).toEqual([]), { timeout: 30_000 });
   });

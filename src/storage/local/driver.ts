@@ -1,6 +1,6 @@
 /**
- * Storage on the disks of a node, as a CSI driver: it listens on a Unix socket, and whoever uses it speaks CSI. It makes itself known like any other
- * driver, by a socket in the folder of plugin registrations.
+ * A CSI driver for the node's local disks, served on a Unix socket. It registers like any other driver, through a
+ * socket in the plugin registration directory.
  */
 import { closeSync, constants, mkdirSync, openSync, rmSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
@@ -20,28 +20,28 @@ import { Snapshots } from './snapshots.ts';
 import { Transfers } from './transfers.ts';
 import { Volumes } from './volumes.ts';
 
-/** Between two searches for holes in the images of volumes. */
+/** The interval between searches for holes in volume images. */
 const reallocateMs = 60_000;
 
 export interface LocalStorageOptions {
   readonly nodeName: string;
-  /** Folders for volumes, one for each disk. */
+  /** The directories for volumes, one per disk. */
   readonly disks: readonly string[];
   /** Directories that may hold volumes and get no new ones, besides those that the driver remembers. */
   readonly formerDisks?: readonly string[];
-  /** The driver's own, for what it remembers. */
+  /** The directory for the driver's own state. */
   readonly stateFolder: string;
-  /** Whose file systems must not become full. */
+  /** Directories whose file systems must not fill up. */
   readonly systemFolders: readonly string[];
   readonly socket: string;
-  /** Absent: whoever uses the driver knows its socket. */
+  /** If absent, the driver does not register, and clients must know its socket. */
   readonly registrationSocket?: string | undefined;
   readonly logger: Logger;
 }
 
 export interface LocalStorage {
   readonly transfers: Transfers;
-  /** Volumes stay mounted. */
+  /** Stops the driver. Volumes stay mounted. */
   stop(): void;
 }
 
@@ -49,7 +49,7 @@ export interface LocalStorage {
 export async function startLocalStorage(options: LocalStorageOptions): Promise<LocalStorage> {
   const { nodeName, logger, socket, registrationSocket } = options;
   const pool = new Pool(options);
-  // Calls that need a disk wait for it.
+  // Not awaited: calls that need a disk wait for the pool themselves.
   void pool.open();
   const turns = new KeyedSemaphore();
   const volumes = new Volumes(pool, turns);
@@ -93,11 +93,14 @@ export async function startLocalStorage(options: LocalStorageOptions): Promise<L
   };
 }
 
-/** Only for root: the folder is closed to others. A socket that a killed driver left is replaced. Resolves to what ends it. */
+/**
+ * Listens on a socket in a directory that only root can enter, replacing a socket that a killed driver left. Resolves
+ * to a function that stops the server.
+ */
 async function listen(server: grpc.Server, socket: string): Promise<() => void> {
   mkdirSync(dirname(socket), { recursive: true, mode: 0o700 });
   rmSync(socket, { force: true });
-  // The path of a socket has at most 107 bytes; an open folder has a short one.
+  // A socket path has at most 107 bytes, so the directory is addressed through its file descriptor.
   const folder = openSync(dirname(socket), constants.O_RDONLY | constants.O_DIRECTORY);
   const address = `unix:/proc/self/fd/${folder}/${basename(socket)}`;
   await new Promise<void>((resolve, reject) => {

@@ -4,10 +4,10 @@ import { run, runForCode } from './commands.ts';
 import { isDetached } from './loop-devices.ts';
 
 const blockBytes = 4096;
-/** Of e2fsck: what was wrong is mended. */
+/** The exit code with which e2fsck reports that it corrected errors. */
 const mended = 1;
 
-/** The superblock's place in the image, and the places of its fields. */
+/** The superblock's offset in the image, and the offsets of its fields. */
 const superblock = { offset: 1024, inodes: 0, incompatibleFeatures: 0x60 };
 const needsRecovery = 0x4;
 
@@ -45,7 +45,10 @@ async function readSuperblock(image: string, field: number): Promise<number> {
   return buffer.readUInt32LE();
 }
 
-/** One that was not closed well is put right by the kernel, or else here. */
+/**
+ * Mounts an image. After an unclean shutdown the kernel recovers it; if the mount fails, e2fsck runs and the mount is
+ * retried.
+ */
 export async function mountImage(image: string, target: string, options: readonly string[]): Promise<void> {
   // A loop device turns discards and the zeroing of inode tables into holes in the image.
   const all = ['loop', ...options, 'nodiscard', 'noinit_itable'];
@@ -53,21 +56,21 @@ export async function mountImage(image: string, target: string, options: readonl
   const access = options.some((flags) => flags.split(',').includes('ro')) ? [] : ['--read-write'];
   const mount = () => run('mount', [...access, '-t', 'ext4', '-o', all.join(','), image, target]);
   await mount().catch(async (error) => {
-    // e2fsck cannot tell that an image is mounted through a loop device.
+    // e2fsck cannot detect that an image is mounted through a loop device.
     if (!(await isDetached(image))) throw error;
     if ((await runForCode('e2fsck', ['-p', image])) > mended) throw error;
     await mount();
   });
 }
 
-/** `device` or image: it fills it. Mounted ones need the capability SYS_RESOURCE. */
+/** Grows the file system to fill its device or image. A mounted one needs CAP_SYS_RESOURCE. */
 export async function growFileSystem(device: string): Promise<void> {
   await run('resize2fs', [device]);
 }
 
-/** Not while it is mounted. */
+/** The image must not be mounted. */
 export async function growUnmounted(image: string): Promise<void> {
-  // Without this resize2fs refuses.
+  // resize2fs refuses to run without this check.
   if ((await runForCode('e2fsck', ['-f', '-p', image])) > mended)
     throw new Error('the file system has errors that e2fsck does not mend by itself');
   await growFileSystem(image);

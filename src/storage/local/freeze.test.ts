@@ -1,4 +1,4 @@
-/** Freezes of real file systems, and what becomes of them when their owners die. */
+/** Tests freezes of real file systems, including when their owners die. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -30,7 +30,7 @@ describe.skipIf(!canMount)('a freeze', { timeout: 120_000 }, () => {
   }, 120_000);
   afterEach(() => driver.remove(), 120_000);
 
-  /** A write waits for the thaw. */
+  /** A write blocks until the volume is thawed. */
   const thawed = () => writeFile(join(volume.mountPoint, 'file'), 'written');
   const scripts = async () => (await findCopiers()).filter(({ volumeId }) => volumeId === id);
   const killGuard = async () =>
@@ -43,7 +43,7 @@ describe.skipIf(!canMount)('a freeze', { timeout: 120_000 }, () => {
     await driver.transfers.has(id);
   };
 
-  /** A process that stands for an agent in the middle of a copy. */
+  /** Starts a process that simulates an agent in the middle of a copy. */
   async function frozenByAgent(limitMs: number): Promise<number> {
     const script = `import { whileFrozen } from '${import.meta.dirname}/freeze.ts';
       await whileFrozen(${JSON.stringify(volume)}, ${limitMs}, () => new Promise(() => console.log('frozen')));`;
@@ -130,7 +130,7 @@ describe.skipIf(!canMount)('a freeze', { timeout: 120_000 }, () => {
     const volumeId = await driver.createVolume('second', 32n);
     const place = await driver.mount(volumeId);
     await writeFile(join(place, 'file'), 'acknowledged', { flush: true });
-    // What the disk holds while the volume is frozen and the snapshot is half made.
+    // Captures the disk's content while the volume is frozen and the snapshot is incomplete.
     const cut = async () => {
       await run('fsfreeze', ['--freeze', place]);
       await run('cp', [`${disk}.image`, `${after.disk}.image`]);

@@ -45,7 +45,7 @@ export async function whileFrozen(
   await Promise.race([working.catch(() => undefined), guard.ended]);
   const lines = await guard.release();
   const verdict = lines.findLast((line) => ['refused', 'released', 'late', 'stolen'].includes(line));
-  // The guard was killed. The thaw is refused if it had not frozen yet.
+  // The guard was killed. The thaw fails harmlessly if it had not frozen the volume yet.
   if (verdict === undefined) await run('fsfreeze', ['--unfreeze', mountPoint]).catch(() => undefined);
   const failure = await working.then(
     () => undefined,

@@ -1,7 +1,7 @@
 /**
- * A guard is a shell script that undoes something when the agent cannot. It runs in its own session and is no child of
- * the agent, so it survives the agent and its process tree. It talks through a socket on file descriptor 3, and reads
- * the end of that socket both when the agent releases it and when the agent dies.
+ * A guard is a shell script that undoes an operation when the agent cannot. It runs in its own session and is not a
+ * child of the agent, so it survives the agent and its process tree. It communicates through a socket on file
+ * descriptor 3, and reads EOF there both when the agent releases it and when the agent dies.
  */
 import { spawn } from 'node:child_process';
 import type { Duplex } from 'node:stream';
@@ -9,11 +9,11 @@ import type { Duplex } from 'node:stream';
 const maxOutputLength = 2_000;
 
 export interface Guard {
-  /** Resolves to whether the script printed this line before it ended. */
+  /** Resolves to whether the script printed this line before it exited. */
   printed(line: string): Promise<boolean>;
-  /** Resolves when the script and its children have ended. */
+  /** Resolves when the script and its children have exited. */
   readonly ended: Promise<void>;
-  /** Waits for the script to end, and resolves to the lines that it printed. */
+  /** Releases the guard, waits for it to exit, and resolves to the lines that it printed. */
   release(): Promise<string[]>;
 }
 

@@ -1,4 +1,4 @@
-/** What is wrong with a staged volume. The kernel counts errors per ext4 file system, in `/sys/fs/ext4/DEVICE`. */
+/** Detects problems of a staged volume. The kernel counts errors per ext4 file system, in `/sys/fs/ext4/DEVICE`. */
 import { readFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { VolumeHealthErrorType as Health } from '../../gen/csi/v1/csi_pb.ts';
@@ -13,14 +13,14 @@ export interface Problem {
   readonly message: string;
 }
 
-/** Empty: nothing is known to be wrong. */
+/** Returns the volume's known problems, if any. */
 export async function problemsOf({ disk, record }: Found<VolumeRecord>): Promise<Problem[]> {
   const image = disk.volumes.imageOf(record.id);
   const problems: Problem[] = [];
   for (const { path } of record.isBlock ? [] : await loopDevicesOf(image)) {
     const device = basename(path);
     const log = `See "dmesg | grep ${device}" on its node`;
-    // Stored in the superblock until e2fsck has run.
+    // The count is stored in the superblock until e2fsck has run.
     if ((await counter(device, 'errors_count')) > 0) {
       const message = `its file system has errors. ${log}, stop its pods and run "e2fsck -f ${image}" there`;
       problems.push({ status: Health.DATA_LOSS, reason: 'FileSystemErrors', message });
@@ -39,7 +39,7 @@ export async function problemsOf({ disk, record }: Found<VolumeRecord>): Promise
   return problems;
 }
 
-/** 0 on kernels without it. */
+/** Returns 0 on kernels that lack the counter. */
 async function counter(device: string, name: string): Promise<number> {
   return Number(await readFile(join('/sys/fs/ext4', device, name), 'utf8').catch(() => 0));
 }

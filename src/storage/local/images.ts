@@ -9,10 +9,10 @@ import { run } from './commands.ts';
 import { canReflink, copySparse, copySteps, reflink, whileUnchanged } from './copy-steps.ts';
 import { mountedVolume } from './loop-devices.ts';
 
-/** `st_blocks` counts in these. */
+/** The unit of `st_blocks`. */
 const sectorBytes = 512;
 
-/** Without a file system. */
+/** Creates a sparse image without a file system. */
 export async function makeImage(path: string, bytes: number): Promise<void> {
   const file = await open(path, 'wx', 0o600);
   try {
@@ -23,7 +23,7 @@ export async function makeImage(path: string, bytes: number): Promise<void> {
   }
 }
 
-/** Never less: data would be cut off. */
+/** Never shrinks the image, which would cut off data. */
 export async function growImage(path: string, bytes: number): Promise<void> {
   if ((await stat(path)).size < bytes) await truncate(path, bytes);
 }
@@ -42,13 +42,13 @@ export async function allocateImage(path: string): Promise<void> {
 /** Prints the KiB of all extents that are allocated but were never written. */
 const unwrittenKib = `filefrag -s -v -k "$1" | awk -F: '/^ *[0-9]+:.*unwritten/ { sum += $4 } END { printf "%.0f", sum }'`;
 
-/** An upper bound of what a sparse copy takes. */
+/** Returns an upper bound on the space that a sparse copy takes. */
 export async function writtenBytes(path: string): Promise<number> {
   const unwritten = Number(await run('sh', ['-c', unwrittenKib, 'extents', path]).catch(() => 0)) * 1024;
   return Math.max(0, (await allocatedBytes(path)) - unwritten);
 }
 
-/** What it takes on its disk; 0: it is gone. */
+/** Returns the space that the file takes on disk, or 0 if it does not exist. */
 export async function allocatedBytes(path: string): Promise<number> {
   const found = await stat(path).catch(() => undefined);
   return (found?.blocks ?? 0) * sectorBytes;
@@ -64,8 +64,8 @@ export interface CopyOptions extends Partial<Pick<CopyLimits, 'around' | 'hasRoo
 }
 
 /**
- * Copies an image as of one moment, and resolves to whether the two share their blocks. `mountPoint` is that of the
- * image's file system, if it is mounted. The copy is synced after the thaw.
+ * Makes a point-in-time copy of an image, and resolves to whether the two share their blocks. `mountPoint` is where the
+ * image's file system is mounted, if it is. The copy is synced after the thaw.
  *
  * @throws PauseError, or Error if the image may have changed during the copy
  */

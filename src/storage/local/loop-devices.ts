@@ -1,4 +1,4 @@
-/** The kernel's devices that show an image, and where they can be seen. */
+/** Finds the loop devices of an image, and their mounts. */
 import { readdir, readFile } from 'node:fs/promises';
 import { basename, dirname, join, sep } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -6,9 +6,9 @@ import { type MountPoint, readMounts } from '../../lib/fs/mountinfo.ts';
 import { run } from './commands.ts';
 
 export interface LoopDevice {
-  /** `/dev/loop3` */
+  /** The device node, such as `/dev/loop3`. */
   readonly path: string;
-  /** `7:3` */
+  /** The major and minor number, such as `7:3`. */
   readonly number: string;
 }
 
@@ -20,12 +20,13 @@ export interface MountedVolume {
 }
 
 const blockDevices = '/sys/block';
-/** The kernel detaches a device when it is closed last, which may be by udev, shortly after an unmount. */
+/** The kernel detaches a device on its last close, which may be by udev shortly after an unmount. */
 const detachWait = { tries: 20, pauseMs: 100 };
 
 /**
- * Those that show this image; more than one only if somebody else made them. Asked for with each step of a pod's start, so no program is run for it. The
- * kernel may see the disk by another path: an image is known by its own folder, whose name is the volume's id.
+ * Returns the image's loop devices. There are several only if another program attached them. It reads sysfs and runs no
+ * program, because every step of a pod's start calls it. The kernel may see the disk under another path, so an image is
+ * matched by its directory name, which is the volume ID.
  */
 export async function loopDevicesOf(image: string): Promise<LoopDevice[]> {
   const names = (await readdir(blockDevices)).filter((name) => name.startsWith('loop'));
@@ -59,23 +60,23 @@ export async function attachLoop(image: string): Promise<LoopDevice> {
   return made;
 }
 
-/** One that is still open goes when it is closed. */
+/** A device that is still open is detached on its last close. */
 export async function detachLoop({ path }: LoopDevice): Promise<void> {
   await run('losetup', ['--detach', path]);
 }
 
-/** Lets it see that its image has grown. */
+/** Makes the device pick up the new size of its image. */
 export async function refreshLoopSize({ path }: LoopDevice): Promise<void> {
   await run('losetup', ['--set-capacity', path]);
 }
 
-/** Where its file system is mounted, and where the device itself is shown. */
+/** Returns the mount points of the device's file system, and the bind mounts of the device node. */
 export function placesOf(device: LoopDevice, mounts: readonly MountPoint[]): string[] {
   const isNode = ({ root }: MountPoint) => root === `/${basename(device.path)}` || root === device.path;
   return mounts.filter((mount) => mount.device === device.number || isNode(mount)).map(({ target }) => target);
 }
 
-/** Undefined: the root of the image's file system is not mounted in this namespace. */
+/** Returns undefined if the root of the image's file system is not mounted in this namespace. */
 export async function mountedVolume(image: string): Promise<MountedVolume | undefined> {
   const mounts = await readMounts();
   for (const device of await loopDevicesOf(image)) {

@@ -1,8 +1,9 @@
 /**
- * Shows volumes on this node. What is mounted is read from the kernel each time and kept nowhere, so each step can be done again after any end of the driver.
+ * Stages and publishes volumes on this node. Mounts are read from the kernel each time and never stored, so every step
+ * can be repeated after a crash.
  *
- * A file system is mounted once, at the staging path, on a loop device that goes with that mount; pods get further views of it. A device is attached until it
- * is unstaged.
+ * A file system is mounted once, at the staging path, on a loop device that is freed with that mount; pods get bind
+ * mounts of it. A block volume stays attached until it is unstaged.
  */
 import { mkdir, open, realpath, rm, rmdir, stat, statfs } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
@@ -31,7 +32,7 @@ export interface PublishRequest {
   readonly staging: string;
   readonly target: string;
   readonly isReadOnly: boolean;
-  /** No other pod may have it at the same time. */
+  /** Whether only one pod may use the volume at a time. */
   readonly isAlone: boolean;
 }
 
@@ -44,7 +45,10 @@ export class Mounting {
     this.#turns = turns;
   }
 
-  /** `options`: as for mount -o. `asBlock`: how the volume is wanted, which settles the mode of a rebuilt record. */
+  /**
+   * `options` are those of `mount -o`. `asBlock` is the requested volume mode, which settles the mode of a rebuilt
+   * record.
+   */
   stage(id: string, path: string, options: readonly string[], asBlock?: boolean): Promise<void> {
     return this.#turns.run(id, async () => {
       const staging = await newPlace(path);
@@ -73,13 +77,13 @@ export class Mounting {
         await mountImage(image, staging, options);
         if (isUnused) await this.#hasGrown(found);
       });
-      // For programs that want an empty folder. When it is needed, e2fsck makes it.
+      // Some programs require an empty directory. e2fsck recreates lost+found when it needs it.
       await rmdir(join(staging, 'lost+found')).catch(() => undefined);
     });
   }
 
   unstage(id: string, path: string): Promise<void> {
-    // The pod that comes next would wait for a backup's hooks and its whole copy.
+    // Otherwise the next pod would wait for a backup's hooks and its whole copy.
     this.#volumes.readers.cancelCopies(id);
     return this.#turns.run(id, async () => {
       await unmountAll(await realPlace(path));
@@ -89,7 +93,7 @@ export class Mounting {
     });
   }
 
-  /** @throws GrpcError FAILED_PRECONDITION when it is not staged, or another has it that wants it alone */
+  /** @throws GrpcError FAILED_PRECONDITION when the volume is not staged, or is exclusive and already published */
   publish({ id, isReadOnly, isAlone, ...paths }: PublishRequest): Promise<void> {
     return this.#turns.run(paths.target, async () => {
       const [staging, target] = [await realPlace(paths.staging), await newPlace(paths.target)];
@@ -123,7 +127,7 @@ export class Mounting {
     });
   }
 
-  /** Lets the mounted file system, or the device, reach as far as was promised. Resolves to that size. */
+  /** Grows the mounted file system or the device to the volume's capacity, and resolves to that size. */
   expand(id: string): Promise<number> {
     return this.#turns.run(id, async () => {
       const found = await this.#volumes.find(id);
@@ -155,11 +159,11 @@ export class Mounting {
 
 export interface Usage {
   readonly bytes: { readonly total: number; readonly used: number; readonly available: number };
-  /** Absent for a device. */
+  /** Absent for a block volume. */
   readonly inodes?: Usage['bytes'];
 }
 
-/** @throws GrpcError NOT_FOUND when the volume is not there */
+/** @throws GrpcError NOT_FOUND when nothing is mounted at the path */
 export async function usageAt(path: string, { isBlock, capacityBytes }: VolumeRecord): Promise<Usage> {
   const [mounts, place] = [await readMounts(), await realPlace(path)];
   if (!mounts.some(({ target }) => target === place))
@@ -194,7 +198,7 @@ async function makeTarget(target: string, isBlock: boolean): Promise<void> {
   else await mkdir(target, { recursive: true });
 }
 
-/** As the kernel names it: a folder above may be a link. */
+/** Returns the path as the kernel reports it, with symbolic links in parent directories resolved. */
 async function realPlace(path: string): Promise<string> {
   const folder = await realpath(dirname(path)).catch(() => dirname(path));
   return join(folder, basename(path));

@@ -1,4 +1,4 @@
-/** CSI's Node service: volumes where pods use them. */
+/** The CSI Node service, which stages and publishes volumes for pods. */
 import {
   VolumeCapability_AccessMode_Mode as Mode,
   type Node,

@@ -1,7 +1,7 @@
 /**
- * Ends the scripts with which an earlier agent froze a volume. Left alive, one would thaw the volume in the middle of
- * the next copy. They are `sh -c SCRIPT NAME IMAGE …`, where NAME is that of a freeze guard, or `copy` for agents that
- * copied within the script.
+ * Kills the scripts with which an earlier agent froze a volume. A surviving script would thaw the volume in the middle
+ * of the next copy. They run as `sh -c SCRIPT NAME IMAGE …`, where NAME is that of a freeze guard, or `copy` for agents
+ * that copied within the script.
  */
 import { readlink } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
@@ -29,7 +29,7 @@ export async function findCopiers(): Promise<Copier[]> {
   return copiers;
 }
 
-/** Resolves to the IDs of the volumes whose scripts were ended. Those may still be frozen. */
+/** Resolves to the IDs of the volumes whose scripts were killed. These volumes may still be frozen. */
 export async function endOldCopiers(isOwnVolume: (id: string) => boolean): Promise<string[]> {
   const copiers = (await findCopiers()).filter(({ volumeId }) => isOwnVolume(volumeId));
   for (const { pid } of copiers) {
@@ -37,7 +37,7 @@ export async function endOldCopiers(isOwnVolume: (id: string) => boolean): Promi
     signalProcess(pid, 'SIGSTOP');
     const children = (await listProcesses()).filter(({ parent }) => parent === pid);
     for (const child of children) signalProcess(child.pid, 'SIGKILL');
-    // A copy can take long to die on a busy disk, and is harmless. An `fsfreeze` must end before the volume is thawed.
+    // A copy can take long to die on a busy disk, and is harmless. An `fsfreeze` must exit before the volume is thawed.
     const awaited = children.filter(({ name }) => name !== 'cp' && name !== 'sync').map((child) => child.pid);
     await endProcesses([pid, ...awaited], endWithinMs);
   }

@@ -1,13 +1,16 @@
-/** Lists in parts. A token is the id of the last entry before, so what comes and goes meanwhile shifts nothing. */
+/**
+ * Paginates lists. A token is the ID of the previous page's last entry, so additions and removals do not shift the
+ * pages.
+ */
 import { GrpcError, grpcStatus } from '../../lib/lean-grpc/status.ts';
 
 export interface Page<R> {
   readonly entries: readonly R[];
-  /** Empty: that was all. */
+  /** Empty on the last page. */
   readonly nextToken: string;
 }
 
-/** `maxEntries` 0: all. @throws GrpcError ABORTED for a token that is none */
+/** A `maxEntries` of 0 means no limit. @throws GrpcError ABORTED for an invalid token */
 export function pageOf<R extends { id: string }>(all: readonly R[], maxEntries: number, token: string): Page<R> {
   if (maxEntries < 0) throw new GrpcError(grpcStatus.invalidArgument, 'max_entries is negative');
   if (token !== '' && !isToken(token)) throw new GrpcError(grpcStatus.aborted, 'the starting_token is not one of ours');

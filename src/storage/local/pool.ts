@@ -1,4 +1,7 @@
-/** All disks of the node. A volume goes where there is most room, one that is made of another's data best to where that lies. */
+/**
+ * All disks of the node. A volume is placed on the disk with the most free space. A clone or restored snapshot prefers
+ * the disk of its source.
+ */
 import { existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -14,12 +17,12 @@ import { isShelved } from './shelf.ts';
 import { holdsVolumes, readUsedDisks, usedDisksFile } from './used-disks.ts';
 
 export interface PoolOptions {
-  /** Folders. */
+  /** The directories for volumes, one per disk. */
   readonly disks: readonly string[];
   readonly formerDisks?: readonly string[];
-  /** Where the driver remembers which disks it has used. */
+  /** The directory in which the driver records which disks it has used. */
   readonly stateFolder: string;
-  /** Of them the file system must not become full. */
+  /** Directories whose file systems must not fill up. */
   readonly systemFolders: readonly string[];
   readonly logger: Logger;
 }
@@ -32,7 +35,7 @@ export interface Found<R> {
 export class Pool {
   readonly #options: PoolOptions;
   readonly #disks: Disk[] = [];
-  /** Not there yet: a disk that is mounted late must not be taken for an empty one. */
+  /** The disks that are not open yet. A disk that is mounted late must not be mistaken for an empty one. */
   #missing: readonly string[];
   #isComplete = false;
   readonly #deciding = new Semaphore(1);
@@ -42,7 +45,7 @@ export class Pool {
     this.#missing = options.disks;
   }
 
-  /** Takes in the disks that are there, also those that have come since the last time. Never rejects. */
+  /** Opens the available disks, including those that have appeared since the last call. Never rejects. */
   async open(): Promise<void> {
     if (this.#isComplete) return;
     await this.#deciding.run(async () => {
@@ -61,12 +64,14 @@ export class Pool {
     return this.#disks;
   }
 
-  /** Those that get new volumes. */
+  /** The disks that get new volumes. */
   get configuredDisks(): readonly Disk[] {
     return this.#disks.filter(({ folder }) => this.#options.disks.includes(folder));
   }
 
-  /** What was not found may be on a disk that is missing. @throws GrpcError FAILED_PRECONDITION */
+  /**
+   * Fails if a disk is missing, since a volume that was not found may be on it. @throws GrpcError FAILED_PRECONDITION
+   */
   requireAllDisks(): void {
     const used = readUsedDisks(this.#options.stateFolder);
     // A disk may also be unmounted while the driver runs.
@@ -113,7 +118,7 @@ export class Pool {
   }
 
   /**
-   * Runs `make` with a disk on which `bytes` are kept free for it: the preferred one if it has room.
+   * Reserves `bytes` on a disk and runs `make` with it. The preferred disk is used if it has the space.
    *
    * @throws GrpcError RESOURCE_EXHAUSTED
    */
@@ -122,7 +127,7 @@ export class Pool {
     return this.#reserving(bytes, () => this.#choose(bytes, preferred), make);
   }
 
-  /** The same on one disk and no other. */
+  /** Like `withRoom`, but only on the given disk. */
   withRoomOn<T>(disk: Disk, bytes: number, make: () => Promise<T>): Promise<T> {
     const choose = async () => {
       const room = await disk.room();
@@ -153,7 +158,7 @@ export class Pool {
 
   async #reserving<T>(bytes: number, choose: () => Promise<Disk>, make: (disk: Disk) => Promise<T>): Promise<T> {
     const reservation = { promisedBytes: bytes, usedBytes: 0 };
-    // One after the other: nobody may promise what another is about to.
+    // Reservations are serialized, so that two callers cannot commit the same space.
     const disk = await this.#deciding.run(async () => {
       const chosen = await choose();
       chosen.reservations.add(reservation);
@@ -189,7 +194,7 @@ export class Pool {
     }
   }
 
-  /** Disks that are no longer configured go on serving the volumes that they hold. */
+  /** Disks that are no longer configured keep serving the volumes that they hold. */
   async #openFormerDisks(): Promise<void> {
     const { stateFolder, formerDisks = [] } = this.#options;
     // A link or a bind mount gives one directory two paths.

@@ -38,7 +38,7 @@ export class RangeCopier {
     this.#worker.on('error', (error) => this.#failed.abort(error));
   }
 
-  /** One call at a time. A failure ends the thread, and Node.js then closes its files. */
+  /** Calls must not overlap. A failure terminates the thread, and Node.js then closes its files. */
   async copy(ranges: readonly ByteRange[], canceled: AbortSignal): Promise<void> {
     const signal = AbortSignal.any([canceled, this.#failed.signal]);
     signal.throwIfAborted();

@@ -1,9 +1,12 @@
-/** Backups that read a volume itself, or copy it into a snapshot. They give way to whatever else needs the volume. */
+/**
+ * Tracks backups that read a volume in place or copy it into a snapshot. They are aborted when another operation needs
+ * the volume.
+ */
 
 interface Reader {
   readonly abort: AbortController;
   readonly ended: Promise<unknown>;
-  /** It needs the volume to stay unmounted. */
+  /** Whether the reader needs the volume to stay unmounted. */
   readonly isExclusive: boolean;
 }
 
@@ -11,7 +14,7 @@ export class Readers {
   readonly #readers = new Map<string, Reader>();
   readonly #copies = new Map<AbortController, string>();
 
-  /** `copy` takes the volume's turn, and must give it up when its signal is aborted. */
+  /** `copy` takes the volume's lock, and must release it when its signal is aborted. */
   async copying(id: string, copy: (signal: AbortSignal) => Promise<void>): Promise<void> {
     const abort = new AbortController();
     this.#copies.set(abort, id);
@@ -25,13 +28,16 @@ export class Readers {
     }
   }
 
-  /** Call it before waiting for the volume's turn. */
+  /** Call this before waiting for the volume's lock. */
   cancelCopies(id: string): void {
     for (const [abort, copied] of this.#copies)
       if (copied === id) abort.abort(new Error('the volume was unmounted during the snapshot'));
   }
 
-  /** Call it with the volume's turn. `read` goes on after the turn, and must not need it. Rejects if it is ended. */
+  /**
+   * The caller must hold the volume's lock. `read` continues after the lock is released, and must not need it. Rejects
+   * if the reader is aborted.
+   */
   start<T>(id: string, isExclusive: boolean, read: (signal: AbortSignal) => Promise<T>): Promise<T> {
     if (this.#readers.has(id)) return Promise.reject(new Error('another backup is reading the volume'));
     const abort = new AbortController();
@@ -43,7 +49,10 @@ export class Readers {
     return result;
   }
 
-  /** Call it with the volume's turn. Resolves, once the reader has ended, to whether there was one. */
+  /**
+   * Aborts a conflicting reader, and resolves to whether there was one once it has stopped. The caller must hold the
+   * volume's lock.
+   */
   async end(id: string, cause: 'mounted' | 'moved' | 'deleted'): Promise<boolean> {
     const reader = this.#readers.get(id);
     if (!reader || (cause === 'mounted' && !reader.isExclusive)) return false;

@@ -1,4 +1,4 @@
-/** The disk is believed: an image whose record is lost or damaged is still a volume. */
+/** The disk is the source of truth: an image whose record is lost or damaged is still a volume. */
 import { open } from 'node:fs/promises';
 import type { VolumeRecord } from './records.ts';
 
@@ -6,7 +6,10 @@ const volumeId = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 /** `s_magic` of the superblock. */
 const ext4Magic = { offset: 1080, value: 0xef53 };
 
-/** Writes nothing, because the record may be readable again later. Undefined: this is no image of a volume. */
+/**
+ * Derives a record from the image, or returns undefined if it is not a volume's image. It writes nothing, because the
+ * stored record may become readable again.
+ */
 export async function rebuildRecord(id: string, image: string): Promise<VolumeRecord | undefined> {
   const file = volumeId.test(id) ? await open(image, 'r').catch(() => undefined) : undefined;
   if (!file) return undefined;

@@ -1,19 +1,22 @@
-/** What the driver knows of a volume and of a snapshot. It lies beside the data, as `record.json`. */
+/** The metadata of a volume or snapshot, stored next to its image as `record.json`. */
 
 export interface VolumeRecord {
   readonly id: string;
-  /** Who asked for it calls it so, and asks again by this name. */
+  /** The name from CreateVolume, which identifies a retried request. */
   readonly name: string;
-  /** What was promised, and what the volume can hold at most. */
+  /** The committed capacity, which is also the volume's size limit. */
   readonly capacityBytes: number;
-  /** Pods get the device as it is; else it has a file system. */
+  /** Whether pods get the raw device. Otherwise the volume has a file system. */
   readonly isBlock: boolean;
-  /** The file system reaches so far: it grows when it is mounted. 0: there is none. */
+  /** The file system's current size, which grows to the capacity on mount. 0 if there is no file system. */
   readonly fileSystemBytes: number;
-  /** Of its data, how much lay in another image when it was copied, and takes no room of its own until one of them is written. */
+  /**
+   * The bytes that were shared with another image at the time of the copy. They take no extra space until one of the
+   * images overwrites them.
+   */
   readonly sharedBytes: number;
   readonly source?: ContentSource;
-  /** The claim that last had it, so that it can be recognized once its PersistentVolume is gone. */
+  /** The claim that last used the volume, so that it can be recognized once its PersistentVolume is gone. */
   readonly claim?: ClaimName;
   /** The record was lost and is derived from the image. `isBlock` is a guess until the volume is staged. */
   readonly isRebuilt?: boolean;
@@ -33,12 +36,12 @@ export interface SnapshotRecord {
   readonly id: string;
   readonly name: string;
   readonly volumeId: string;
-  /** Of the volume, at that time: a volume that is made of it has at least as much. */
+  /** The volume's capacity at the time of the snapshot. A volume created from it is at least as large. */
   readonly capacityBytes: number;
   readonly isBlock: boolean;
   readonly fileSystemBytes: number;
   readonly sharedBytes: number;
-  /** Unix time. */
+  /** Unix time in milliseconds. */
   readonly createdMs: number;
 }
 

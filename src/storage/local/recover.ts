@@ -1,4 +1,4 @@
-/** Puts right what was half done on a disk when the driver ended: nothing of it is left. */
+/** Cleans up a disk after the driver has exited: thaws volumes, and removes unfinished volumes and snapshots. */
 import { readMounts } from '../../lib/fs/mountinfo.ts';
 import { run } from './commands.ts';
 import type { Disk } from './disk.ts';
@@ -23,10 +23,10 @@ function copiedVolume(record: AnyRecord): string | undefined {
   return record.source?.kind === 'volume' ? record.source.id : undefined;
 }
 
-/** Whoever copied it may have been killed before it let its writers go on. */
+/** Thaws a volume whose copier may have been killed during the freeze. */
 async function thaw(image: string): Promise<void> {
   const mounts = await readMounts();
-  // Refused if it is not frozen.
+  // The thaw fails harmlessly if the volume is not frozen.
   for (const device of await loopDevicesOf(image).catch(() => []))
     for (const place of placesOf(device, mounts).slice(0, 1))
       await run('fsfreeze', ['--unfreeze', place]).catch(() => undefined);

@@ -1,29 +1,32 @@
 /**
- * How much a disk can still promise. All that was promised counts, including what is not allocated yet: images that
- * are being made, have holes, or share blocks with a copy.
+ * Computes a disk's remaining capacity. All committed space counts, including what is not allocated yet: images that
+ * are being created, have holes, or share blocks with a copy.
  */
 
 export interface Held {
-  /** What it may come to take. */
+  /** The space that the image may eventually use. */
   readonly promisedBytes: number;
-  /** What it takes of the disk's room already. */
+  /** The space that the image already uses on the disk. */
   readonly usedBytes: number;
 }
 
 export interface DiskState {
   readonly sizeBytes: number;
   readonly freeBytes: number;
-  /** The system lies on it, too, or the data of pods. */
+  /** Whether the disk also holds the system or pods' data. */
   readonly isShared: boolean;
   readonly held: readonly Held[];
 }
 
-/** Where the system lies, too, a disk that is too full would have pods evicted (`nodefs.available` 10 %, `imagefs.available` 15 %). */
+/**
+ * The share of a shared disk that stays free, to avoid pod evictions (`nodefs.available` 10 %, `imagefs.available` 15
+ * %).
+ */
 const keptOfShared = 0.15;
-/** For what the file system itself needs. */
+/** The share of a dedicated disk that stays free for the file system's own needs. */
 const keptOfOwn = 0.01;
 
-/** 0: nothing. */
+/** Returns the bytes that can still be committed, never below 0. */
 export function roomOf({ sizeBytes, freeBytes, isShared, held }: DiskState): number {
   const kept = sizeBytes * (isShared ? keptOfShared : keptOfOwn);
   const stillToCome = held.reduce((sum, one) => sum + Math.max(0, one.promisedBytes - one.usedBytes), 0);

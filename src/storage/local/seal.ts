@@ -8,7 +8,7 @@ import { GrpcError, grpcStatus } from '../../lib/lean-grpc/status.ts';
 
 const sealOf = (image: string) => join(dirname(image), 'sealed');
 
-/** Undefined: the volume is not sealed. */
+/** Returns the node that may read the image, or undefined if the volume is not sealed. */
 export function readSeal(image: string): Promise<string | undefined> {
   return readFile(sealOf(image), 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return undefined;

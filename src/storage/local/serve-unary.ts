@@ -1,11 +1,11 @@
-/** Serves methods with one request and one answer: a promise, or a GrpcError. */
+/** Serves unary gRPC methods from functions that return a response or throw a GrpcError. */
 import type { DescMethodUnary, DescService, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
 import type { Server, ServerUnaryCall, sendUnaryData } from '@grpc/grpc-js';
 import { addService, type ServiceHandlers } from '../../lib/grpc/service.ts';
 import { GrpcError, grpcStatus } from '../../lib/lean-grpc/status.ts';
 import type { Logger } from '../../lib/logger.ts';
 
-/** By local names. What is left out is answered with UNIMPLEMENTED. */
+/** The handlers, by local method name. Omitted methods return UNIMPLEMENTED. */
 export type UnaryMethods<S extends DescService> = {
   [K in keyof S['method']]?: S['method'][K] extends DescMethodUnary<infer I, infer O>
     ? (request: MessageShape<I>) => MessageInitShape<O> | Promise<MessageInitShape<O>>

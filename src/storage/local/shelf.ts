@@ -1,11 +1,12 @@
 /**
- * What a disk holds of one kind, volumes or snapshots: a folder for each, with its image and its record.
+ * Stores a disk's volumes or snapshots, each in a directory with its image and its record.
  *
  *   DISK/volumes/ID/record.json, image
  *   DISK/snapshots/ID/record.json, image
  *   DISK/unfinished/ID/…
  *
- * One comes and goes by a single `rename`: it is made in `unfinished`, and before it is removed it goes back there. Whatever lies there at a start is removed.
+ * An entry appears and disappears with a single `rename`: it is created in `unfinished`, and moved back there before
+ * removal. At startup, everything in `unfinished` is removed.
  */
 import { mkdir, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -24,8 +25,8 @@ export class Shelf<R extends AnyRecord> {
   }
 
   /**
-   * Reads what is there. `rebuild` stands in for a record that cannot be read. Resolves to the directories without a
-   * record or an image: they are left alone.
+   * Loads all records. `rebuild` replaces a record that cannot be read. Resolves to the directories without a record or
+   * an image, which are left alone.
    */
   async load(rebuild?: (id: string, image: string) => Promise<R | undefined>): Promise<string[]> {
     await mkdir(this.#folder, { recursive: true, mode: 0o700 });
@@ -51,7 +52,7 @@ export class Shelf<R extends AnyRecord> {
     return join(this.#folder, id, 'image');
   }
 
-  /** False only if it is known to be gone. */
+  /** Returns false only if the image is known to be gone. */
   hasImage(id: string): Promise<boolean> {
     return stat(this.imageOf(id)).then(
       () => true,
@@ -59,12 +60,15 @@ export class Shelf<R extends AnyRecord> {
     );
   }
 
-  /** `make` fills the image, and resolves to the record as it is then. @throws what `make` throws; then nothing is left of it */
+  /**
+   * `make` fills the image and resolves to the final record. @throws what `make` throws, after removing the partial
+   * entry
+   */
   async add(draft: R, make: (image: string) => Promise<R>): Promise<R> {
     const building = join(this.#unfinished, draft.id);
     await mkdir(building, { recursive: true, mode: 0o700 });
     try {
-      // First, so that a start knows what was going on.
+      // The record is written first, so that recovery after a crash knows which operation was in progress.
       await writeRecord(building, draft);
       const record = await make(join(building, 'image'));
       if (record !== draft) await writeRecord(building, record);
@@ -105,12 +109,12 @@ export class Shelf<R extends AnyRecord> {
   }
 }
 
-/** Has this disk been used before? */
+/** Whether the disk has a `volumes` directory from earlier use. */
 export async function isShelved(disk: string): Promise<boolean> {
   return (await stat(join(disk, 'volumes')).catch(() => undefined)) !== undefined;
 }
 
-/** What was being made or removed when the driver ended. */
+/** Returns the records of entries that were being created or removed when the driver exited. */
 export async function readUnfinished(disk: string): Promise<AnyRecord[]> {
   const unfinished = join(disk, 'unfinished');
   const names = await readdir(unfinished).catch(() => []);
@@ -126,7 +130,7 @@ async function readRecord<R extends AnyRecord>(folder: string): Promise<R | unde
   try {
     return JSON.parse(await readFile(join(folder, recordFile), 'utf8'));
   } catch {
-    // Not written yet, or damaged: the caller says what that means.
+    // The record is not written yet, or damaged. The caller decides what that means.
     return undefined;
   }
 }

@@ -1,21 +1,21 @@
-/** Which size a volume gets for what was asked. */
+/** Chooses a volume's size for a requested range. */
 import { GrpcError, grpcStatus } from '../../lib/lean-grpc/status.ts';
 
-/** In bytes; 0: nothing said. */
+/** In bytes; 0 means unspecified. */
 export interface SizeRange {
   readonly required: number;
   readonly limit: number;
 }
 
 const mib = 1024 ** 2;
-/** Less is no use with a file system. */
+/** A smaller volume is too small for a useful file system. */
 export const minVolumeBytes: number = 16 * mib;
-/** Of who does not say what it needs. */
+/** The default size for a request that specifies none. */
 const usualBytes = 1024 * mib;
-/** A device has whole blocks. */
+/** Sizes are whole blocks of a device. */
 const blockBytes = 4096;
 
-/** `atLeast`: what its data needs. @throws GrpcError OUT_OF_RANGE */
+/** `atLeast` is the size that the volume's data needs. @throws GrpcError OUT_OF_RANGE */
 export function chooseSize({ required, limit }: SizeRange, atLeast: number = minVolumeBytes): number {
   if (required < 0 || limit < 0 || !Number.isSafeInteger(required) || !Number.isSafeInteger(limit))
     throw new GrpcError(grpcStatus.outOfRange, 'the size is no number of bytes that a volume can have');

@@ -1,4 +1,4 @@
-/** Makes and removes snapshots: copies of a volume's image on the same disk, of one moment. */
+/** Creates and deletes snapshots, which are point-in-time copies of a volume's image on the same disk. */
 import { randomUUID } from 'node:crypto';
 import type { KeyedSemaphore } from '../../lib/async/keyed-semaphore.ts';
 import { GrpcError, grpcStatus } from '../../lib/lean-grpc/status.ts';
@@ -20,7 +20,7 @@ export class Snapshots {
     this.#turns = turns;
   }
 
-  /** @throws GrpcError ALREADY_EXISTS when there is one of this name of another volume */
+  /** @throws GrpcError ALREADY_EXISTS when another volume has a snapshot with this name */
   create(name: string, volumeId: string): Promise<SnapshotRecord> {
     return this.#turns.run(`snapshot name ${name}`, async () => {
       const there = await this.#pool.snapshotNamed(name);
@@ -30,7 +30,7 @@ export class Snapshots {
     });
   }
 
-  /** One that is not there is no error. */
+  /** Deleting a snapshot that does not exist succeeds, unless a disk is missing. */
   delete(id: string): Promise<void> {
     return this.#turns.run(id, async () => {
       const found = await this.#pool.snapshot(id);

@@ -9,7 +9,7 @@ import { startGuard } from './guard-process.ts';
 
 const mib = 1024 ** 2;
 export const leastRoomForChangesBytes = 256 * mib;
-/** The room that must last until the guard has noticed: three quarters, up to this much. */
+/** The safety margin that must last until the guard reacts: three quarters of the reservation, up to this much. */
 const maxMarginBytes = 4096 * mib;
 
 const guarding = `
@@ -22,13 +22,13 @@ truncate -c -s 0 "$1"
 echo $verdict`;
 
 export interface SpaceGuard {
-  /** Aborted when the snapshot is no longer whole. */
+  /** Aborted when the snapshot has been dropped. */
   readonly signal: AbortSignal;
-  /** Empties the snapshot. @throws Error if that had happened already */
+  /** Empties the snapshot. @throws Error if the guard had already dropped it */
   release(): Promise<void>;
 }
 
-/** `roomBytes`: what the caller has reserved on the disk of the snapshot, which need not exist yet. */
+/** `roomBytes` is the space that the caller has reserved on the snapshot's disk. The snapshot need not exist yet. */
 export async function guardSpace(snapshot: string, roomBytes: number): Promise<SpaceGuard> {
   const changesBytes = Math.floor(Math.max(roomBytes / 4, roomBytes - maxMarginBytes));
   const { bavail, bsize } = await statfs(dirname(snapshot));

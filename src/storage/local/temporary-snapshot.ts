@@ -1,4 +1,4 @@
-/** The snapshot from which a backup is read: where it goes, the room that it holds, and its end. */
+/** Manages the temporary snapshot from which a backup is read: its disk, its space reservation and its removal. */
 import { randomUUID } from 'node:crypto';
 import { mkdir, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ export class NoRoomError extends Error {}
 /** The volume's file system has become read-only after an error, and can be neither flushed nor frozen. */
 export class ReadOnlyError extends Error {}
 
-/** An {@link Around} whose hooks end when `signal` is aborted. */
+/** An {@link Around} whose hooks stop when `signal` is aborted. */
 export type AroundSnapshot = (take: () => Promise<void>, signal: AbortSignal) => Promise<void>;
 
 export interface SnapshotParts {
@@ -31,7 +31,7 @@ export interface SnapshotParts {
 }
 
 export interface SnapshotOptions {
-  /** Absent: as for a CSI snapshot. */
+  /** If absent, the long limit of a CSI snapshot applies. */
   readonly maxPauseMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 }
@@ -39,13 +39,13 @@ export interface SnapshotOptions {
 export interface TemporarySnapshot {
   readonly image: string;
   readonly record: VolumeRecord;
-  /** Aborted when the snapshot is no longer whole. */
+  /** Aborted when the snapshot has been dropped. */
   readonly signal: AbortSignal;
 }
 
 /**
- * What `use` has read is valid only if the returned promise resolves. The snapshot never leaves the `unfinished`
- * directory, so the next start removes it and thaws the volume if the driver is killed.
+ * The data that `use` has read is valid only if the returned promise resolves. The snapshot never leaves the
+ * `unfinished` directory, so if the driver is killed, the next start removes it and thaws the volume.
  *
  * @throws NoRoomError, PauseError, ReadOnlyError
  */
@@ -79,7 +79,7 @@ export async function withTemporarySnapshot<T>(
     const canceled = options.signal ? AbortSignal.any([options.signal, unstaged]) : unstaged;
     const mountPoint = await volumes.frozenPlace(source, isBlock);
     if (!isShared) await reserve(image);
-    // A pre hook may have written a dump, which needs room too.
+    // A pre hook may have written a dump, which needs space too.
     const around: Around = (copy) => options.around(() => reserve(image).then(copy), canceled);
     const limits = { ...options, around, hasRoomForCopy: () => guard === undefined, isDurable: false };
     const copy = (signal: AbortSignal) => copyImage(source, image, mountPoint, { ...limits, signal });
@@ -93,7 +93,7 @@ export async function withTemporarySnapshot<T>(
         await volumes.readers.copying(id, (unstaged) => turns.run(id, () => take(image, unstaged)));
         return await use({ image, record, signal: guard?.signal ?? new AbortController().signal });
       } finally {
-        // Its error replaces the reader's, which is only a consequence.
+        // The guard's error replaces the reader's, which is only a consequence.
         await guard?.release();
       }
     });
@@ -112,7 +112,10 @@ export async function snapshotShortage(pool: Pool, found: Found<VolumeRecord>): 
   return room < bytes ? `a snapshot needs up to ${mibText(bytes)}, and the node has ${mibText(room)}` : undefined;
 }
 
-/** The volume goes on taking data during the copy, which can so outgrow its reservation. */
+/**
+ * Runs `copy`, and aborts it if the disk fills up. The volume keeps taking writes, so the copy can outgrow its
+ * reservation.
+ */
 export async function whileRoomLasts<T>(
   disk: Disk,
   canceled: AbortSignal | undefined,
@@ -130,7 +133,7 @@ export async function whileRoomLasts<T>(
   }
 }
 
-/** What a copy takes, including the data that is still in the volume's page cache. */
+/** Returns the space that a copy takes, including data that is still in the volume's page cache. */
 async function dataBytes(image: string): Promise<number> {
   const mounted = await mountedVolume(image);
   if (mounted)
@@ -141,7 +144,7 @@ async function dataBytes(image: string): Promise<number> {
   return writtenBytes(image);
 }
 
-/** Prefers the volume's own disk. The caller has the volume's turn. */
+/** Prefers the volume's own disk. The caller must hold the volume's lock. */
 async function chooseDisk({ pool, volumes }: SnapshotParts, found: Found<VolumeRecord>) {
   if (await sharesBlocks(found)) return { disk: found.disk, isShared: true };
   const image = found.disk.volumes.imageOf(found.record.id);

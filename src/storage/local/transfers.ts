@@ -1,4 +1,4 @@
-/** What backups, restores and moves need from the node's disks beyond CSI. Every operation can be repeated. */
+/** The disk operations beyond CSI that backups, restores and moves need. Every operation can be repeated. */
 import type { KeyedSemaphore } from '../../lib/async/keyed-semaphore.ts';
 import { whileUnchanged } from './copy-steps.ts';
 import { replayJournal } from './file-system.ts';
@@ -112,7 +112,7 @@ export class Transfers {
 
   /**
    * Runs `use` with the image of a volume that is not in use. A pod that needs the volume aborts the signal and waits
-   * for `use` to end. What was read is valid only if the returned promise resolves.
+   * for `use` to return. The data read is valid only if the returned promise resolves.
    */
   withUnused<T>(id: string, use: (volume: VolumeImage, signal: AbortSignal) => Promise<T>): Promise<T> {
     return this.#reading(id, true, async (volume) => {
@@ -123,7 +123,7 @@ export class Transfers {
     });
   }
 
-  /** Runs `use` with the mounted file system, which pods go on writing. */
+  /** Runs `use` with the mounted file system, while pods keep writing to it. */
   withMounted<T>(
     id: string,
     use: (volume: VolumeImage & MountedVolume, signal: AbortSignal) => Promise<T>,
@@ -136,7 +136,7 @@ export class Transfers {
     });
   }
 
-  /** Only `prepare` has the volume's turn. */
+  /** Only `prepare` runs under the volume's lock. */
   async #reading<T>(
     id: string,
     isExclusive: boolean,

@@ -12,7 +12,7 @@ export function readUsedDisks(stateFolder: string): string[] {
   return Array.isArray(kept) ? kept.filter((entry) => typeof entry === 'string') : [];
 }
 
-/** Whether a directory holds a volume or a snapshot. One that cannot be read may do so. */
+/** Whether a directory holds a volume or a snapshot. An unreadable directory is assumed to. */
 export function holdsVolumes(disk: string): boolean {
   try {
     return ['volumes', 'snapshots'].some(

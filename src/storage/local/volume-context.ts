@@ -1,4 +1,6 @@
-/** What the driver is told about a volume's claim, and what it tells those who compare its disks with the cluster. */
+/**
+ * Reads a volume's claim from CSI parameters, and reports it to the controller that compares disks with the cluster.
+ */
 import type { ClaimName, VolumeRecord } from './records.ts';
 
 const claimName = 'csi.storage.k8s.io/pvc/name';

@@ -1,4 +1,4 @@
-/** Makes, grows and removes volumes. Asking twice for the same does it once. */
+/** Creates, expands and deletes volumes. Every operation is idempotent. */
 import { randomUUID } from 'node:crypto';
 import type { KeyedSemaphore } from '../../lib/async/keyed-semaphore.ts';
 import { readMounts } from '../../lib/fs/mountinfo.ts';
@@ -20,7 +20,7 @@ export interface VolumeRequest {
   readonly claim?: ClaimName | undefined;
 }
 
-/** What a new volume begins with. */
+/** The initial content of a new volume. */
 interface Content {
   readonly disk: Disk;
   readonly image: string;
@@ -34,7 +34,7 @@ export class Volumes {
   readonly #pool: Pool;
   readonly #turns: KeyedSemaphore;
 
-  /** `turns`: by the id of a volume or snapshot; who has one may read and change its image. */
+  /** `turns` holds one lock per volume or snapshot ID. Its holder may read and change the image. */
   constructor(pool: Pool, turns: KeyedSemaphore) {
     this.#pool = pool;
     this.#turns = turns;
@@ -48,7 +48,7 @@ export class Volumes {
     throw new GrpcError(grpcStatus.notFound, `this node has no volume "${id}"`);
   }
 
-  /** Those whose image is on a disk now. */
+  /** Returns the volumes whose image currently exists on a disk. */
   async list(): Promise<VolumeRecord[]> {
     await this.#pool.open();
     const present: VolumeRecord[] = [];
@@ -65,7 +65,7 @@ export class Volumes {
     });
   }
 
-  /** @throws GrpcError ALREADY_EXISTS when there is another of this name */
+  /** @throws GrpcError ALREADY_EXISTS when a different volume has this name */
   create(request: VolumeRequest): Promise<VolumeRecord> {
     return this.#turns.run(`name ${request.name}`, async () => {
       const there = await this.#pool.volumeNamed(request.name);
@@ -76,7 +76,10 @@ export class Volumes {
     });
   }
 
-  /** One that is not there is no error. @throws GrpcError FAILED_PRECONDITION when it is in use */
+  /**
+   * Deleting a volume that does not exist succeeds. @throws GrpcError FAILED_PRECONDITION when it is in use or a disk
+   * is missing
+   */
   delete(id: string): Promise<void> {
     return this.#turns.run(id, async () => {
       const found = await this.#pool.volume(id);
@@ -93,12 +96,12 @@ export class Volumes {
     });
   }
 
-  /** See {@link Pool.reallocate}. The caller has the volume's turn. */
+  /** See {@link Pool.reallocate}. The caller must hold the volume's lock. */
   reallocate(found: Found<VolumeRecord>): Promise<void> {
     return this.#pool.reallocate(found);
   }
 
-  /** Never rejects. */
+  /** Reallocates the holes of every volume. Never rejects. */
   async reallocateAll(): Promise<void> {
     for (const disk of this.#pool.disks)
       for (const { id } of [...disk.volumes.records])
@@ -108,14 +111,14 @@ export class Volumes {
         });
   }
 
-  /** Its file system grows when the node is told to. @throws GrpcError */
+  /** Grows the image. The file system grows later, in NodeExpandVolume or at the next mount. @throws GrpcError */
   expand(id: string, size: SizeRange): Promise<VolumeRecord> {
     return this.#turns.run(id, async () => {
       const { disk, record } = await this.find(id);
       const image = disk.volumes.imageOf(id);
       const bytes = chooseSize(size, record.capacityBytes);
       if (bytes === record.capacityBytes) {
-        // The last time may have ended in between.
+        // An earlier attempt may have been interrupted after it updated the record.
         await growImage(image, bytes);
         await allocateImage(image);
         return record;
@@ -153,7 +156,7 @@ export class Volumes {
         if (!content) {
           await makeImage(image, capacityBytes);
           if (!isBlock) await formatImage(image);
-          // Last, because mkfs discards the whole image.
+          // Allocates last, because mkfs discards the whole image.
           await allocateImage(image);
           return draft;
         }
@@ -167,9 +170,9 @@ export class Volumes {
   }
 
   /**
-   * Where its file system has to stand still while the image is copied; undefined: it is not mounted.
+   * Returns the mount point to freeze while the image is copied, or undefined if it is not mounted.
    *
-   * @throws GrpcError FAILED_PRECONDITION for a device in use, which nobody can hold still
+   * @throws GrpcError FAILED_PRECONDITION for a block volume in use, which cannot be frozen
    */
   async frozenPlace(image: string, isBlock: boolean): Promise<string | undefined> {
     const mounts = await readMounts();

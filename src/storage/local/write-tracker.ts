@@ -13,7 +13,7 @@ import { type MountedVolume, writtenSectors } from './loop-devices.ts';
 
 const systemTracing = '/sys/kernel/tracing';
 const event = 'events/block/block_rq_complete';
-/** For all CPUs together: about 300,000 requests. */
+/** The buffer size for all CPUs together, enough for about 300,000 requests. */
 const bufferKib = 16 * 1024;
 const leastBufferKibPerCpu = 512;
 const drainEveryMs = 50;
@@ -23,14 +23,14 @@ const maxReadsPerDrain = 10_000;
 const removal = { tries: 20, pauseMs: 100 };
 
 export interface WriteTracker {
-  /** Returns what was written since the last call. */
+  /** Returns the ranges written since the last call. */
   take(): ByteRange[];
   /** Call it while the volume is frozen, after `take`. @throws MissedWritesError unless every write was reported */
   requireComplete(): Promise<void>;
   stop(): Promise<void>;
 }
 
-/** Undefined: this kernel cannot trace block requests, or does not allow it. */
+/** Returns undefined if the kernel cannot trace block requests or does not allow it. */
 export async function trackWrites({ image, device }: MountedVolume): Promise<WriteTracker | undefined> {
   const changes = new ChangedChunks((await stat(image)).size);
   const pipe = await startTrace(image, device.number).catch(() => undefined);
@@ -74,7 +74,7 @@ export async function trackWrites({ image, device }: MountedVolume): Promise<Wri
   };
 }
 
-/** Frees the trace buffer of a volume, also one that a killed agent left. Never rejects: there may be none. */
+/** Frees a volume's trace buffer, including one that a killed agent left. Never rejects, since there may be none. */
 export async function removeTrace(image: string): Promise<void> {
   for (let tries = 0; tries < removal.tries; tries++) {
     try {
@@ -94,7 +94,7 @@ async function startTrace(image: string, deviceNumber: string): Promise<number> 
   const [major = 0, minor = 0] = deviceNumber.split(':').map(Number);
   const settings = {
     buffer_size_kb: Math.max(leastBufferKibPerCpu, Math.floor(bufferKib / Math.max(1, cpus().length))),
-    // Leaves out the names of processes, which pods choose.
+    // Omits process names, which pods control.
     'options/context-info': 0,
     [`${event}/filter`]: `dev == ${major * 2 ** 20 + minor} && !(rwbs ~ "R*")`,
     [`${event}/enable`]: 1,
@@ -116,7 +116,7 @@ async function instanceOf(image: string): Promise<string> {
   return join(await ownMount, name);
 }
 
-/** For hosts that do not mount tracefs. Only a file descriptor holds the mount, so it ends with this process. */
+/** Mounts tracefs on hosts that lack it. Only a file descriptor holds the mount, so it disappears with this process. */
 async function mountTracing(): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'trimast-tracing-'));
   try {

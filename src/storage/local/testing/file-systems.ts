@@ -1,4 +1,4 @@
-/** Helpers for tests of freezes, on file systems that the test has made. */
+/** Helpers for tests of freezes, on file systems that the test has created. */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { run } from '../commands.ts';
@@ -6,7 +6,7 @@ import { allocateImage, makeImage } from '../images.ts';
 
 export const canMount: boolean = process.getuid?.() === 0 && spawnSync('losetup', ['--find']).status === 0;
 
-/** The kernel refuses a second freeze. Leaves the file system as it was. */
+/** Detects a freeze by trying a second one, which the kernel refuses. Leaves the file system as it was. */
 export async function isFrozen(mountPoint: string): Promise<boolean> {
   try {
     await run('fsfreeze', ['--freeze', mountPoint]);
@@ -18,7 +18,7 @@ export async function isFrozen(mountPoint: string): Promise<boolean> {
   return false;
 }
 
-/** Mounts a new file system, whose image lies beside the mount point. */
+/** Mounts a new file system, whose image is stored next to the mount point. */
 export async function mountDisk(mountPoint: string, type: 'ext4' | 'xfs', sizeMib: number): Promise<void> {
   const image = `${mountPoint}.image`;
   await makeImage(image, sizeMib * 2 ** 20);

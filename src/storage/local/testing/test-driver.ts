@@ -1,4 +1,4 @@
-/** The driver on folders of a test, and clients of its three services. */
+/** Runs the driver in a temporary directory, with clients for its Controller and Node services. */
 import { mkdtempSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -37,7 +37,7 @@ export class TestDriver {
 
   async start(options: Partial<LocalStorageOptions> = {}): Promise<void> {
     this.#running?.stop();
-    // Their connections end with the driver, a moment after the next one has begun.
+    // The old clients are replaced, because their connections close only a moment after the next driver has started.
     this.#closeClients();
     this.controller = this.#client(Controller);
     this.node = this.#client(Node);
@@ -84,13 +84,13 @@ export class TestDriver {
     await this.node.unary(Node.method.nodeUnstageVolume, { volumeId, stagingTargetPath: this.staging + name });
   }
 
-  /** Loop devices that show an image of this driver. */
+  /** Returns the backing files of the loop devices that are attached to this driver's images. */
   async loopDevices(): Promise<string[]> {
     const all = await run('losetup', ['--noheadings', '--raw', '--output', 'BACK-FILE']);
     return all.split('\n').filter((file) => file.startsWith(this.folder));
   }
 
-  /** Also what a failed test left mounted. */
+  /** Removes everything, including mounts that a failed test left. */
   async remove(): Promise<void> {
     this.#closeClients();
     this.#running?.stop();
@@ -106,7 +106,7 @@ export class TestDriver {
       const [name = '', file = ''] = line.trim().split(' ');
       if (file.startsWith(this.folder)) await run('losetup', ['--detach', name]);
     }
-    // The driver may still be looking at its disks.
+    // The driver may still be accessing its disks.
     await rm(this.folder, { recursive: true, force: true, maxRetries: 10 });
   }
 
