@@ -106,7 +106,7 @@ describe.each([
 ])('with $way', ({ canReflink, canTrack }) => {
   const newDisk = (settings: Partial<FakeDisk> = {}) => Object.assign(new FakeDisk(), { canTrack }, settings);
 
-  test('the copy shows the moment of a freeze between the hooks', async () => {
+  test('the copy equals the image at the freeze, which happens between the hooks', async () => {
     const disk = newDisk();
     expect(await disk.run({ canReflink })).toBe(canReflink);
     expect(disk.copy).toEqual(disk.moment);
@@ -148,7 +148,7 @@ test.each([
   expect(disk.copy).toEqual(disk.moment);
 });
 
-test('a reflink that is too slow gives way to a copy only if that has room', async () => {
+test('a reflink that is too slow falls back to a copy only if there is space', async () => {
   const disk = new FakeDisk();
   disk.durationsMs.reflink = 2 * maxPauseMs;
   await expect(disk.run({ canReflink: true })).rejects.toThrow(PauseError);
@@ -156,7 +156,7 @@ test('a reflink that is too slow gives way to a copy only if that has room', asy
   expect(disk.copy).toEqual(disk.moment);
 });
 
-test('a trace that missed writes gives way to a whole copy, if that is fast enough', async () => {
+test('a trace that missed writes falls back to a whole copy, if that is fast enough', async () => {
   const disk = Object.assign(new FakeDisk(), { losesWrites: true });
   await disk.run();
   expect(disk.copy).toEqual(disk.moment);
@@ -167,7 +167,7 @@ test('a trace that missed writes gives way to a whole copy, if that is fast enou
 test.each([
   { failure: 'a slow reflink', canReflink: true, losesWrites: false },
   { failure: 'missed writes', canReflink: false, losesWrites: true },
-])('after $failure, the post hook runs before the next way is prepared', async ({ canReflink, losesWrites }) => {
+])('after $failure, the post hook runs before the next method is prepared', async ({ canReflink, losesWrites }) => {
   const disk = Object.assign(new FakeDisk(), { losesWrites });
   disk.durationsMs.reflink = 2 * maxPauseMs;
   await disk.run({ canReflink, hasRoomForCopy: () => true });
@@ -177,7 +177,7 @@ test.each([
   expect(disk.copy).toEqual(disk.moment);
 });
 
-test('a volume that gets too busy between the hooks is given up after three passes', async () => {
+test('the copy fails after three passes if the volume gets too busy between the hooks', async () => {
   const disk = new FakeDisk();
   const around: CopyLimits['around'] = (take) => {
     disk.calls.length = 0;

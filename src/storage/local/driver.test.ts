@@ -24,7 +24,7 @@ const capabilities = /CapEff:\s*(\w+)/.exec(readFileSync('/proc/self/status', 'u
 const canGrowMounted = ((BigInt(`0x${capabilities}`) >> 24n) & 1n) === 1n;
 const canMount = process.getuid?.() === 0 && spawnSync('losetup', ['--find']).status === 0;
 
-describe.skipIf(!canMount)('volumes on the disks of a node', () => {
+describe.skipIf(!canMount)('local volume driver', () => {
   let driver: TestDriver;
   beforeEach(async () => {
     driver = new TestDriver();
@@ -39,7 +39,7 @@ describe.skipIf(!canMount)('volumes on the disks of a node', () => {
 
   const write = (place: string) => writeFileSync(join(place, 'large'), Buffer.alloc(30 * 1024 ** 2, 1));
 
-  test('a volume holds no more than was asked for, and leaves nothing behind', async () => {
+  test('a volume holds no more than its capacity, and deleting it leaves nothing behind', async () => {
     const volumeId = await driver.createVolume('claim', 32n);
     const place = await driver.mount(volumeId);
     expect(readdirSync(place)).toEqual([]);
@@ -52,7 +52,7 @@ describe.skipIf(!canMount)('volumes on the disks of a node', () => {
     expect(leftOver()).toEqual([]);
   });
 
-  test('a full volume grows: at once where Linux allows it, else when it is mounted again', async () => {
+  test('a full volume grows online where Linux allows it, and otherwise at its next mount', async () => {
     const volumeId = await driver.createVolume('claim', 32n);
     const place = await driver.mount(volumeId);
     expect(() => write(place)).toThrow('ENOSPC');
@@ -73,7 +73,7 @@ describe.skipIf(!canMount)('volumes on the disks of a node', () => {
     expect(Number(usage[0]!.total)).toBeGreaterThan(64 * 1024 ** 2);
   });
 
-  test('its data outlives pods and the driver', async () => {
+  test('data survives unmounts and driver restarts', async () => {
     const volumeId = await driver.createVolume('claim', 32n);
     writeFileSync(join(await driver.mount(volumeId), 'file'), 'kept');
     await driver.start();
@@ -81,7 +81,7 @@ describe.skipIf(!canMount)('volumes on the disks of a node', () => {
     expect(readFileSync(join(await driver.mount(volumeId), 'file'), 'utf8')).toBe('kept');
   });
 
-  test('folders above a volume may be links', async () => {
+  test('parent directories of the target path may be symbolic links', async () => {
     const volumeId = await driver.createVolume('claim', 32n);
     mkdirSync(join(driver.folder, 'elsewhere'));
     symlinkSync('elsewhere', join(driver.folder, 'pod'));
@@ -92,7 +92,7 @@ describe.skipIf(!canMount)('volumes on the disks of a node', () => {
     expect(await driver.loopDevices()).toEqual([]);
   });
 
-  test('who asks twice gets the same volume, and another one is refused its name', async () => {
+  test('a repeated CreateVolume returns the same volume, and a different request with that name is rejected', async () => {
     const volumeId = await driver.createVolume('claim', 32n);
     await driver.start();
     expect(await driver.createVolume('claim', 32n)).toBe(volumeId);
@@ -155,7 +155,7 @@ describe.skipIf(!canMount)('volumes on the disks of a node', () => {
     expect((await driver.controller.unary(getCapacity, {})).availableCapacity).toBeLessThan(128n * mib);
   });
 
-  test('what was promised counts, though nothing is written', async () => {
+  test('committed capacity counts against the disk even if nothing is written', async () => {
     const disk = await useSmallDisk();
     const room = async () => Number((await driver.controller.unary(getCapacity, {})).availableCapacity);
     const half = BigInt(Math.floor((await room()) / 2 / 1024 ** 2));
@@ -167,7 +167,7 @@ describe.skipIf(!canMount)('volumes on the disks of a node', () => {
     expect(entries(join(disk, 'volumes'))).toHaveLength(1);
   });
 
-  test('a snapshot has what was there when it was made, also of a mounted volume; a new volume begins with it', async () => {
+  test('a snapshot of a mounted volume holds the data of that moment, and a new volume starts with it', async () => {
     const sourceVolumeId = await driver.createVolume('claim', 32n);
     const place = await driver.mount(sourceVolumeId);
     writeFileSync(join(place, 'file'), 'then');
@@ -189,7 +189,7 @@ describe.skipIf(!canMount)('volumes on the disks of a node', () => {
     expect(Number(usage[0]!.total)).toBeGreaterThan(96 * 1024 ** 2);
   });
 
-  test('a clone goes its own way', async () => {
+  test('a clone is independent of its source', async () => {
     const volumeId = await driver.createVolume('claim', 32n);
     const place = await driver.mount(volumeId);
     writeFileSync(join(place, 'file'), 'common');
@@ -204,7 +204,7 @@ describe.skipIf(!canMount)('volumes on the disks of a node', () => {
     expect(readFileSync(join(place, 'file'), 'utf8')).toBe('common');
   });
 
-  test('a device is shown as it is, and grows', async () => {
+  test('a block volume is published as a raw device, and can grow', async () => {
     const volumeId = await driver.createVolume('claim', 32n, asDevice);
     const place = await driver.mount(volumeId, asDevice);
     expect(statSync(place).isBlockDevice()).toBe(true);
@@ -218,7 +218,7 @@ describe.skipIf(!canMount)('volumes on the disks of a node', () => {
     expect(await driver.loopDevices()).toEqual([]);
   });
 
-  test('a start removes what was half made, and lets writers go on that were held still for it', async () => {
+  test('a restart removes an unfinished snapshot and thaws its volume', async () => {
     const volumeId = await driver.createVolume('claim', 32n);
     const place = await driver.mount(volumeId);
     const building = join(driver.disk, 'unfinished/3f0e');
@@ -232,7 +232,7 @@ describe.skipIf(!canMount)('volumes on the disks of a node', () => {
     await vi.waitFor(() => expect(entries(join(driver.disk, 'unfinished'))).toEqual([]), { timeout: 30_000 });
   });
 
-  test('a volume that was to grow when the driver ended has its size when it is mounted again', async () => {
+  test('an expansion that a driver exit interrupted completes at the next mount', async () => {
     const volumeId = await driver.createVolume('claim', 32n);
     await driver.controller.unary(controllerExpandVolume, { volumeId, capacityRange: { requiredBytes: 96n * mib } });
     truncateSync(join(driver.disk, 'volumes', volumeId, 'image'), 32 * 1024 ** 2);
@@ -242,7 +242,7 @@ describe.skipIf(!canMount)('volumes on the disks of a node', () => {
     expect(Number(usage[0]!.total)).toBeGreaterThan(64 * 1024 ** 2);
   });
 
-  test('a disk that is not mounted is not taken for an empty one, and is found when it comes', async () => {
+  test('an unmounted disk is not mistaken for an empty one, and is found once it is mounted', async () => {
     const volumeId = await driver.createVolume('claim', 32n);
     const away = `${driver.disk}-away`;
     await run('mv', [driver.disk, away]);
@@ -276,7 +276,7 @@ describe.skipIf(!canMount)('volumes on the disks of a node', () => {
     expect(record.fileSystemBytes).toBe((canGrowMounted ? 96 : 32) * 1024 ** 2);
   });
 
-  test('a volume without reserved space says so, and so does one that lost writes', async () => {
+  test('health reports a volume without reserved space, and a volume that lost writes', async () => {
     const disk = await useSmallDisk();
     const volumeId = await driver.createVolume('claim', 64n);
     const place = await driver.mount(volumeId);
@@ -310,7 +310,7 @@ describe.skipIf(!canMount)('volumes on the disks of a node', () => {
     expect(await listed()).toMatchObject([{ volumeContext: { ...context, ...mutableParameters } }]);
   });
 
-  test('an image with a damaged record is a volume, and a record without an image is none', async () => {
+  test('an image with a damaged record counts as a volume, and a record without an image does not', async () => {
     const [volumeId, empty] = [await driver.createVolume('claim', 32n), await driver.createVolume('empty', 16n)];
     writeFileSync(join(await driver.mount(volumeId), 'file'), 'kept');
     await driver.unmount(volumeId);
@@ -327,12 +327,12 @@ describe.skipIf(!canMount)('volumes on the disks of a node', () => {
     expect(readFileSync(join(await driver.mount(volumeId), 'file'), 'utf8')).toBe('kept');
   });
 
-  test('what a call lacks is told before it is looked for', async () => {
+  test('a missing request field is reported before the volume is looked up', async () => {
     const stats = driver.node.unary(nodeGetVolumeStats, { volumeId: 'some' });
     await expect(stats).rejects.toMatchObject({ code: grpcStatus.invalidArgument, details: 'volume_path is missing' });
   });
 
-  test('a volume for one pod is refused to a second one', async () => {
+  test('a ReadWriteOncePod volume is refused to a second pod', async () => {
     const volumeId = await driver.createVolume('claim', 32n);
     await driver.mount(volumeId);
     const accessMode = { mode: Mode.SINGLE_NODE_SINGLE_WRITER };

@@ -6,7 +6,7 @@ import { formatImage, inodeCount } from './file-system.ts';
 import { makeImage } from './images.ts';
 
 test.runIf(process.getuid?.() === 0)(
-  'formatImage makes at least the inodes asked for, and never fewer than the default',
+  'formatImage creates at least the requested inodes, and never fewer than the default',
   async () => {
     const folder = await mkdtemp(join(tmpdir(), 'trimast-format-'));
     onTestFinished(() => rm(folder, { recursive: true }));

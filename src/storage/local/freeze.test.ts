@@ -53,7 +53,7 @@ describe.skipIf(!canMount)('a freeze', { timeout: 120_000 }, () => {
     return agent.pid!;
   }
 
-  test('lasts for its work, and a second one neither starts nor thaws it', async () => {
+  test('lasts while its work runs, and a second freeze fails without thawing it', async () => {
     await whileFrozen(volume, longMs, async () => {
       await expect(whileFrozen(volume, longMs, async () => undefined)).rejects.toThrow(/cannot freeze.*busy/);
       expect(await isFrozen(volume.mountPoint)).toBe(true);
@@ -119,7 +119,7 @@ describe.skipIf(!canMount)('a freeze', { timeout: 120_000 }, () => {
     expect(existsSync(building)).toBe(false);
   });
 
-  test('that a power cut ends leaves a whole volume and no snapshot', async () => {
+  test('that a power cut interrupts leaves an intact volume and no snapshot', async () => {
     const disk = join(driver.folder, 'second');
     const after = new TestDriver();
     onTestFinished(() => after.remove());

@@ -7,7 +7,7 @@ import { RangeCopier } from './range-copier.ts';
 
 const mib = 2 ** 20;
 
-test('a discarded range replaces old data in the copy, and takes no room where the copy has none', async () => {
+test("a discarded range replaces old data in the copy, and does not fill the copy's holes", async () => {
   const folder = mkdtempSync(join(tmpdir(), 'trimast-ranges-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const [from, to] = [join(folder, 'from'), join(folder, 'to')];

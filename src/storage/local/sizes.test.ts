@@ -10,11 +10,11 @@ test.each([
   ['whole blocks are asked for', { required: 64 * mib, limit: 0 }, 64 * mib],
   ['a block is begun', { required: 64 * mib + 1, limit: 0 }, 64 * mib + 4096],
   ['too little is asked for a file system', { required: 1, limit: 0 }, 16 * mib],
-])('the size when %s', (_when, range, bytes) => {
+])('chooses the size when %s', (_when, range, bytes) => {
   expect(chooseSize(range)).toBe(bytes);
 });
 
-test('data that is copied has room', () => {
+test('the size is at least that of the copied data', () => {
   expect(chooseSize({ required: 32 * mib, limit: 0 }, 64 * mib)).toBe(64 * mib);
 });
 

@@ -32,7 +32,7 @@ describe.skipIf(!canMount)('a CSI snapshot on a disk without reflinks', () => {
     return driver.controller.unary(Controller.method.createSnapshot, { name: 'one', sourceVolumeId });
   }
 
-  test('has a time after all the writes that it holds', async () => {
+  test('has a creation time later than all the writes that it holds', async () => {
     let lastWriteMs = 0;
     const { snapshot } = await takeSnapshot(async () => {
       lastWriteMs = Date.now();
@@ -41,7 +41,7 @@ describe.skipIf(!canMount)('a CSI snapshot on a disk without reflinks', () => {
     expect(Number(seconds) * 1000 + nanos / 1e6).toBeGreaterThanOrEqual(lastWriteMs);
   });
 
-  test('is given up when its disk fills up', async () => {
+  test('fails when its disk fills up', async () => {
     const taking = takeSnapshot(async (signal) => {
       vi.spyOn(Disk.prototype, 'allocatable').mockResolvedValue(0);
       await vi.waitFor(() => expect(signal?.aborted).toBe(true), { timeout: 10_000 });
