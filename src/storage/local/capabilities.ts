@@ -13,9 +13,9 @@ const modes: ReadonlySet<number> = new Set([
 /** Returns why the capabilities are unsupported, or undefined if all are supported. */
 export function whyNot(capabilities: readonly VolumeCapability[]): string | undefined {
   for (const { accessType, accessMode } of capabilities) {
-    if (accessType.case === undefined) return 'it is not said whether the volume is a device or has a file system';
+    if (accessType.case === undefined) return 'the access type is missing: it must be block or mount';
     if (!modes.has(accessMode?.mode ?? Mode.UNKNOWN))
-      return 'a volume on a disk of a node is for pods of this node: ReadWriteOnce or ReadWriteOncePod';
+      return 'a local volume can be used only by pods on its node: ReadWriteOnce or ReadWriteOncePod';
     const type = accessType.case === 'mount' ? accessType.value.fsType : '';
     if (type !== '' && type !== fileSystem) return `the file system is ${fileSystem}, not "${type}"`;
   }

@@ -82,7 +82,7 @@ export function controllerService(parts: ControllerParts): UnaryMethods<typeof C
       if (volumeCapabilities.length === 0)
         throw new GrpcError(grpcStatus.invalidArgument, 'volume_capabilities are missing');
       const isOther = (volumeCapabilities[0]?.accessType.case === 'block') !== record.isBlock;
-      const message = whyNot(volumeCapabilities) ?? (isOther ? 'the volume is of the other kind' : undefined);
+      const message = whyNot(volumeCapabilities) ?? (isOther ? 'the volume has the other volume mode' : undefined);
       return message === undefined ? { confirmed: { volumeCapabilities, volumeContext, parameters } } : { message };
     },
     async controllerGetVolume({ volumeId }) {

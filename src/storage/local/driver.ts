@@ -77,7 +77,7 @@ export async function startLocalStorage(options: LocalStorageOptions): Promise<L
     {
       getInfo: () => ({ type: 'CSIPlugin', name: driverName, endpoint: socket, supportedVersions: ['1.0.0'] }),
       notifyRegistrationStatus({ pluginRegistered, error }) {
-        if (!pluginRegistered) logger.error({ error }, 'the driver for local volumes is not accepted');
+        if (!pluginRegistered) logger.error({ error }, 'the registration of the local volume driver was rejected');
         return {};
       },
     },

@@ -72,6 +72,6 @@ export async function growFileSystem(device: string): Promise<void> {
 export async function growUnmounted(image: string): Promise<void> {
   // resize2fs refuses to run without this check.
   if ((await runForCode('e2fsck', ['-f', '-p', image])) > mended)
-    throw new Error('the file system has errors that e2fsck does not mend by itself');
+    throw new Error('the file system has errors that e2fsck cannot repair automatically');
   await growFileSystem(image);
 }

@@ -56,7 +56,7 @@ export async function attachLoop(image: string): Promise<LoopDevice> {
   if (there) return there;
   await run('losetup', ['--find', image]);
   const [made] = await loopDevicesOf(image);
-  if (!made) throw new Error(`no loop device shows ${image}`);
+  if (!made) throw new Error(`no loop device is attached to ${image}`);
   return made;
 }
 

@@ -13,7 +13,7 @@ export interface Page<R> {
 /** A `maxEntries` of 0 means no limit. @throws GrpcError ABORTED for an invalid token */
 export function pageOf<R extends { id: string }>(all: readonly R[], maxEntries: number, token: string): Page<R> {
   if (maxEntries < 0) throw new GrpcError(grpcStatus.invalidArgument, 'max_entries is negative');
-  if (token !== '' && !isToken(token)) throw new GrpcError(grpcStatus.aborted, 'the starting_token is not one of ours');
+  if (token !== '' && !isToken(token)) throw new GrpcError(grpcStatus.aborted, 'the starting_token is invalid');
   const left = all.filter(({ id }) => id > token).sort((a, b) => (a.id < b.id ? -1 : 1));
   const entries = maxEntries === 0 ? left : left.slice(0, maxEntries);
   return { entries, nextToken: entries.length < left.length ? entries.at(-1)!.id : '' };

@@ -132,7 +132,7 @@ export class Pool {
     const choose = async () => {
       const room = await disk.room();
       if (room >= bytes) return disk;
-      throw noRoom(`the volume's disk has no room for ${bytes} bytes more, but for ${room}`);
+      throw noRoom(`the volume's disk has no room for ${bytes} more bytes: only ${room} are available`);
     };
     return this.#reserving(bytes, choose, make);
   }

@@ -25,7 +25,7 @@ export function serveUnary<S extends DescService>(
         (response) => callback(null, response),
         (error) => {
           const isExpected = error instanceof GrpcError;
-          if (!isExpected) logger.error({ error, method: name }, 'a call for a volume failed');
+          if (!isExpected) logger.error({ error, method: name }, 'a CSI call failed');
           callback({ code: isExpected ? error.status : grpcStatus.internal, details: String(error?.message ?? error) });
         },
       );

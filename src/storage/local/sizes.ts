@@ -18,9 +18,9 @@ const blockBytes = 4096;
 /** `atLeast` is the size that the volume's data needs. @throws GrpcError OUT_OF_RANGE */
 export function chooseSize({ required, limit }: SizeRange, atLeast: number = minVolumeBytes): number {
   if (required < 0 || limit < 0 || !Number.isSafeInteger(required) || !Number.isSafeInteger(limit))
-    throw new GrpcError(grpcStatus.outOfRange, 'the size is no number of bytes that a volume can have');
+    throw new GrpcError(grpcStatus.outOfRange, 'the size is not a valid number of bytes');
   if (limit !== 0 && required > limit)
-    throw new GrpcError(grpcStatus.outOfRange, `${required} bytes are required, but ${limit} are the limit`);
+    throw new GrpcError(grpcStatus.outOfRange, `${required} bytes are required, but the limit is ${limit}`);
   const wanted = required === 0 ? Math.min(usualBytes, limit === 0 ? usualBytes : limit) : required;
   const size = Math.max(Math.ceil(wanted / blockBytes) * blockBytes, atLeast);
   if (limit === 0 || size <= limit) return size;
@@ -28,7 +28,7 @@ export function chooseSize({ required, limit }: SizeRange, atLeast: number = min
   if (largest >= Math.max(required, atLeast)) return largest;
   throw new GrpcError(
     grpcStatus.outOfRange,
-    `the smallest volume for this has ${size} bytes, but ${limit} are the limit`,
+    `the smallest suitable volume has ${size} bytes, but the limit is ${limit}`,
   );
 }
 
