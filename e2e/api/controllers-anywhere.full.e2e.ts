@@ -91,6 +91,8 @@ test('they do the work of a kube-controller-manager; a second one takes over', a
 });
 
 test('each loop had the rights that it needs, as the service account of a stock cluster', () => {
-  const missing = programs.flatMap((program) => program.log().filter(({ msg }) => msg.includes('a right is missing')));
+  const missing = programs.flatMap((program) =>
+    program.log().filter(({ msg }) => msg.includes('a permission is missing')),
+  );
   expect(missing.map(({ error }) => error)).toEqual([]);
 });

@@ -57,11 +57,11 @@ test('one machine after the other, up to the one that does not come back; once t
   // Slips of the administrator's, which nobody notices as long as the master runs. One that no version could read is found before anything ends.
   await machines.get(broken!).must('sed', '-i', '$d', masterConfig);
   const refused = await machines.get(leader).run('trimast', 'upgrade');
-  expect(refused.stderr).toMatch(new RegExp(`${broken} goes on as it is: .*${masterConfig}.*a bracket is not closed`));
+  expect(refused.stderr).toMatch(new RegExp(`${broken} was not restarted: .*${masterConfig}.*a bracket is not closed`));
   await machines.get(broken!).must('sh', '-c', `echo } >>${masterConfig} && sed -i s/dataDir/dateDir/ ${masterConfig}`);
   const stopped = await machines.get(leader).run('trimast', 'upgrade', '--timeout', '10s');
   expect(stopped.stderr).toMatch(
-    new RegExp(`stopped after ${broken} was told to begin again: .*${broken}.* does not answer`),
+    new RegExp(`stopped after ${broken} was told to restart: .*${broken}.* does not answer`),
   );
   expect(stopped.stderr).toContain('/var/log/trimast/master.log');
   expect(stopped.stdout).not.toContain('1.1');

@@ -91,7 +91,7 @@ test('reports a peer that is not a master, and a closed port', async () => {
   await expect(contactMaster({ host: '127.0.0.1', port }, tokenOf(ours))).rejects.toThrow(/nobody listens on port \d+/);
   const web = await serve('m1', () => ({ hello: 'world' }));
   await expect(contactMaster({ host: '127.0.0.1', port: web }, tokenOf(ours))).rejects.toThrow(
-    'no master that machines can join',
+    'not a master that accepts joins',
   );
   await expect(contactMaster({ host: '127.0.0.1', port }, 'abcdef.0123456789abcdef')).rejects.toThrow('no whole token');
 });
@@ -112,7 +112,7 @@ test.each([
   ['ENOTFOUND', /name m1 is not known here.*IP address/],
   ['EAI_AGAIN', /no name server/],
   ['ETIMEDOUT', /no answer from port 6443 of m1.*firewall/],
-  ['EHOSTUNREACH', /not reached/],
+  ['EHOSTUNREACH', /is unreachable/],
   ['ENETUNREACH', /no route/],
 ])('explains the connection error %s', (code, expected) => {
   const cause = Object.assign(new Error(code), { code });

@@ -71,7 +71,7 @@ describe('each problem is reported in one line that says what to do', () => {
     ],
     ['no network', machineProblem({ ...good, addresses: [] }, master, 'm1', undefined), /connect it to a network/],
     ['a name with capitals', machine({}, worker, 'Worker_3'), /"Worker_3".*lower-case.*--name/],
-    ['a full disk', machine({ freeBytes: gib }), /1\.0 GiB free.*2\.0 are needed: make room/],
+    ['a full disk', machine({ freeBytes: gib }), /1\.0 GiB free.*2\.0 are needed: free some space/],
     ['a disk for one of two roles', machine({ freeBytes: 5 * gib }, both), /at least 6\.0 are needed/],
     [
       'a missing tool',
@@ -88,7 +88,7 @@ describe('each problem is reported in one line that says what to do', () => {
       /overlaps 172\.17\.0\.0\/16.*choose another/,
     ],
     ['a domain that is none', net({ clusterDomain: 'Cluster local' }), /--cluster-domain/],
-    ['a virtual address that is none', net({ virtualAddress: 'auto' }), /--virtual-address "auto" is no IP/],
+    ['a virtual address that is none', net({ virtualAddress: 'auto' }), /--virtual-address "auto" is not an IP/],
     ['the own address as the virtual one', net({ virtualAddress: '10.0.0.11' }), /this machine's own.*free one/],
     ['a name for certificates that is none', net({ names: ['api.example', 'a b'] }), /--san "a b"/],
   ])('%s', (_, problem, expected) => {

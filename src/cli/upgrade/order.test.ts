@@ -33,7 +33,7 @@ test('reasonToWait names a master that is unresponsive, behind, broken or leader
 
 test('reasonToWait waits while a restarting master still responds from its old process', () => {
   const all = (beganMs: number) => answers(status('a', { role: 'leader' }), status('b', { beganMs }), status('c'));
-  expect(reasonToWait(masters, all(5), { name: 'b', beganMs: 5 })).toBe('b has not begun again yet');
+  expect(reasonToWait(masters, all(5), { name: 'b', beganMs: 5 })).toBe('b has not restarted yet');
   expect(reasonToWait(masters, all(9), { name: 'b', beganMs: 5 })).toBeUndefined();
   expect(reasonToWait(masters, all(9), { name: 'b', beganMs: undefined })).toBeUndefined();
 });

@@ -66,7 +66,7 @@ test('does not restart a worker that could not start again, and reports why', as
     },
   };
   await expect(upgradeWorkers(refusing, { all: false, timeoutMs: 600 }, new Heard())).rejects.toThrow(
-    'a goes on as it is: it would not start again: agent.json: no masters. Mend that',
+    'a was not restarted: it would not start again: agent.json: no masters. Fix that',
   );
   expect(calls).toEqual([]);
 });
@@ -74,7 +74,7 @@ test('does not restart a worker that could not start again, and reports why', as
 test('stops at a worker that does not come back, and points to its log', async () => {
   const { api, calls } = workers(['a', 'b'], { broken: 'a' });
   await expect(upgradeWorkers(api, { all: false, timeoutMs: 600 }, new Heard())).rejects.toThrow(
-    /stopped after a was told to begin again: a does not answer .*connection refused.*trimast-agent.*run "trimast upgrade" again/,
+    /stopped after a was told to restart: a does not answer .*connection refused.*trimast-agent.*run "trimast upgrade" again/,
   );
   expect(calls).toEqual(['a']);
 });
