@@ -43,7 +43,7 @@ export class LoopClients {
   readonly #turns = new Semaphore(requestsAtOnce);
   readonly #writes = new Set<Promise<unknown>>();
   readonly #host: string;
-  readonly #told = new Set<string>();
+  readonly #warned = new Set<string>();
   #isClosed = false;
 
   constructor(options: LoopClientsOptions) {
@@ -106,7 +106,7 @@ export class LoopClients {
   }
 
   #inTurn<T>(method: string, send: () => Promise<T>): Promise<T> {
-    const answer = this.#turns.run(() => this.#patiently(method, send));
+    const answer = this.#turns.run(() => this.#sendRetrying(method, send));
     if (method === 'GET') return answer;
     this.#writes.add(answer);
     const end = () => this.#writes.delete(answer);
@@ -114,14 +114,14 @@ export class LoopClients {
     return answer;
   }
 
-  async #patiently<T>(method: string, send: () => Promise<T>): Promise<T> {
+  async #sendRetrying<T>(method: string, send: () => Promise<T>): Promise<T> {
     for (let failures = 0; ; failures++) {
       if (method !== 'GET' && (this.#isClosed || !this.#options.mayWrite()))
         throw new ApiError('Conflict', 'not sent: this process is no longer the leader');
       try {
         return await send();
       } catch (error) {
-        if (isReason(error, 'Forbidden')) this.#tell((error as Error).message);
+        if (isReason(error, 'Forbidden')) this.#warnOnce((error as Error).message);
         if (!isReason(error, 'TooManyRequests') || failures === maxTries || this.#isClosed) throw error;
       }
       await delay(systemClock, backoffMs(failures, retryBaseMs, retryMaxMs) * (0.5 + Math.random()));
@@ -132,10 +132,10 @@ export class LoopClients {
    * Logs each RBAC denial (`KIND "NAME" is forbidden: User "X" cannot VERB resource …`) once, whatever the object's
    * name. Other Forbidden errors, such as quotas, do not match.
    */
-  #tell(message: string): void {
+  #warnOnce(message: string): void {
     const what = /User .* cannot .*/.exec(message)?.[0].replace(/ in the namespace .*/, '');
-    if (what === undefined || this.#told.has(what) || this.#told.size === maxTold) return;
-    this.#told.add(what);
+    if (what === undefined || this.#warned.has(what) || this.#warned.size === maxTold) return;
+    this.#warned.add(what);
     this.#options.logger.warn({ error: message }, 'a permission is missing: this loop cannot do all of its work');
   }
 }

@@ -27,9 +27,9 @@ export interface PushedBlob {
 }
 
 /** A transient error, after which a retry may succeed. */
-class PassingError extends Error {}
+class TransientError extends Error {}
 /** The upload's node is gone, or its offset differs from the client's. */
-class LostUploadError extends PassingError {}
+class LostUploadError extends TransientError {}
 
 export class RegistryClient {
   readonly #access: ClusterAccess;
@@ -52,19 +52,19 @@ export class RegistryClient {
     let upload: string | undefined;
     let isThere = false;
     let furthest = 0;
-    await this.#persist(`blob ${digest}`, async (progressed) => {
-      isThere = (await this.#ask('HEAD', `/v2/${repository}/blobs/${digest}`, [200, 404])).statusCode === 200;
+    await this.#retry(`blob ${digest}`, async (progressed) => {
+      isThere = (await this.#request('HEAD', `/v2/${repository}/blobs/${digest}`, [200, 404])).statusCode === 200;
       if (isThere) return;
       try {
         let offset = 0;
         if (upload === undefined)
-          upload = locationIn(await this.#ask('POST', `/v2/${repository}/blobs/uploads/`, [202]));
-        else offset = nextByte(await this.#ask('GET', upload, [204]));
+          upload = locationIn(await this.#request('POST', `/v2/${repository}/blobs/uploads/`, [202]));
+        else offset = nextByte(await this.#request('GET', upload, [204]));
         if (offset > furthest) progressed();
         furthest = Math.max(furthest, offset);
         onSent(offset);
         if (offset < blob.size || blob.size === 0) await this.#send(upload, blob, offset, onSent);
-        await this.#ask('PUT', `${upload}?digest=${digest}`, [201]);
+        await this.#request('PUT', `${upload}?digest=${digest}`, [201]);
       } catch (error) {
         if (error instanceof LostUploadError) upload = undefined;
         throw error;
@@ -77,8 +77,8 @@ export class RegistryClient {
   async putManifest(repository: string, reference: string, mediaType: string, content: Uint8Array): Promise<void> {
     const headers = { 'content-type': mediaType };
     const path = `/v2/${repository}/manifests/${reference}`;
-    await this.#persist(`manifest ${reference}`, async () => {
-      await this.#ask('PUT', path, [201], { headers, body: [content] });
+    await this.#retry(`manifest ${reference}`, async () => {
+      await this.#request('PUT', path, [201], { headers, body: [content] });
     });
   }
 
@@ -96,11 +96,11 @@ export class RegistryClient {
       'content-length': String(blob.size - offset),
       ...(blob.size > offset && { 'content-range': `${offset}-${blob.size - 1}` }),
     };
-    await this.#ask('PATCH', upload, [202], { headers, body: body() });
+    await this.#request('PATCH', upload, [202], { headers, body: body() });
   }
 
   /** Retries `work` on transient errors. `work` calls `progressed` to reset the attempt count. */
-  async #persist(what: string, work: (progressed: () => void) => Promise<void>): Promise<void> {
+  async #retry(what: string, work: (progressed: () => void) => Promise<void>): Promise<void> {
     let tries = 0;
     for (;;) {
       try {
@@ -108,7 +108,7 @@ export class RegistryClient {
           tries = 0;
         });
       } catch (cause) {
-        if (!(cause instanceof PassingError)) throw cause;
+        if (!(cause instanceof TransientError)) throw cause;
         if (++tries === maxTries) throw new CliError(`${what} could not be pushed: ${cause.message}`, { cause });
         await delay(Math.min(maxPauseMs, firstPauseMs * 2 ** tries));
       }
@@ -116,10 +116,10 @@ export class RegistryClient {
   }
 
   /**
-   * Sends a request and returns the response, with its body consumed. @throws PassingError, or CliError with the
+   * Sends a request and returns the response, with its body consumed. @throws TransientError, or CliError with the
    * registry's message
    */
-  async #ask(
+  async #request(
     method: string,
     path: string,
     expected: readonly number[],
@@ -148,17 +148,17 @@ export class RegistryClient {
     if (body) pipeline(Readable.from(body), asked).catch((error: Error) => setImmediate(reject, error));
     else asked.end();
     const answer = await promise.catch((cause: Error) => {
-      throw new PassingError(`${server} does not answer: ${cause.message}`, { cause });
+      throw new TransientError(`${server} does not answer: ${cause.message}`, { cause });
     });
     const text = await buffer(answer).catch((cause: Error) => {
-      throw new PassingError(`the answer was cut off: ${cause.message}`, { cause });
+      throw new TransientError(`the answer was cut off: ${cause.message}`, { cause });
     });
     const { statusCode = 0 } = answer;
     if (expected.includes(statusCode)) return answer;
     const message = messageIn(text.toString()) ?? `the registry answered ${statusCode} to ${method} ${path}`;
     if (path.includes('/blobs/uploads/') && (statusCode === 404 || statusCode === 416))
       throw new LostUploadError(message);
-    if (statusCode === 429 || (statusCode >= 500 && statusCode !== 507)) throw new PassingError(message);
+    if (statusCode === 429 || (statusCode >= 500 && statusCode !== 507)) throw new TransientError(message);
     throw new CliError(message);
   }
 }
