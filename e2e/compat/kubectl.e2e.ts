@@ -258,7 +258,7 @@ describe.skipIf(!newest)(`kubectl 1.${newest?.[0]}, a longer session`, () => {
   beforeAll(() => cluster.useKubectl(newest![1]));
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-  test('create works for each of its subcommands', async () => {
+  test('create, run and expose create objects of common kinds', async () => {
     expect(await cluster.kubectl(`create namespace ${namespace}`)).toBe(`namespace/${namespace} created\n`);
     for (const [args, made] of [
       ['configmap settings --from-literal=a=b', 'configmap/settings'],

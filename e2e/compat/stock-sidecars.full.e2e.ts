@@ -189,7 +189,7 @@ describe.skipIf(programs === undefined).each([
   { driver: 'alone.example.com', hasSidecars: false },
   { driver: 'stock.example.com', hasSidecars: true },
 ])('$driver, with sidecars: $hasSidecars', ({ driver, hasSidecars }) => {
-  test('the driver registers on its node and is served by the expected controllers', async () => {
+  test('the driver registers on its node, and any sidecars acquire their leases', async () => {
     await apply(
       { apiVersion: 'storage.k8s.io/v1', kind: 'CSIDriver', metadata: { name: driver }, spec: {} },
       {

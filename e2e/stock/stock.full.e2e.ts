@@ -40,7 +40,7 @@ test.skipIf(!found)(`nodes get client and serving certificates from the cluster$
   expect(signers).toEqual(new Set(['kubernetes.io/kube-apiserver-client-kubelet', 'kubernetes.io/kubelet-serving']));
 });
 
-test.skipIf(!found)(`a Service is reachable by name, and its pods log the request${why}`, async () => {
+test.skipIf(!found)(`a Service is reachable by name, and pod logs are readable${why}`, async () => {
   const { cluster } = stock;
   await cluster.kubectl(`create deployment web --replicas=2 --image=${image} -- /agnhost netexec --http-port=8080`);
   await cluster.kubectl('rollout status deployment/web --timeout=180s');
