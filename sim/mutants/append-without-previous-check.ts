@@ -2,7 +2,7 @@ import { mutant } from './mutant.ts';
 
 export default mutant(
   'append-without-previous-check',
-  'Log matching rests on the check of the entry before.',
+  'Log matching depends on checking the preceding entry.',
   'raft/core/log.ts',
   'if (!this.matches(index, logTerm)) return undefined;',
   'if (index > this.lastIndex()) return undefined;',

@@ -2,7 +2,7 @@ import type { Mutant } from './mutant.ts';
 
 export default {
   name: 'compare-before-the-log',
-  why: 'A transaction is decided where it stands in the log, not by what its replica saw when it was proposed (as in the race that made swarmkit and others overwrite newer objects).',
+  why: 'A transaction is evaluated at its log position, not against the state at proposal time (the race that made swarmkit and others overwrite newer objects).',
   patches: [
     {
       file: 'store/replicated-store.ts',

@@ -2,7 +2,7 @@ import { mutant } from './mutant.ts';
 
 export default mutant(
   'configuration-counts-when-committed',
-  'A configuration counts from the moment when it is in the log, not when it is committed.',
+  'A configuration takes effect when it is appended, not when it is committed.',
   'raft/core/leader.ts',
   `  get #configuration(): Configuration {
     return this.#host.log.configurations.current.configuration;`,

@@ -2,7 +2,7 @@ import { mutant } from './mutant.ts';
 
 export default mutant(
   'configuration-not-rolled-back',
-  'A configuration that is cut off the log again gives way to the one before.',
+  'When a configuration is truncated from the log, the previous one applies again.',
   'raft/core/configuration-history.ts',
   'if (this.current.index >= first) this',
   'if (this.current.index < 0) this',

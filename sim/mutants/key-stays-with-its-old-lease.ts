@@ -2,7 +2,7 @@ import { mutant } from './mutant.ts';
 
 export default mutant(
   'key-stays-with-its-old-lease',
-  'A key that was put under another lease ends with that one only.',
+  'A key that moved to another lease expires only with that lease.',
   'store/lease-table.ts',
   'if (before?.leaseId !== undefined) this.#leases.get(before.leaseId)?.keys.delete(before.key);',
   '',

@@ -2,7 +2,7 @@ import { mutant } from './mutant.ts';
 
 export default mutant(
   'learner-counts',
-  'A learner acknowledges, but it is no voter.',
+  'The acknowledgment of a learner does not count towards a quorum.',
   'raft/core/quorum.ts',
   'majorityIndex(configuration.incoming, acknowledged),',
   'majorityIndex([...configuration.incoming, ...configuration.learners], acknowledged),',

@@ -2,7 +2,7 @@ import { mutant } from './mutant.ts';
 
 export default mutant(
   'lost-disk-votes',
-  'who comes back with an empty disk is not who voted and acknowledged before (Trimast faf274d; etcd with a data folder that was emptied)',
+  'A member with an empty disk must not count as the voter that it was before (Trimast faf274d; etcd with an emptied data directory).',
   'raft/founding.ts',
   'id === self.id && disk === self.disk',
   'id === self.id',

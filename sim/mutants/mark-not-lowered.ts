@@ -2,7 +2,7 @@ import { mutant } from './mutant.ts';
 
 export default mutant(
   'mark-not-lowered',
-  'The mark of what was synced must be lowered before the log is shortened, else a healthy log is called damaged.',
+  'The sync mark must be lowered before the log is truncated, or a healthy log is reported as damaged.',
   'raft/rocks-log-storage.ts',
   'if (untouched < this.#last)',
   'if (untouched < 0)',

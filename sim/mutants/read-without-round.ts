@@ -2,7 +2,7 @@ import { mutant } from './mutant.ts';
 
 export default mutant(
   'read-without-round',
-  'A leader that was deposed without knowing must not answer reads.',
+  'A deposed leader that has not noticed must not serve reads.',
   'raft/core/leader.ts',
   'if (alone) this.#host.answerRead(from, context, request.index);',
   'if (alone || true) this.#host.answerRead(from, context, request.index);',

@@ -2,7 +2,7 @@ import { mutant } from './mutant.ts';
 
 export default mutant(
   'renewal-not-on-the-clock',
-  'A renewal starts the time anew on every replica, also on one that will lead later.',
+  'A renewal restarts the TTL on every replica, including future leaders.',
   'store/lease-clock.ts',
   'else this.#start(lease);',
   "else if (type !== 'renewed') this.#start(lease);",

@@ -2,7 +2,7 @@ import { mutant } from './mutant.ts';
 
 export default mutant(
   'replaced-packs-stay',
-  'What a new leader has replaced must not come back with a restart.',
+  'Entries that a new leader has replaced must not reappear after a restart.',
   'raft/rocks-log-storage.ts',
   'at >= 0 && this.#packs[at]! >= from; at--)',
   'at >= this.#packs.length && this.#packs[at]! >= from; at--)',

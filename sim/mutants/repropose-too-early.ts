@@ -2,7 +2,7 @@ import { mutant } from './mutant.ts';
 
 export default mutant(
   'repropose-too-early',
-  'An entry of the same term says nothing about what is still on its way.',
+  'An entry of the same term does not prove that a proposal in flight was lost.',
   'raft/proposal-tracker.ts',
   'this.#release((sent) => sent.term < term)',
   'this.#release((sent) => sent.term <= term)',

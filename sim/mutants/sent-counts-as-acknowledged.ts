@@ -2,7 +2,7 @@ import { mutant } from './mutant.ts';
 
 export default mutant(
   'sent-counts-as-acknowledged',
-  'An answer to one append acknowledges only that one.',
+  'The response to an append acknowledges only that append.',
   'raft/core/progress.ts',
   `    this.match = index;
     this.probeSent = false;`,
