@@ -1,4 +1,7 @@
-/** `trimast controllers` beside a master whose own controllers are off: over HTTPS only, as for any other API server. */
+/**
+ * Runs `trimast controllers` against a master whose built-in controllers are disabled. The process uses only HTTPS, as
+ * it would with any other API server.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,7 +15,7 @@ const programs: Program[] = [];
 
 interface Program {
   readonly child: ChildProcess;
-  /** Each line is an object. */
+  /** Returns the log, parsed into one object per line. */
   log(): { msg: string; port?: number; error?: string }[];
 }
 
@@ -42,7 +45,7 @@ async function start(name: string): Promise<Program> {
   return program;
 }
 
-/** As for rollouts: on a busy machine a program needs a while to begin. */
+/** The same timeout as for rollouts, because a process starts slowly on a busy machine. */
 const patienceMs = 120_000;
 const said = (program: Program, text: string) => program.log().some(({ msg }) => msg.includes(text));
 const exitOf = (child: ChildProcess) => new Promise<number | null>((resolve) => child.once('exit', resolve));

@@ -1,4 +1,6 @@
-/** `trimast upgrade` on machines of their own: another package is installed on each, then one command. */
+/**
+ * Tests `trimast upgrade` on separate machines: a new package is installed on each, and then one command upgrades all.
+ */
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -54,7 +56,8 @@ test('one machine after the other, up to the one that does not come back; once t
   const masters = members.filter(({ kind }) => kind === 'master');
   const leader = masters.find((master) => master.leader)!.name;
   const [broken, other] = masters.filter((master) => !master.leader).map(({ name }) => name);
-  // Slips of the administrator's, which nobody notices as long as the master runs. One that no version could read is found before anything ends.
+  // Introduces configuration mistakes that go unnoticed while the master runs. A file that no version can parse is
+  // detected before the master is stopped.
   await machines.get(broken!).must('sed', '-i', '$d', masterConfig);
   const refused = await machines.get(leader).run('trimast', 'upgrade');
   expect(refused.stderr).toMatch(new RegExp(`${broken} was not restarted: .*${masterConfig}.*a bracket is not closed`));
@@ -67,7 +70,7 @@ test('one machine after the other, up to the one that does not come back; once t
   expect(stopped.stdout).not.toContain('1.1');
 
   await machines.get(broken!).must('sed', '-i', 's/dateDir/dataDir/', masterConfig);
-  // Another may lead meanwhile, and comes last.
+  // Leadership may have moved meanwhile, and the leader is upgraded last, so the order is not checked.
   const lines = (await run(leader, 'upgrade')).trim().split('\n');
   const steps = lines.map((line) => line.replace(/^ *[\d.]+ s +/, '')).filter((line) => !line.includes('waiting'));
   expect(new Set(steps)).toEqual(
@@ -79,7 +82,8 @@ test('one machine after the other, up to the one that does not come back; once t
       'Every member runs what is installed.',
     ]),
   );
-  // The program that was replaced has no file any more. What watches over the others follows by itself.
+  // A process of the old version shows up as a deleted executable. The supervisor switches to the new version
+  // automatically.
   for (const machine of machines.machines)
     await waitFor(`nothing of the old version on ${machine.name}`, async () => {
       const { stdout } = await machine.run('sh', '-c', 'readlink /proc/[0-9]*/exe');
