@@ -56,7 +56,7 @@ afterAll(async () => {
   await cluster.destroy();
 });
 
-test('they do the work of a kube-controller-manager; a second one takes over', async () => {
+test('standalone controllers replace kube-controller-manager, and a second instance takes over', async () => {
   const first = await start('first');
   await waitFor('the first to lead', async () => said(first, 'loops start'), patienceMs);
   const second = await start('second');
@@ -93,7 +93,7 @@ test('they do the work of a kube-controller-manager; a second one takes over', a
   await waitFor('garbage to go', async () => (await cluster.kubectl('get pods -o name')) === '', patienceMs);
 });
 
-test('each loop had the rights that it needs, as the service account of a stock cluster', () => {
+test('no controller lacked a permission under its standard Kubernetes service account', () => {
   const missing = programs.flatMap((program) =>
     program.log().filter(({ msg }) => msg.includes('a permission is missing')),
   );
