@@ -1,6 +1,6 @@
 /**
  * PostgreSQL under load, on a volume that takes most of its ext4 disk, is backed up in the manual's two ways.
- * `TRIMAST_VOLUME_MIB` sets the size of the volume. The longest commit of each backup is printed.
+ * `TRIMAST_VOLUME_MIB` sets the size of the volume. The data's size and each backup's longest commit are printed.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -18,8 +18,9 @@ import { makePostgresImage, postgresFolder, postgresImage, postgresUser } from '
 
 const volumeMib = Number(process.env.TRIMAST_VOLUME_MIB ?? 1024);
 const diskMib = Math.round(volumeMib * 1.1) + 64;
-/** Each row is 1 KiB. With their WAL, the rows take a tenth of the volume, which is more than the disk's free space. */
-const rows = volumeMib * 50;
+/** Each row is 1 KiB. With their WAL, the rows take more than half of the volume. */
+const rows = volumeMib * 420;
+const timeoutMs = 600_000 + volumeMib * 300;
 const postgres = postgresFolder();
 
 const manual = readFileSync(new URL('../../docs/operate/backup-consistency.md', import.meta.url), 'utf8');
@@ -36,7 +37,7 @@ const start = `if [ ! -d "$PGDATA" ]; then
   initdb -U postgres -A trust --no-locale -E UTF8 --no-sync || exit 1
   echo 'create database shop' | postgres --single postgres || exit 1
 fi
-exec postgres -c unix_socket_directories=/tmp`;
+exec postgres -c unix_socket_directories=/tmp -c max_wal_size=${Math.round(volumeMib / 8)}MB`;
 /** Moves money between two accounts and logs the transfer. The balances of a consistent database sum to 0. */
 const transfer = (n: number) =>
   `begin; update accounts set balance = balance + 7 where id = ${(n * 7919) % rows};
@@ -108,6 +109,9 @@ describe.skipIf(!postgres)(`PostgreSQL on ${volumeMib} MiB of a disk of ${diskMi
     load.longestMs = 0;
     await backup('create', 'db');
     console.log(`${consistency}: ${load.committed - before} commits, the longest in ${Math.round(load.longestMs)} ms`);
+    const storedBytes = Number(await cluster.kubectl('get volumebackup db -o jsonpath={.status.bytes}'));
+    const size = await sql('db', "select pg_size_pretty(pg_database_size('shop'))");
+    console.log(`${consistency}: the database has ${size}, and the backup ${Math.round(storedBytes / 2 ** 20)} MiB`);
     expect(load.committed).toBeGreaterThan(before);
     expect(await cluster.kubectl('get volumebackup db -o jsonpath={.status.consistency}')).toBe(consistency);
     rmSync(ballast(), { force: true });
@@ -150,7 +154,7 @@ describe.skipIf(!postgres)(`PostgreSQL on ${volumeMib} MiB of a disk of ${diskMi
     mkdirSync(join(cluster.dir, 'place'));
     await backup('enable', '--to', join(cluster.dir, 'place'));
     await startLoad();
-  }, 900_000);
+  }, timeoutMs);
 
   afterAll(async () => {
     await load.stop();
@@ -165,17 +169,25 @@ describe.skipIf(!postgres)(`PostgreSQL on ${volumeMib} MiB of a disk of ${diskMi
     await waitFor('the warning', async () => (await cluster.kubectl('get events')).includes('NoRoomForSnapshot'));
   });
 
-  test('a dump by a hook is backed up live', async () => {
-    await cluster.kubectl(`annotate pvc db ${recipe.annotations}`);
-    const restoreDump = async () => {
-      expect(await cluster.kubectl('get pvc loaded -o jsonpath={.metadata.annotations}')).toContain(skipAnnotation);
-      await inPod('loaded', ...recipe.load);
-    };
-    await backUpAndRestore('live', 'loaded', restoreDump);
-  }, 900_000);
+  test(
+    'a dump by a hook is backed up live',
+    async () => {
+      await cluster.kubectl(`annotate pvc db ${recipe.annotations}`);
+      const restoreDump = async () => {
+        expect(await cluster.kubectl('get pvc loaded -o jsonpath={.metadata.annotations}')).toContain(skipAnnotation);
+        await inPod('loaded', ...recipe.load);
+      };
+      await backUpAndRestore('live', 'loaded', restoreDump);
+    },
+    timeoutMs,
+  );
 
-  test('a snapshot goes to a second disk', async () => {
-    await cluster.kubectl('annotate pvc db backup.trimast.io/consistency- backup.trimast.io/live-directory-');
-    await backUpAndRestore('snapshot', 'recovered', async () => undefined);
-  }, 900_000);
+  test(
+    'a snapshot goes to a second disk',
+    async () => {
+      await cluster.kubectl('annotate pvc db backup.trimast.io/consistency- backup.trimast.io/live-directory-');
+      await backUpAndRestore('snapshot', 'recovered', async () => undefined);
+    },
+    timeoutMs,
+  );
 });
