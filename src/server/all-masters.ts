@@ -1,4 +1,4 @@
-/** `/debug/masters`: every master as this one sees it now, for pages that reach only one of them. */
+/** Serves `/debug/masters`: the state of every master as this one sees it, for pages that can reach only one master. */
 import type { Clock } from '../lib/clock.ts';
 import type { BackupLoopStatus } from './backup-loop.ts';
 import type { MasterMember } from './config.ts';
@@ -6,16 +6,16 @@ import type { History } from './leadership-history.ts';
 import type { MachineUse } from './machine-use.ts';
 import type { MasterStatus } from './status.ts';
 
-/** However many ask, the others are asked once in this time. */
+/** The other masters are queried at most once in this interval, regardless of the number of requests. */
 const freshMs = 2_000;
 
-/** What is used here of a master's own words; one of another version may say less. */
+/** The fields of a master's status that are used here. A master of another version may omit some. */
 export interface HeardMaster {
   readonly role?: string | undefined;
   readonly term?: number | undefined;
   readonly revision?: number | undefined;
   readonly problem?: string | undefined;
-  /** By member id, as the leader knows them. */
+  /** The problems that the leader knows of, by member ID. */
   readonly problems?: Readonly<Record<string, string>> | undefined;
   readonly appliedIndex?: number | undefined;
   readonly commitIndex?: number | undefined;
@@ -29,12 +29,12 @@ export interface HeardMaster {
 export interface SeenMaster {
   readonly name: string;
   readonly address: string;
-  /** False: it does not answer this one. */
+  /** False if that master does not respond to this one. */
   readonly answers: boolean;
   readonly leads: boolean;
   readonly role?: string | undefined;
   readonly term?: number | undefined;
-  /** Up to which it has applied the log. */
+  /** The store revision that the master has applied. */
   readonly revision?: number | undefined;
   readonly problem?: string | undefined;
 }
@@ -43,7 +43,7 @@ export interface AllMasters {
   readonly masters: readonly SeenMaster[];
 }
 
-/** In the order of the members; undefined: it does not answer. */
+/** `heard` is in the order of `own.members`, with undefined for a master that did not respond. */
 export interface HeardMasters {
   readonly own: MasterStatus;
   readonly heard: readonly (HeardMaster | undefined)[];
@@ -66,7 +66,7 @@ export function hearMasters(
   };
 }
 
-/** Of several that believe to lead, the one of the highest term does. */
+/** Returns the leader. If several masters claim to lead, the highest term wins. */
 export function leaderAmong(heard: HeardMasters['heard']): HeardMaster | undefined {
   return heard.filter((status) => status?.role === 'leader').sort((a, b) => (b!.term ?? 0) - (a!.term ?? 0))[0];
 }

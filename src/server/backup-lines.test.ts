@@ -9,7 +9,9 @@ import { laterEpoch, laterRevision } from './offline/later-than-all.ts';
 const hourMs = 3_600_000;
 const keep = 3;
 
-/** Clusters with one ID that run the real loop, every 6 hours, on one place in memory. */
+/**
+ * Simulates clusters with the same ID that run the real backup loop every 6 hours against one in-memory destination.
+ */
 function createWorld() {
   vi.useFakeTimers({ toFake: ['Date'], now: Date.UTC(2027, 0, 1) });
   const files = new Map<string, { readonly writer: Cluster; readonly content: Uint8Array[] }>();
@@ -31,7 +33,7 @@ function createWorld() {
       return [...files].flatMap(([name, { writer }]) => (writer === this ? name : []));
     }
 
-    /** One round of a new leader, which knows only what the place holds. */
+    /** Runs one round as a new leader, which knows only the contents of the destination. */
     async lead() {
       const target: BackupTarget = {
         description: 'the place',

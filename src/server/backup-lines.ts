@@ -1,6 +1,6 @@
 /**
- * Tells a cluster's state backups from those of its copies, which have the same cluster ID. Every restore and recovery
- * starts a new epoch, and the manifest of every backup has its epoch. The backups of one epoch are a line.
+ * Distinguishes a cluster's state backups from those of its copies, which have the same cluster ID. Every restore and
+ * recovery starts a new epoch, which each backup's manifest records. The backups of one epoch are called a line.
  */
 import { BackupError, type BackupTarget, type NamedBackup, openBackup } from '../backup/index.ts';
 import { isDenied } from '../backup/s3/s3-client.ts';
@@ -8,7 +8,7 @@ import { laterEpoch } from './offline/later-than-all.ts';
 import { revisionBump } from './offline/state-folder.ts';
 
 const concurrentReads = 8;
-/** An epoch that is this far above all lower ones was taken from the clock. Others were counted up. */
+/** An epoch this far above all lower ones was derived from the clock. Other epochs were incremented. */
 const clockEpochGap = 1_000;
 
 export interface LineBackup extends NamedBackup {
@@ -49,9 +49,10 @@ async function readEpoch(target: Pick<BackupTarget, 'read'>, name: string): Prom
 
 /** Whether the cluster at `own` schedules by this backup, and may expire it. Pure. */
 export function isOwnBackup(backup: LineBackup, own: { readonly epoch: number; readonly revision: number }): boolean {
-  // Nobody can restore it.
+  // A damaged backup cannot be restored by any cluster, so it may expire.
   if (backup.epoch === 'damaged') return true;
-  // Keys that may not read must still expire backups. A restore raises the revision by at least `revisionBump`.
+  // Backups must expire even if the credentials cannot read them, so the revision decides. A restore raises the
+  // revision by at least `revisionBump`.
   if (backup.epoch === 'denied')
     return backup.revision <= own.revision && (own.epoch === 1 || own.revision - backup.revision < revisionBump);
   return backup.epoch === own.epoch;
@@ -65,12 +66,15 @@ export function newestOfLines(backups: readonly LineBackup[]): LineBackup[] {
   return [...Map.groupBy(sorted, ({ epoch }) => epoch).values()].map(([newest]) => newest!);
 }
 
-/** The newest backup of each line that `epoch` did not replace: a later one, or one that went on beside it. Pure. */
+/**
+ * Returns the newest backup of each line that `epoch` did not replace: a later line, or one that continued in parallel.
+ * Pure.
+ */
 export function rivalLines(backups: readonly LineBackup[], epoch: number): LineBackup[] {
   const lower = backups.flatMap((one) => (typeof one.epoch === 'number' && one.epoch < epoch ? one.epoch : []));
   const isFromClock = lower.every((one) => epoch - one > clockEpochGap);
   const [firstAt] = backups.flatMap((one) => (one.epoch === epoch ? one.takenAt : [])).sort();
-  // The line's first backups may have expired, so an epoch from the clock says better when it began.
+  // The line's first backups may have expired, so a clock-derived epoch is a better estimate of its start.
   const isAfterStart = ({ takenAt }: LineBackup) =>
     (firstAt !== undefined && takenAt > firstAt) || (isFromClock && laterEpoch(Date.parse(takenAt)) > epoch);
   const isRival = (one: LineBackup) =>
@@ -80,7 +84,7 @@ export function rivalLines(backups: readonly LineBackup[], epoch: number): LineB
 
 export const describeLine = ({ name, epoch }: LineBackup): string => `${name} (epoch ${epoch})`;
 
-/** What `trimast status` says about the backups in `place` that are not the cluster's own. Pure. */
+/** Returns the warning in `trimast status` about foreign or unreadable backups in the destination `place`. Pure. */
 export function placeWarning(backups: readonly LineBackup[], epoch: number, place: string): string | undefined {
   const rivals = rivalLines(backups, epoch);
   if (rivals.length > 0)

@@ -41,9 +41,9 @@ export interface BackupLoopStatus {
   lastName?: string;
   lastAt?: string;
   nextAt?: string;
-  /** Of the last try, when it failed. */
+  /** The error of the last attempt, if it failed. */
   problem?: string;
-  /** About other backups in the place. */
+  /** A warning about foreign or unreadable backups in the destination. */
   warning?: string;
 }
 
@@ -60,7 +60,10 @@ export function startBackupLoop(
   let cancel = () => {};
   let hasWarned = false;
 
-  /** Backups dated in the future count for neither schedule nor retention. They stay, as this clock may be the wrong one. */
+  /**
+   * Backups dated in the future count for neither schedule nor retention. They are kept, because this clock may be
+   * wrong.
+   */
   const withoutFuture = (stored: readonly LineBackup[]) => {
     const future = stored.filter(({ takenAt }) => isFromFuture(Date.parse(takenAt), clock.nowMs()));
     if (future.length > 0 && !hasWarned)
@@ -71,7 +74,7 @@ export function startBackupLoop(
     hasWarned = future.length > 0;
     return stored.filter((backup) => !future.includes(backup));
   };
-  /** `own` are the backups that count for the schedule and for retention. */
+  /** Lists the destination. `own` holds the backups that count for the schedule and for retention. */
   const survey = async () => {
     const named = (await options.target.list()).flatMap(({ name }) => parseBackupName(name) ?? []);
     const ofCluster = named.filter((backup) => backup.clusterId === clusterId);
@@ -92,7 +95,7 @@ export function startBackupLoop(
     logger.info({ backup: name, target: target.description, bytes: trailer.storedBytes }, 'backup made');
     for (const surplus of surplusBackups((await survey()).own, clusterId, keep)) await target.remove(surplus);
   };
-  /** Returns when the next backup is due, which is in the past while it is late. */
+  /** Returns the time at which the next backup is due. It is in the past if the backup is late. */
   const plan = async (): Promise<number> => {
     const { past, own } = await survey();
     const lastMs = own.length === 0 ? undefined : Math.max(...own.map(({ takenAt }) => Date.parse(takenAt)));
@@ -112,7 +115,7 @@ export function startBackupLoop(
       if (nextMs <= clock.nowMs() && !signal.aborted) {
         await makeOne();
         nextMs = await plan();
-        // A target that does not list it yet must not get a new backup every second.
+        // If the target does not list the new backup yet, this prevents another backup every second.
         if (nextMs <= clock.nowMs()) nextMs = nextDueMs(schedule, clock.nowMs(), clock.nowMs());
       }
       waitMs = Math.min(Math.max(1_000, nextMs - clock.nowMs()), longestTimerMs);

@@ -2,7 +2,7 @@ import { isOverdue, type ScheduleState } from '../backup/health.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { MetricsRegistry } from '../lib/metrics/registry.ts';
 
-/** Exported until `signal` aborts, so that only the leader reports on the schedule. */
+/** Registers the backup metrics until `signal` aborts, so that only the leader reports on the schedule. */
 export function addBackupMetrics(
   metrics: MetricsRegistry,
   state: ScheduleState,

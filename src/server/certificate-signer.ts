@@ -1,6 +1,6 @@
 /**
- * Signs CertificateSigningRequests with the cluster's CA. The files are read when one is to be signed, and the code that can sign is loaded when
- * there is a request: it is a good part of what a master would have in memory otherwise.
+ * Signs CertificateSigningRequests with the cluster's CA. The CA files and the signing code are loaded on first use,
+ * because that code would add considerably to a master's memory.
  */
 import type { Authorizer } from '../apiserver/types.ts';
 import type { CertificateSigner } from '../controllers/certificates/controller.ts';

@@ -1,10 +1,13 @@
-/** What a master's start reads, beyond its configuration, and refuses when it is wrong. */
+/** Validates the files that a master reads at startup in addition to its configuration. */
 import { readFileSync } from 'node:fs';
 import { decodeText } from '../lib/config/decode-text.ts';
 import { type MakeProfiles, readConfiguration } from '../scheduler/configuration/read.ts';
 import { loadMasterConfig } from './load-config.ts';
 
-/** Undefined without a file: the default rules. @throws ConfigError */
+/**
+ * Reads the scheduler profiles. Returns undefined without a file, which selects the defaults.
+ * @throws ConfigError
+ */
 export function schedulerProfiles(
   file: string | undefined,
   onUnknown: (message: string) => void,
@@ -12,7 +15,10 @@ export function schedulerProfiles(
   return file === undefined ? undefined : readConfiguration(decodeText(readFileSync(file)), file, onUnknown);
 }
 
-/** Whether a master would start with this file. @throws Error that names the mistake */
+/**
+ * Checks that a master would start with this file.
+ * @throws Error that describes the mistake
+ */
 export function checkMasterConfig(file: string): void {
   schedulerProfiles(loadMasterConfig(file).schedulerConfigFile, () => undefined);
 }

@@ -1,9 +1,9 @@
-/** Ranges of addresses in a master's configuration: each must be one, and none may hold addresses of another or of a master. Pure. */
+/** Validates the CIDR ranges in a master's configuration. They must not overlap or contain a master's address. Pure. */
 import { isIP, isIPv4 } from 'node:net';
 import { rangeContains, rangesOverlap } from '../network/range.ts';
 import type { MasterConfig } from './config.ts';
 
-/** What is wrong, by the field that must change; undefined: nothing. */
+/** Returns the first problem and the field to change, or undefined if the ranges are valid. */
 export function rangeProblem(
   { podCidr, serviceCidr, nodeCidrMaskSize }: MasterConfig['network'],
   masters: readonly string[],

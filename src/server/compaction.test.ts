@@ -118,7 +118,7 @@ test('the budget grows with what is live, within the quota; without space all of
   expect(targetBySize(1_000, 1, usage(200 * mib, { liveBytes: 400 * mib }))).toBeUndefined();
   expect(targetBySize(1_000, 1, usage(201 * mib, { liveBytes: 400 * mib }))).toBe(503);
   expect(targetBySize(1_000, 1, usage(60 * mib, { quotaBytes: 200 * mib }))).toBeGreaterThan(500);
-  // All but what the current revision has replaced, and then that too.
+  // The first compaction keeps the versions that the current revision replaced, and the second removes them too.
   expect(targetBySize(1_000, 1, usage(1, { alarm: 'no-space' }))).toBe(999);
   expect(targetBySize(1_000, 999, usage(1, { alarm: 'no-space' }))).toBe(1_000);
   expect(targetBySize(1_000, 1_000, usage(1, { alarm: 'no-space' }))).toBeUndefined();

@@ -1,13 +1,15 @@
 /**
- * Forgets old revisions. By age: every interval, what was the current revision one interval ago becomes the oldest that can be read, so a list or
- * watch may go on from a revision for one to two intervals (etcd's and Kubernetes' default is 5 minutes). By memory: when history outgrows its
- * budget, its older part goes at once, down to half of the budget.
+ * Compacts old revisions, by age and by size.
  *
- * Followers keep the same schedule without compacting, so a new leader goes on with it instead of starting a new interval.
+ * By age: each interval compacts to the revision that was current one interval ago, so a list or watch can resume from
+ * a revision for one to two intervals (the default of etcd and Kubernetes is 5 minutes). Followers keep the same
+ * schedule without compacting, so a new leader continues it. Age-based compaction is off if etcd clients store keys,
+ * because they compact for themselves, as with etcd.
  *
- * Clients of etcd's interface compact for themselves, as with etcd: where any of them keeps keys, age is no reason.
+ * By size: when history exceeds its budget, it is immediately compacted to half of the budget.
  *
- * What the current revision wrote stays, if space allows: a client that lists a store without writes watches from that revision, on any replica.
+ * The changes of the current revision are kept if space allows, so that a client that lists an idle store can watch
+ * from that revision on any replica.
  */
 import type { LeaderContext } from '../client/types.ts';
 import type { Clock } from '../lib/clock.ts';
@@ -16,28 +18,31 @@ import { type KeyRange, prefixEnd, type Store, type StoreUsage } from '../store/
 import type { LeaderLoop } from './leader-loops.ts';
 
 export const compactionIntervalMs = 5 * 60_000;
-/** How often the size of history is looked at. */
+/** The interval between checks of the history size. */
 export const historyCheckMs = 1_000;
-/** What history may always take, and otherwise as a part of what the keys take as they are now; never more than that part of the quota. */
+/** The history budget is the larger of this minimum and a share of the live data, capped at a share of the quota. */
 const minHistoryBytes = 64 * 1024 * 1024;
 const historyPartOfLive = 0.5;
 const historyPartOfQuota = 0.25;
-/** What history may take of the quota while live data alone exceeds it. */
+/** The share of the quota that history may use while live data alone exceeds the quota. */
 const historyPartWhenFull = 1 / 16;
-/** Everything but the API server's. */
+/** All keys outside the API server's `/registry/` prefix. */
 const clientRanges: readonly KeyRange[] = [
   { key: '', end: '/registry/' },
   { key: prefixEnd('/registry/'), end: '' },
 ];
 
-/** Which revision has become old enough. It outlives a leadership. */
+/** Tracks which revision is old enough to compact. The schedule persists across leader changes. */
 class AgeSchedule {
   readonly #store: Store;
   readonly #clock: Clock;
   #candidate: number;
   #intervalEndsMs: number;
   #due = 0;
-  /** Stays true when their last key is gone: its history is theirs. */
+  /**
+   * Whether etcd clients have stored keys. It stays true after their last key is deleted, because they may need its
+   * history.
+   */
   #hasClients = false;
 
   constructor(store: Store, clock: Clock) {
@@ -55,7 +60,7 @@ class AgeSchedule {
     this.#intervalEndsMs = this.#clock.monotonicMs() + compactionIntervalMs;
   }
 
-  /** The revision to compact to, once per interval. */
+  /** Returns the revision to compact to, at most once per interval. */
   take(): number | undefined {
     const due = this.#due;
     this.#due = 0;
@@ -85,7 +90,7 @@ export function compactionLoop(store: Store, clock: Clock, logger: Logger): Lead
   };
 }
 
-/** For one leadership, with a schedule of its own. */
+/** Runs compaction for one term of leadership, with a new age schedule. */
 export function startCompaction(context: LeaderContext, store: Store, clock: Clock, logger: Logger): void {
   compactWhileLeading(context, new AgeSchedule(store, clock), store, clock, logger);
 }
@@ -128,19 +133,19 @@ function hasClientKeys(store: Pick<Store, 'range'>): boolean {
   return clientRanges.some((range) => store.range({ ...range, ...options }).items.length > 0);
 }
 
-/** Up to where history has to go now; undefined while it is within its budget. */
+/** Returns the revision to compact to, or undefined while history is within its budget. */
 export function targetBySize(revision: number, compactedRevision: number, usage: StoreUsage): number | undefined {
   const { bytes, liveBytes, historyBytes, quotaBytes, alarm } = usage;
   if (historyBytes === 0 || revision <= compactedRevision) return undefined;
   const newest = Math.max(compactedRevision + 1, revision - 1);
-  // Writes are refused, so everything goes if that can end it. Otherwise Leases are still renewed, and compacting every
-  // second would expire the lists that find what to delete.
+  // The alarm blocks writes, so all history is compacted if that can clear it. Otherwise some history stays: Leases are
+  // still renewed, and compacting every second would expire the lists that users need to find objects to delete.
   const mayEndAlarm = bytes - historyBytes < quotaBytes;
   if (alarm) return mayEndAlarm || historyBytes > quotaBytes * historyPartWhenFull ? newest : undefined;
   const wanted = Math.max(minHistoryBytes, liveBytes * historyPartOfLive);
   const budget = Math.min(wanted, quotaBytes * historyPartOfQuota);
   if (historyBytes <= budget) return undefined;
-  // As if every revision had left the same; where it did not, the next look corrects it.
+  // Assumes that all revisions have the same size. The next check corrects any error.
   const kept = Math.floor(((revision - compactedRevision) * budget) / 2 / historyBytes);
   return Math.max(compactedRevision + 1, Math.min(newest, revision - kept));
 }

@@ -1,4 +1,4 @@
-/** The fields of master.json, for checks and docs/reference/configuration.md. */
+/** The fields of master.json, for validation and for docs/reference/configuration.md. */
 
 import { apiServerFields } from '../apiserver/config-fields.ts';
 import type { S3Options } from '../backup/index.ts';

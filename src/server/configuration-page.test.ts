@@ -1,4 +1,7 @@
-/** docs/reference/configuration.md has a table for each file, made from the fields that the programs check. `vitest -u` writes it anew. */
+/**
+ * Checks the tables in docs/reference/configuration.md, which are generated from the field definitions. `vitest -u`
+ * regenerates them.
+ */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -26,7 +29,7 @@ test('the page has every field of every file', async () => {
 test.each(Object.entries(files))('the example %s has only fields that there are', (name, fields) => {
   const unknown: string[] = [];
   const file = join(root, 'examples/systemd', name);
-  // Its certificates are not there.
+  // The example's certificate files do not exist.
   expect(() => readConfig(file, fields, (message) => unknown.push(message))).toThrow(/^[^;]*which does not exist/);
   expect(unknown).toEqual([]);
 });

@@ -18,8 +18,8 @@ const handoverMs = 10 * 60_000;
 const probeIntervalMs = 1_000;
 const probeTimeoutMs = 700;
 /**
- * The previous holder routes a segment that it does not know back to the address. Segments are passed on with this
- * hop limit and only if they had a higher one, so that such a segment gets its reset here instead of circling.
+ * The previous holder routes an unknown segment back to the virtual IP. Only segments with a higher hop limit are
+ * forwarded, and they get this one, so a returning segment is reset here instead of looping.
  */
 const hopLimit = 8;
 
@@ -38,12 +38,12 @@ export interface HandoverContext {
   readonly signal: AbortSignal;
 }
 
-/** An `nft` script that replaces the table. Without `to`, it only removes it. */
+/** Returns an `nft` script that replaces the table. Without `to`, the script only removes the table. */
 export function handoverScript({ address, ownPorts }: Omit<Handover, 'previous'>, to?: string): string {
   const [ip, hops] = isIPv6(address) ? ['ip6', 'ip6 hoplimit'] : ['ip', 'ip ttl'];
   const remove = `add table ${ip} ${table}\ndelete table ${ip} ${table}\n`;
   if (to === undefined) return remove;
-  // With `fib`, the table that a killed master leaves behind does nothing.
+  // The `fib` match makes a table left by a killed master harmless once the address is no longer local.
   const isOurs = `${ip} daddr ${address} fib daddr type local tcp dport != { ${[...new Set(ownPorts)].join(', ')} }`;
   const isUnknown = 'tcp flags & syn == 0 ct state { new, invalid }';
   return `${remove}table ${ip} ${table} {
@@ -55,7 +55,10 @@ export function handoverScript({ address, ownPorts }: Omit<Handover, 'previous'>
 `;
 }
 
-/** Resolves when the rule is in place, and removes it in the background. Never rejects: the address matters more. */
+/**
+ * Resolves when the rule is installed, and removes it later in the background. Never rejects, because a failure must
+ * not prevent the move of the virtual IP.
+ */
 export async function takeOverConnections(handover: Handover, context: HandoverContext): Promise<void> {
   const { address, previous } = handover;
   const apply = (to?: string) => runTool('nft', ['-f', '-'], handoverScript(handover, to));
@@ -86,7 +89,7 @@ async function whileAnswering(host: string, port: number, { clock, signal }: Han
   }
 }
 
-/** A refusal counts: the kernel translates the connections, whether or not the master runs. */
+/** A refused connection counts as up: the kernel translates the connections even if the master is not running. */
 function isMachineUp(host: string, port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect({ host, port });
@@ -95,7 +98,7 @@ function isMachineUp(host: string, port: number): Promise<boolean> {
       socket.destroy();
       resolve(isUp);
     };
-    // After a long task of this thread, an answer that has arrived must be seen before the timeout.
+    // If the event loop was blocked, a response that has already arrived must be handled before the timeout.
     const timer = setTimeout(() => setImmediate(end, false), probeTimeoutMs);
     socket.once('connect', () => end(true));
     socket.on('error', ({ code }: NodeJS.ErrnoException) => end(code === 'ECONNREFUSED' || code === 'ECONNRESET'));

@@ -1,13 +1,13 @@
-/** `/debug/control-plane`: the masters with all that a page about them tells, who has led since when, and how the backups are. */
+/** Serves `/debug/control-plane`: details of each master, the leader history and the backup status. */
 import { describeMasters, type HeardMasters, leaderAmong, type SeenMaster } from './all-masters.ts';
 import type { BackupLoopStatus } from './backup-loop.ts';
 import { mergeHistories } from './leadership-history.ts';
 import type { MachineUse } from './machine-use.ts';
 
 export interface DescribedMaster extends SeenMaster {
-  /** Entries of the log that the leader has committed, and that are not applied there yet. Undefined: nobody can tell. */
+  /** The number of committed log entries that this master has not applied yet. Undefined if unknown. */
   readonly behind?: number | undefined;
-  /** Milliseconds since 1970. */
+  /** The master's start time, in Unix milliseconds. */
   readonly beganMs?: number | undefined;
   readonly machine?: MachineUse | undefined;
   readonly stateBytes?: number | undefined;
@@ -28,7 +28,7 @@ export interface ControlPlane {
   readonly backups: BackupLoopStatus & { readonly configured: boolean };
 }
 
-/** `configured`: whether this master would make backups if it led. Pure. */
+/** `configured` says whether this master would take backups as leader. Pure. */
 export function describeControlPlane(seen: HeardMasters, configured: boolean, nowMs: number): ControlPlane {
   const { own, heard } = seen;
   const leader = leaderAmong(heard);
@@ -39,7 +39,7 @@ export function describeControlPlane(seen: HeardMasters, configured: boolean, no
     return { ...master, behind, beganMs, machine, stateBytes };
   });
   const nameOf = (id: number) => own.members.find((member) => member.id === id)?.name ?? `member ${id}`;
-  // Masters of earlier versions keep none.
+  // Masters of earlier versions keep no leader history.
   const { sinceMs, reigns } = mergeHistories(heard.flatMap((status) => status?.leaders ?? []));
   return {
     nowMs,

@@ -1,10 +1,13 @@
-/** `disable`: parts of the leader's work that somebody else does, such as the stock kube-scheduler and kube-controller-manager. */
+/**
+ * Validates `disable`, the leader's components that external ones replace, such as the stock kube-scheduler and
+ * kube-controller-manager.
+ */
 import { controllerNames } from '../controllers/index.ts';
 
-/** `controllers` means all of them, but what an API server does by itself. */
+/** `controllers` covers all controllers except those that a Kubernetes API server runs itself. */
 const groups = ['scheduler', 'controllers'] as const;
 
-/** What is wrong with the names, or undefined. */
+/** Returns the problem with the names, or undefined if they are valid. */
 export function disableProblem(names: readonly string[]): string | undefined {
   if (!Array.isArray(names)) return 'must be a list of names';
   const known: readonly string[] = [...groups, ...controllerNames];

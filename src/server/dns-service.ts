@@ -1,4 +1,4 @@
-/** The Service `kube-system/kube-dns`: the address at which every node answers for the cluster's names, where tools look for it. */
+/** Creates the Service `kube-system/kube-dns`, where tools expect the cluster DNS. Every node serves its address. */
 import { isIPv6 } from 'node:net';
 import type { Service } from '../api/generated/types/core-v1.ts';
 import { resources } from '../api/types.ts';
@@ -7,10 +7,10 @@ import type { Logger } from '../lib/logger.ts';
 import type { MasterConfig } from './config.ts';
 import { ensureObject } from './ensure-object.ts';
 
-/** Which address of the service range it is, as with kubeadm. */
+/** The offset of the DNS address in the service range, as in kubeadm. */
 const position = 10;
 
-/** Creates it when it is missing. It has no selector and no endpoints: each node answers for itself. */
+/** Creates the Service if it is missing. It has no selector or endpoints, because each node serves DNS locally. */
 export async function ensureDnsService(
   client: ApiClient,
   network: Pick<MasterConfig['network'], 'serviceCidr'>,
@@ -19,7 +19,7 @@ export async function ensureDnsService(
   try {
     await ensureObject(client, resources.services, dnsService(network.serviceCidr));
   } catch (error) {
-    // Pods find the DNS all the same: this is for people and tools.
+    // DNS works for pods without the Service, which exists only for users and tools.
     logger.warn({ err: error }, 'the Service kube-dns could not be created');
   }
 }
@@ -52,7 +52,10 @@ export function dnsService(serviceCidr: string): Service {
   };
 }
 
-/** `10.96.0.0/16` at 10 is `10.96.0.10`, `fd00:1::/108` is `fd00:1::a`. The range's last number must have room. */
+/**
+ * Returns the address at `offset` in a range: 10 gives `10.96.0.10` in `10.96.0.0/16`, and `fd00:1::a` in
+ * `fd00:1::/108`. The last component must not overflow.
+ */
 export function addressAt(range: string, offset: number): string {
   const [base = ''] = range.split('/');
   if (base.endsWith('::')) return `${base}${offset.toString(16)}`;

@@ -1,4 +1,7 @@
-/** A volume of a driver all the way: claim, API, controllers, the agent's port, the driver, and back into the API as the node. Only pods and network are missing. */
+/**
+ * Tests a CSI volume end to end: claim, API, controllers, the agent's port, the driver, and the node's updates to the
+ * API. Only pods and networking are left out.
+ */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -123,7 +126,7 @@ afterAll(async () => {
   driver?.stop();
   session?.stop();
   master?.forceShutdown();
-  // The folder's mounts are shared, so they are busy for a moment when another process copies this machine's mounts.
+  // The directory's mounts are shared, so they are briefly busy when another process copies the host's mount namespace.
   await eventually(async () => {
     await unmountAll(mounter, folder);
   });

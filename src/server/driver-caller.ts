@@ -1,4 +1,4 @@
-/** Calls CSI drivers through the agents of their nodes: with this master's certificate, which only an agent of this cluster takes. */
+/** Calls CSI drivers through the agents of their nodes, authenticated with this master's certificate. */
 import { buffer } from 'node:stream/consumers';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import type { Node } from '../api/generated/types/core-v1.ts';
@@ -8,7 +8,7 @@ import type { AgentClient } from '../apiserver/streaming/index.ts';
 import type { CallDriver } from '../controllers/index.ts';
 import { RpcError } from '../lib/grpc/rpc-error.ts';
 
-/** The agent gives up before. */
+/** Longer than the agent's own timeout. */
 const answerTimeoutMs = 130_000;
 
 export interface DriverCallerOptions {

@@ -1,4 +1,4 @@
-/** `trimast.encryption.v1`, for administrators. */
+/** Implements `trimast.encryption.v1`, for administrators. */
 import * as grpc from '@grpc/grpc-js';
 import type { Encryption } from '../apiserver/encryption/index.ts';
 import { identities } from '../apiserver/types.ts';

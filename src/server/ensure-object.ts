@@ -3,8 +3,9 @@ import type { GroupVersionResource, TypedObject } from '../api/types.ts';
 import type { ApiClient } from '../client/types.ts';
 
 /**
- * The object as it is, made when it is missing. It is looked for first: a second Service with an address of its own choice is not refused for its
- * name, but for the address. @throws ApiError
+ * Returns the object, and creates it if it is missing. It reads first, because creating a duplicate Service with a
+ * fixed cluster IP fails on the address, not with AlreadyExists.
+ * @throws ApiError
  */
 export async function ensureObject<T extends TypedObject>(
   client: ApiClient,

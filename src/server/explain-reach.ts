@@ -1,6 +1,6 @@
 /**
- * What `trimast net explain` says, for one Service: whether somebody reaches it, step by step. Only what the question is about is read, as the user who
- * asks, so that nobody learns more than the API would tell.
+ * Implements `trimast net explain` for one Service: whether a source can reach it, step by step. It reads only the
+ * relevant objects, as the requesting user, so it reveals no more than the API would.
  */
 import type { Pod, Service } from '../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../api/generated/types/discovery-v1.ts';
@@ -11,7 +11,7 @@ import type { ApiClient, ObjectKey } from '../client/types.ts';
 import { type Explanation, explain, UnknownTargetError } from '../network/explain/explain.ts';
 import { type NetworkResource, NetworkView, type ToldObject } from '../network/view.ts';
 
-/** As many as are gone through one by one. */
+/** The limit of backend pods that are examined. */
 const maxPods = 20;
 const serviceLabel = 'kubernetes.io/service-name';
 
@@ -39,7 +39,7 @@ export async function explainReach(
   );
   const all = senderPod ? [...pods, senderPod] : pods;
   const nodeNames = [...new Set(all.flatMap(({ spec }) => spec?.nodeName ?? []))];
-  // Without them only their addresses are missing in the answer.
+  // If the nodes cannot be read, the explanation only lacks their addresses.
   const nodes = await present(nodeNames.map((node) => client.get(resources.nodes, { name: node }, now)));
 
   const view = new NetworkView();
@@ -71,7 +71,7 @@ function keyOf(pod: string, namespace: string): Required<ObjectKey> & { namespac
   return second === undefined ? { namespace, name: first } : { namespace: first, name: second };
 }
 
-/** Those that are still there, and that the user may see. */
+/** Returns the objects that could be read, and skips those that are missing or forbidden. */
 async function present<T>(asked: readonly Promise<T>[]): Promise<T[]> {
   const settled = await Promise.allSettled(asked);
   return settled.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));

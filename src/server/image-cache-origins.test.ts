@@ -1,4 +1,4 @@
-/** The pull-through cache against registries that behave in less usual ways. */
+/** Tests the pull-through cache against upstream registries with unusual behavior. */
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -23,10 +23,10 @@ const caches: ImageCache[] = [];
 const userAgents = new Set<string | undefined>();
 let cluster: TestRegistry;
 let other: string;
-/** Returns true if it has answered for the cached registry. */
+/** Overrides a response of the upstream registry. Returns true if it has responded. */
 let quirk: (url: URL, response: ServerResponse) => unknown = () => false;
 
-/** Its challenge names no scope, and a token is good for one host and one repository. */
+/** A fake upstream registry. Its challenge names no scope, and a token is valid for one host and one repository. */
 function answer(request: IncomingMessage, response: ServerResponse): void {
   const url = new URL(request.url ?? '', `https://${request.headers.host}`);
   userAgents.add(request.headers['user-agent']);
@@ -69,7 +69,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** That of a master that has just started. */
+/** Returns an empty cache, like that of a master that has just started. */
 function newCache(backfillDelayMs?: number): ImageCache {
   const { client, registry } = cluster;
   const settings = () => readSettings(client);

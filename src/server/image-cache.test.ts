@@ -1,4 +1,4 @@
-/** Images of another registry that the cluster keeps: with a registry that wants an account, counts, and has enough or goes away. */
+/** Tests the pull-through cache against an upstream registry that requires credentials, rate-limits and goes down. */
 import { createHash, randomBytes } from 'node:crypto';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -16,9 +16,9 @@ import { startTestRegistry } from './testing/registry.ts';
 let cluster: Awaited<ReturnType<typeof startTestRegistry>>;
 let origin: Server;
 let client: CacheClient;
-/** What the registry was asked for with its account. */
+/** The authenticated requests that the upstream registry received. */
 let asked: string[] = [];
-/** What it answers instead. */
+/** If set, the upstream registry returns this error response. */
 let trouble: { status: number; headers?: Record<string, string> } | undefined;
 
 const digestOf = (content: Uint8Array) => `sha256:${createHash('sha256').update(content).digest('hex')}`;
@@ -124,7 +124,7 @@ test('others than nodes and masters get nothing', async () => {
 test('a registry that has had enough is left alone for as long as it says; what is known is given', async () => {
   const { manifest } = addImage('limited', 1_000);
   await client.resolve(image, 'limited');
-  // A master that has just begun knows only what the cluster has.
+  // A newly started master knows only what is stored in the cluster.
   const { holdings } = cluster.registry;
   const { ImageCache, readSettings } = await import('../registry/index.ts');
   const settings = () => readSettings(cluster.client);

@@ -1,6 +1,7 @@
 /**
- * One user at the limit of an entrance is refused, and another is served. Watches and other calls on the gRPC port are
- * in `entrances.test.ts`, the registry in `registry-server.test.ts`, and the agent's port in `callers.test.ts`.
+ * Tests that each entry point refuses a user at the limit and still serves other users. Watches and other calls on the
+ * gRPC port are tested in `entrances.test.ts`, the registry in `registry-server.test.ts`, and the agent's port in
+ * `callers.test.ts`.
  */
 import { X509Certificate } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
@@ -54,7 +55,7 @@ function connect<S extends DescService>(service: S, as: string, address = e.etcd
 
 const range = (as: string) => connect(KV, as).unary(KV.method.range, { key });
 
-/** The gRPC status of a call at the API's port. */
+/** Returns the gRPC status of a typed list call on the API port. */
 async function typedList(as: string): Promise<number> {
   const session = connectHttp2(`https://127.0.0.1:${e.http.server.port}`, e.http.tlsOf(as) as never);
   onTestFinished(() => session.destroy());
@@ -80,7 +81,7 @@ test('requests: REST, the dashboard, join, renewal, and typed and generic gRPC',
           ({ code }) => code,
         ),
     ]);
-  // The user's requests take all seats and fill its queues, and each that ends is followed by another.
+  // The user's requests take all seats and fill the queues. Each finished request is replaced by a new one.
   const user = { name: 'busy', groups: ['system:authenticated'] };
   const ending = new AbortController();
   const running: Admission[] = [];
@@ -165,7 +166,7 @@ test('etcd: connections', async () => {
   await expect.poll(async () => (await health('connector')).text).toContain('200 OK');
 });
 
-/** The lookup of the target ends only when the test says so, and a request holds its place until then. */
+/** Returns a target lookup that blocks until the test calls `end`, so that a request keeps its slot until then. */
 function stalledLookup() {
   const { promise, reject } = Promise.withResolvers<never>();
   return { lookUp: () => promise, end: () => reject(new Error('reached the lookup')) };

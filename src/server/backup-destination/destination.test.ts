@@ -58,7 +58,7 @@ function mergePatch(target: Record<string, unknown>, patch: object): object {
   return target;
 }
 
-/** An API that holds the policy and its Secret. */
+/** Returns a fake API that holds the policy and its Secret. */
 function clusterWith({ to: place, s3 }: Bucket) {
   const spec = { to: place, s3: { endpoint: s3.endpoint, region: s3.region }, schedule: '24h', keep: { last: 7 } };
   const policy: VolumeBackupPolicy = { metadata: {}, spec };

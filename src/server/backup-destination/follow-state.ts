@@ -43,7 +43,7 @@ export function stateBucketOf(backup: BackupConfig | undefined): Bucket | undefi
   return backup && bucketOf(backup.to) ? { to: backup.to, s3: resolveS3Settings(backup.s3 ?? {}) } : undefined;
 }
 
-/** The caller restarts the loop when `backup` changes. */
+/** Returns the leader loop that keeps the destinations in sync. The caller restarts it when `backup` changes. */
 export function destinationLoop(backup: BackupConfig | undefined, clock: Clock, logger: Logger): LeaderLoop {
   const run = async (client: Client, signal: AbortSignal) => {
     const follower = new StateFollower(client);
@@ -70,7 +70,10 @@ export class StateFollower {
     this.#client = client;
   }
 
-  /** @throws Error, and then the stored settings still work as they did */
+  /**
+   * Runs one synchronization pass.
+   * @throws Error, in which case the stored settings keep working as before
+   */
   async pass(readState: () => Bucket | undefined): Promise<void> {
     const policy = await orMissing(this.#client.get<VolumeBackupPolicy>(backupResources.policies, policyKey));
     const secret = policy && (await orMissing(this.#client.get<Secret>(resources.secrets, repositorySecret)));

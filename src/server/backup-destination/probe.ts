@@ -1,4 +1,4 @@
-/** Tries S3 settings before volume backups depend on them. */
+/** Tests S3 settings before volume backups depend on them. */
 import { randomBytes } from 'node:crypto';
 import { BackupError, openTarget } from '../../backup/index.ts';
 import { isDenied } from '../../backup/s3/s3-client.ts';
@@ -12,11 +12,14 @@ export async function tryWriting(bucket: Bucket): Promise<void> {
   const name = `trimast-probe-${randomBytes(6).toString('hex')}`;
   await target.list();
   await target.write(name, probeContent());
-  // Keys that may not delete still take backups, and expiry reports its own failure.
+  // Credentials without delete permission can still take backups, and expiry reports its own failure.
   await target.remove(name).catch((error: unknown) => (isDenied(error) ? undefined : Promise.reject(error)));
 }
 
-/** Only reads. @throws BackupError if the bucket refuses or does not answer */
+/**
+ * Whether the bucket holds a restic repository. Read-only.
+ * @throws BackupError if the bucket denies access or does not respond
+ */
 export async function hasRepository(bucket: Bucket): Promise<boolean> {
   try {
     for await (const _ of await repositoryIn(bucket).read('config')) break;
@@ -28,8 +31,9 @@ export async function hasRepository(bucket: Bucket): Promise<boolean> {
 }
 
 /**
- * Whether the keys that nodes get can list or read the state backups. Without a bucket of their own, those lie beside
- * the repository. Only reads. @throws BackupError if the bucket does not answer
+ * Whether the credentials that nodes get can list or read the state backups. Without `state`, it checks the
+ * repository's own prefix. Read-only.
+ * @throws BackupError if the bucket does not respond
  */
 export async function reachesStateBackups(volumes: Bucket, state: Bucket = volumes): Promise<boolean> {
   if (state !== volumes && state.s3.credentials.accessKeyId === volumes.s3.credentials.accessKeyId) return true;

@@ -5,7 +5,7 @@ import { backupGroup, type VolumeBackupPolicy } from '../../api/volume-backups/t
 import type { S3Settings } from '../../backup/s3/credentials.ts';
 import { caKey } from '../../backup/volumes/repository.ts';
 
-/** On the Secret: {@link Fingerprints} of the state backups' settings, as they were last seen. */
+/** The Secret's annotation with the {@link Fingerprints} of the last seen state backup settings. */
 export const stateAccessAnnotation = `${backupGroup}/state-access`;
 
 export interface Bucket {
@@ -29,7 +29,7 @@ export function volumeBucketOf(policy: VolumeBackupPolicy | undefined, secret: S
   return { to, s3: { endpoint: s3.endpoint, region: s3.region ?? 'us-east-1', credentials, extraCa } };
 }
 
-/** The Secret's `data` as a merge patch. */
+/** Returns the Secret's `data` as a merge patch. */
 export function secretDataOf({ credentials, extraCa }: S3Settings): Record<string, string | null> {
   const encode = (value: string | Buffer | undefined) => (value ? Buffer.from(value).toString('base64') : null);
   return {
@@ -53,7 +53,9 @@ export function fingerprintsOf({ endpoint, region, credentials, extraCa = Buffer
 
 export const describeAccess = (s3: S3Settings): string => JSON.stringify(fingerprintsOf(s3));
 
-/** A field follows the state backups if it had their previous value. A field that was set apart stays. */
+/**
+ * Each field that had the state backups' previous value gets their new value. A field that was set separately is kept.
+ */
 export function followedAccess(volumes: S3Settings, state: S3Settings, before: Partial<Fingerprints>): S3Settings {
   const own = fingerprintsOf(volumes);
   const shared = accessFields.filter((field) => own[field] === before[field]);

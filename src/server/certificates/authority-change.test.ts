@@ -26,7 +26,7 @@ describe('replacing an authority', () => {
       [nextStep(nextStep(begun, 1), 2), member('a', 'NEW', 'NEW', 'ROOT'), member('b', 'NEW', 'OLD', 'NEW', 'ROOT')],
     ];
     expect(steps.map(([{ step }]) => step)).toEqual(['trust', 'issue', 'drop']);
-    // Of "c" nobody has heard.
+    // Member "c" has never reported.
     for (const [change, done, not] of steps)
       expect(waitingFor(change, everybody, new Map([done, not])), change.step).toEqual(['b', 'c']);
     expect(nextStep(steps[2]![0], 3).step).toBe('done');
@@ -38,7 +38,7 @@ describe('replacing an authority', () => {
     expect(told(undefined)).toEqual({ trust: '', drop: [], renew: false });
     expect(told(begun)).toEqual({ trust: begun.next, drop: [], renew: false });
     expect(told({ ...begun, step: 'issue' })).toEqual({ trust: begun.next, drop: [], renew: true });
-    // Also who was off meanwhile.
+    // This also covers members that were offline during the rotation.
     for (const step of ['drop', 'done'] as const)
       expect(told({ ...begun, step })).toEqual({ trust: begun.next, drop: ['OLD'], renew: true });
     expect(instructionsOf({ ...begun, step: 'issue' }, 'NEW').renew).toBe(false);

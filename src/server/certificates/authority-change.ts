@@ -1,40 +1,40 @@
 /**
- * One authority replaces another while all runs. The steps are the same for everybody, and each waits until everybody has taken the one before:
+ * The steps of an online CA rotation. Each step starts only after every member has completed the previous one:
  *
- *   trust   the new one is trusted beside the old one; the old one signs
- *   issue   the new one signs, and everybody gets a new certificate
- *   drop    the old one is not trusted any more
- *   done
+ * - `trust`: members trust both CAs, and the old one signs.
+ * - `issue`: the new CA signs, and every member gets a new certificate.
+ * - `drop`: members stop trusting the old CA.
+ * - `done`
  *
- * Pure: what is to be done, and by whom it has not been done yet.
+ * The functions are pure: they compute the instructions and the members that have not followed them yet.
  */
 import type { CertificateRecord } from './certificate-registry.ts';
 
 export type ChangeStep = 'trust' | 'issue' | 'drop' | 'done';
 
 export interface Authority {
-  /** PEM, with those between it and its root. */
+  /** The CA certificate and its chain up to the root, in PEM format. */
   readonly next: string;
-  /** Fingerprint of the one that signs. */
+  /** The fingerprint of the signing CA certificate. */
   readonly signer: string;
-  /** All fingerprints of `next`. */
+  /** The fingerprints of all certificates in `next`. */
   readonly fingerprints: readonly string[];
 }
 
-/** An authority, and what it follows. */
+/** A new CA and the CA that it replaces. */
 export interface Succession extends Authority {
-  /** Fingerprints of what is dropped in the end. */
+  /** The fingerprints of the certificates that the `drop` step removes. */
   readonly previous: readonly string[];
 }
 
 export interface AuthorityChange extends Succession {
   readonly step: ChangeStep;
   readonly sinceMs: number;
-  /** That of the front proxy goes the same steps. Absent: it stays. */
+  /** The front proxy CA, which is rotated in the same steps. If absent, it is not rotated. */
   readonly frontProxy?: Succession;
-  /** Members that nobody waits for. */
+  /** Members that the rotation does not wait for. */
   readonly without: readonly string[];
-  /** The last step waits for an administrator's word. */
+  /** Whether the `drop` step waits for an administrator's confirmation. */
   readonly keepOld: boolean;
 }
 
@@ -45,7 +45,7 @@ const following: Readonly<Record<ChangeStep, ChangeStep>> = {
   done: 'done',
 };
 
-/** What a member is told. */
+/** Returns the instructions for a member whose certificate was signed by `signedBy`. */
 export function instructionsOf(change: AuthorityChange | undefined, signedBy: string | undefined) {
   if (!change) return { trust: '', drop: [], renew: false };
   const dropping = change.step === 'drop' || change.step === 'done';
@@ -56,7 +56,7 @@ export function instructionsOf(change: AuthorityChange | undefined, signedBy: st
   };
 }
 
-/** Whether a member has taken the present step. */
+/** Whether a member has completed the current step. */
 export function hasTaken(
   change: AuthorityChange,
   { trusted, signedBy }: Pick<CertificateRecord, 'trusted' | 'signedBy'>,
@@ -67,7 +67,7 @@ export function hasTaken(
   return !change.previous.some((one) => trusted.includes(one));
 }
 
-/** `expected`: names of everybody who has to follow. */
+/** Returns the members in `expected` that the current step is still waiting for. */
 export function waitingFor(
   change: AuthorityChange,
   expected: readonly string[],
@@ -79,13 +79,16 @@ export function waitingFor(
   });
 }
 
-/** The change as it goes on once nobody is waited for. */
+/** Returns the rotation's next state, once all members have completed the current step. */
 export function nextStep(change: AuthorityChange, nowMs: number): AuthorityChange {
   if (change.step === 'issue' && change.keepOld) return change;
   return { ...change, step: following[change.step], sinceMs: nowMs };
 }
 
-/** Nobody has a certificate of the new authorities yet: they can be taken back as if they had been the old ones. */
+/**
+ * Rolls a rotation back by dropping the new CAs as if they were the old ones. Valid only while they have signed
+ * nothing.
+ */
 export function takeBack(
   change: AuthorityChange,
   old: Authority,
@@ -102,6 +105,6 @@ export function takeBack(
 }
 
 function reversed({ fingerprints }: Succession, old: Authority): Succession {
-  // Both may have the same root.
+  // Both CAs may share a root, which must stay trusted.
   return { ...old, previous: fingerprints.filter((one) => !old.fingerprints.includes(one)) };
 }

@@ -1,6 +1,6 @@
 /**
- * What masters answer about certificates, below `/trimast/certificates` on both ports. Only current members renew, and
- * only their own identity (`renewed-identity.ts`). Everything about the CA is for administrators.
+ * Serves `/trimast/certificates` on the API port and the gRPC port. Only current members can renew, and only their own
+ * identity (`renewed-identity.ts`). Managing the CA is reserved for administrators.
  */
 
 import { X509Certificate } from 'node:crypto';
@@ -28,19 +28,19 @@ import { nextKeyFile, prepareNext, presentAuthority } from './next-authority.ts'
 import { type CurrentMembers, renewedIdentity, requireCurrentMaster } from './renewed-identity.ts';
 import type { SigningAuthority } from './signing-authority.ts';
 
-/** While an authority is replaced everybody is quick. */
+/** The interval between member reports during a CA rotation. */
 const busyPauseMs = 2_000;
 const quietPauseMs = 120_000;
 
 export interface CertificateApiOptions {
   readonly clusterId: string;
   readonly caFile: string;
-  /** Absent: this master cannot sign. */
+  /** Undefined if this master cannot sign. */
   readonly signing: SigningAuthority | undefined;
-  /** Signs what masters show to aggregated API servers. */
+  /** The CA of the client certificates that masters present to aggregated API servers. */
   readonly frontProxy?: SigningAuthority | undefined;
   readonly registry: CertificateRegistry;
-  /** Life of what is signed here. */
+  /** The lifetime of issued certificates. */
   readonly days: number;
   readonly expected: () => Promise<readonly string[]>;
   readonly members: CurrentMembers;
@@ -51,12 +51,12 @@ export interface Question {
   readonly method: string;
   readonly path: string;
   readonly body: unknown;
-  /** Of the connection, and accepted; absent: none was shown. */
+  /** The connection's verified client certificate, if one was presented. */
   readonly certificate: X509Certificate | undefined;
   readonly groups: readonly string[];
 }
 
-/** GET /trimast/certificates */
+/** The response of `GET /trimast/certificates`. */
 export interface CertificateOverview {
   readonly nowMs: number;
   readonly authorities: readonly {
@@ -67,7 +67,7 @@ export interface CertificateOverview {
     readonly signs: boolean;
   }[];
   readonly members: readonly CertificateRecord[];
-  /** Members of which nobody has heard what they have. */
+  /** Members that have not reported their certificate. */
   readonly unknown: readonly string[];
   readonly change?: {
     readonly step: string;
@@ -77,11 +77,11 @@ export interface CertificateOverview {
   };
 }
 
-/** POST /trimast/certificates/authority */
+/** The request body of `POST /trimast/certificates/authority`. */
 export type AuthorityOrder =
-  /** Without a certificate the cluster makes its own. */
+  /** Without `certificate`, the cluster generates a new CA. */
   | { readonly action: 'replace'; readonly certificate?: string; readonly key?: string; readonly keepOld?: boolean }
-  /** The last step, after `keepOld`. */
+  /** Continues a rotation that `keepOld` has paused before its last step. */
   | { readonly action: 'drop' }
   | { readonly action: 'take-back' }
   | { readonly action: 'skip'; readonly names: readonly string[] };
@@ -134,7 +134,8 @@ export class CertificateApi {
     const busy = change !== undefined && change.step !== 'done';
     const againMs = busy ? busyPauseMs : Math.min(quietPauseMs, (days * 86_400_000) / 20);
     const instructions = instructionsOf(change, record.signedBy);
-    // From this master it would get one of the old authority again.
+    // Requests renewal only if this master already signs with the new CA. Otherwise the member would get the old CA
+    // again.
     const replaced = instructions.renew && this.#options.signing?.certificate.fingerprint256 === change?.signer;
     const asked = madeAtMs(record.beginsMs, record.endsMs) < registry.renewBeforeMs;
     return { ...instructions, renew: replaced || asked, againMs };
@@ -149,7 +150,7 @@ export class CertificateApi {
       throw new ApiError('BadRequest', 'the member does not have the key that it asks a certificate for');
     const authority = await this.#signing().load();
     const { issueForKey } = await import('../../pki/certificate-authority.ts');
-    // A renewal that races with a revocation is revoked with it.
+    // Keeps the original issue time, so that a concurrent revocation also covers the renewed certificate.
     const issuedMs = issuedAtMs(present);
     const certificate = await issueForKey(authority, { ...identity, days, issuedMs }, publicKey);
     logger.info({ member: name, until: new X509Certificate(certificate).validTo }, 'a member renewed its certificate');
@@ -222,7 +223,10 @@ export class CertificateApi {
     return takeBack(running, await presentAuthority(this.#signing()), Date.now(), oldFront);
   }
 
-  /** Nobody can sign with the new authority, and nobody has a certificate of it: the change would wait for ever. */
+  /**
+   * Whether this master lacks the new CA's key and no member has a certificate from it. The rotation would then wait
+   * forever.
+   */
   #isKeyLost({ step, signer }: AuthorityChange): boolean {
     const signing = this.#signing();
     const signs = signing.certificate.fingerprint256 === signer;

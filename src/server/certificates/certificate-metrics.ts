@@ -5,7 +5,7 @@ import type { CertificateRegistry } from './certificate-registry.ts';
 
 const dayMs = 86_400_000;
 
-/** Days that are left, by kind, of the first that expires: negative when it has. */
+/** Registers a gauge of the days until the first certificate of each kind expires. It is negative after expiry. */
 export function addCertificateMetrics(metrics: MetricsRegistry, registry: CertificateRegistry, caFile: string): void {
   const help = 'Until the first certificate of this kind expires.';
   metrics.sampled({ name: 'trimast_certificate_days_left', help, type: 'gauge', labels: ['kind'] }, () => {

@@ -1,4 +1,7 @@
-/** What members have reported of their certificates, and how far a change of the authority is: in the replicated state, where API clients cannot write. */
+/**
+ * Stores the members' certificate reports and the progress of a CA rotation in the replicated state, under keys that
+ * API clients cannot write.
+ */
 import type { X509Certificate } from 'node:crypto';
 import { isFromFuture } from '../../lib/clock.ts';
 import { commonName } from '../../lib/tls/certificate-problem.ts';
@@ -13,23 +16,26 @@ const renewalKey = '/registry/trimast/renew-certificates';
 export type MemberKind = 'master' | 'node' | 'load-balancer' | 'administrator';
 
 export interface CertificateRecord {
-  /** Common name. */
+  /** The certificate's common name. */
   readonly name: string;
   readonly kind: MemberKind;
   readonly beginsMs: number;
   readonly endsMs: number;
-  /** Name of the authority that signed it. */
+  /** The name of the issuing CA. */
   readonly issuer: string;
-  /** Its fingerprint; empty when it is not known here. */
+  /** The fingerprint of the issuing CA, or empty if this master does not know that CA. */
   readonly signedBy: string;
-  /** Fingerprints of the authorities that the member trusts. */
+  /** The fingerprints of the CAs that the member trusts. */
   readonly trusted: readonly string[];
   readonly reportedMs: number;
 }
 
-/** A load balancer that has not reported for longer than this is not there any more. Others are known by other means. */
+/**
+ * A load balancer that has not reported for this long counts as gone. Masters and nodes have their own membership
+ * records.
+ */
 export const balancerForgottenMs = 3 * 3_600_000;
-/** So often, at least, a load balancer's report is written down. */
+/** A load balancer's report is stored again after this long, even if it is unchanged. */
 const refreshMs = 3_600_000;
 
 const kinds: Readonly<Record<string, MemberKind>> = {
@@ -39,14 +45,14 @@ const kinds: Readonly<Record<string, MemberKind>> = {
   'system:masters': 'administrator',
 };
 
-/** Undefined: of nobody who is a member. */
+/** Returns undefined if the certificate does not belong to a member. */
 export function kindOf(certificate: X509Certificate): MemberKind | undefined {
   const { O = [] } = certificate.toLegacyObject().subject as { O?: string | string[] };
   const [found] = Object.keys(kinds).filter((organization) => [O].flat().includes(organization));
   return found === undefined ? undefined : kinds[found];
 }
 
-/** `trusted`: what the member reports. `ca`: PEM of the authorities that are known here. */
+/** `trusted` holds the fingerprints that the member reports. `ca` is the PEM of the CAs that this master knows. */
 export function recordOf(
   certificate: X509Certificate,
   kind: MemberKind,
@@ -80,7 +86,7 @@ export class CertificateRegistry {
       .items.map(({ value }) => JSON.parse(Buffer.from(value).toString('utf8')) as CertificateRecord);
   }
 
-  /** Writes only what is new. */
+  /** Stores the record, and skips the write if nothing has changed. */
   async save(record: CertificateRecord): Promise<void> {
     const key = prefix + record.name;
     const known = this.#store.get(key);
@@ -97,11 +103,13 @@ export class CertificateRegistry {
     await this.#store.transact({ compare: [], success: [{ type: 'delete', key: prefix + name }] });
   }
 
-  /** Certificates that were made before are to be renewed, however long they are good. 0: nobody has asked for that. */
+  /**
+   * Certificates issued before this time must be renewed, regardless of their expiry. 0 if no renewal was requested.
+   */
   get renewBeforeMs(): number {
     const found = this.#store.get(renewalKey);
     const orderedMs = found ? Number(Buffer.from(found.value).toString('latin1')) : 0;
-    // No new certificate could satisfy an order from the future.
+    // No new certificate could satisfy a request that is dated in the future.
     return isFromFuture(orderedMs, Date.now()) ? 0 : orderedMs;
   }
 
@@ -112,7 +120,7 @@ export class CertificateRegistry {
     });
   }
 
-  /** From this replica's memory. */
+  /** The CA rotation according to this replica, which may be stale. */
   get change(): AuthorityChange | undefined {
     const found = this.#store.get(changeKey);
     return found && (JSON.parse(Buffer.from(found.value).toString('utf8')) as AuthorityChange);
@@ -123,13 +131,13 @@ export class CertificateRegistry {
     await this.#store.linearizable();
   }
 
-  /** As of now, whichever replica this is. */
+  /** Returns the CA rotation with a linearizable read. */
   async latestChange(): Promise<AuthorityChange | undefined> {
     await this.#store.linearizable();
     return this.change;
   }
 
-  /** False when somebody else has changed it since `before` was read. */
+  /** Returns false if the rotation was modified since `before` was read. */
   async saveChange(
     before: AuthorityChange | undefined,
     change: AuthorityChange,

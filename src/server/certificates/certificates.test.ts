@@ -1,4 +1,4 @@
-/** Two masters with folders of their own, and an agent: as on three machines. */
+/** Tests two masters with separate PKI directories and an agent, as if on three hosts. */
 
 import { X509Certificate } from 'node:crypto';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, utimesSync } from 'node:fs';
@@ -190,7 +190,7 @@ test('an agent whose certificate has expired hears so', async () => {
   );
 });
 
-/** Runs `work` with a clock that is wrong by so many days. */
+/** Runs `work` with the clock shifted by `days`. */
 async function withClockOff(days: number, work: () => Promise<unknown>): Promise<void> {
   const now = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + days * 86_400_000);
   await work().finally(() => now.mockRestore());
@@ -232,13 +232,16 @@ test('a renewal that was ordered while the clock was ahead is not repeated forev
   expect(own.renewBeforeMs).toBe(0);
 });
 
-/** Both masters look after their files, which are then some time old: only what is in use is reported. */
+/**
+ * Runs both masters' certificate upkeep. The files are backdated, because a master reports only files old enough to be
+ * in use.
+ */
 async function look(): Promise<void> {
   for (let round = 0; round < 2; round++) {
     for (const folder of [pki.path, other.path])
       for (const name of readdirSync(folder)) utimesSync(join(folder, name), new Date(), new Date(Date.now() - 60_000));
     for (const master of Object.values(masters)) await master.look();
-    // A master's ports take up a changed file within a second.
+    // A real master's ports reload a changed file within a second.
     shown.refresh();
   }
 }
@@ -269,7 +272,7 @@ test('masters with folders of their own hand the new key on, and everybody follo
     await look();
     expect(waiting(), step).toEqual([]);
     await registry.saveChange(registry.change, nextStep(registry.change!, Date.now()));
-    // The agent has still its certificate of the old authority.
+    // The agent still has its certificate from the old CA.
     if (step === 'trust') {
       await look();
       expect(await ask<ReportAnswer>(worker, '/report', { trusted })).toMatchObject({ drop: [], renew: true });
@@ -314,7 +317,7 @@ test('who still tidies up after the last replacement leaves the key of the next 
   await look();
   const { change: done } = registry;
   await order({ action: 'replace' });
-  // A master that has not heard of it yet.
+  // Simulates a master that has not seen the new rotation yet.
   vi.spyOn(registry, 'change', 'get').mockReturnValue(done);
   await masters.one.look();
   vi.restoreAllMocks();

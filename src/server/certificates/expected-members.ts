@@ -1,4 +1,7 @@
-/** Everybody whose certificate matters to the cluster, by common name: masters, nodes, and load balancers that have reported lately. */
+/**
+ * Lists the common names of all members whose certificate matters: masters, nodes, and load balancers that have
+ * reported recently.
+ */
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
 import { identities } from '../../apiserver/types.ts';

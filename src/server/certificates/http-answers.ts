@@ -1,4 +1,4 @@
-/** The office behind HTTP: on the API's port, and on the gRPC port for agents, which know no other. */
+/** Serves {@link CertificateApi} over HTTP: on the API port, and on the gRPC port, the only one that agents know. */
 
 import type { IncomingMessage, Server } from 'node:http';
 import type { TLSSocket } from 'node:tls';
@@ -11,7 +11,10 @@ import type { CertificateApi } from './certificate-api.ts';
 const maxBodyBytes = 256 * 1024;
 const requestTimeoutMs = 10_000;
 
-/** On the API's port; who asks was found out there, and may have a token instead of a certificate. @throws ApiError */
+/**
+ * Handles a request on the API port. The API server has authenticated the caller, possibly by token.
+ * @throws ApiError
+ */
 export async function answerExchange(office: CertificateApi, exchange: Exchange): Promise<void> {
   const { request, url, context } = exchange;
   const session = (request as { stream?: { session?: { socket: TLSSocket } } }).stream?.session;
@@ -24,12 +27,15 @@ export async function answerExchange(office: CertificateApi, exchange: Exchange)
     certificate: socket.authorized ? socket.getPeerX509Certificate() : undefined,
     groups: context.user.groups,
   });
-  // Keys may be in it: no audit log gets to see them.
+  // The response may contain keys, so it must not reach the audit log.
   exchange.audit = undefined;
   await exchange.sendJson(200, answer);
 }
 
-/** For connections whose client certificate was accepted. Does not listen: they are handed over with `emit('connection')`. */
+/**
+ * Creates a server for connections with a verified client certificate. It does not listen: the caller passes
+ * connections with `emit('connection')`.
+ */
 export function createCertificateServer(office: CertificateApi, enter?: (request: IncomingMessage) => EndCall): Server {
   const server = createServer({ requestTimeout: requestTimeoutMs }, (request, response) => {
     let end: EndCall | undefined;
@@ -69,7 +75,7 @@ export async function readJson(request: IncomingMessage): Promise<unknown> {
     const value: unknown = JSON.parse(Buffer.concat(pieces).toString('utf8'));
     if (value !== null && typeof value === 'object') return value;
   } catch {
-    // Told below.
+    // Invalid JSON is reported below.
   }
   throw new ApiError('BadRequest', 'the body is no JSON object');
 }

@@ -1,4 +1,7 @@
-/** What the leading master does about certificates: it takes a change of the authority from step to step, warns in time, and tells other API servers. */
+/**
+ * The leader's certificate loop. It advances a CA rotation, warns before certificates expire, and publishes the CAs to
+ * aggregated API servers.
+ */
 import { readFileSync } from 'node:fs';
 import { keepAuthenticationInfo } from '../../apiserver/authentication/authentication-info.ts';
 import type { ApiClient, LeaderContext } from '../../client/types.ts';
@@ -8,21 +11,21 @@ import type { MasterConfig } from '../config.ts';
 import { nextStep, waitingFor } from './authority-change.ts';
 import type { CertificateRecord, CertificateRegistry } from './certificate-registry.ts';
 
-/** Everybody's changed files are in use by then. */
+/** The minimum duration of a rotation step, which gives every member time to load its changed files. */
 const settlingMs = 3_000;
-/** Of its life: when no more is left, renewing has failed for long. */
+/** When only this fraction of a certificate's lifetime is left, renewal has been failing for a long time. */
 const alarmShare = 1 / 6;
 
 export interface CertificateLoopOptions {
   readonly config: Pick<MasterConfig, 'tls' | 'frontProxy'>;
   readonly registry: CertificateRegistry;
   readonly expected: (client: ApiClient) => Promise<readonly string[]>;
-  /** An event about a certificate that is not renewed. */
+  /** Reports a certificate that has not been renewed in time. */
   readonly onAlarm: (member: string, text: string) => void;
   readonly logger: Logger;
 }
 
-/** Of one stretch of leadership. */
+/** One instance serves one term of leadership. */
 export class CertificateLoop {
   readonly #options: CertificateLoopOptions;
   readonly #context: LeaderContext;
@@ -59,7 +62,7 @@ export class CertificateLoop {
       logger.info({ from: change.step, to: next.step }, 'replacing the authority: everybody has taken this step');
   }
 
-  /** Once for each certificate. */
+  /** Warns once per certificate that is close to expiry. */
   #warn({ name, kind, beginsMs, endsMs }: CertificateRecord): void {
     const leftMs = endsMs - Date.now();
     const key = `${name} ${endsMs}`;
@@ -69,7 +72,7 @@ export class CertificateLoop {
     this.#options.onAlarm(name, `the certificate of ${kind} ${name} ${when} and was not renewed: see "trimast certs"`);
   }
 
-  /** As the bootstrap did with the authorities of then. */
+  /** Republishes the authentication info from the bootstrap when the CAs have changed. */
   async #publish(): Promise<void> {
     const { clientCaPem, frontCaPem } = this.#authorities();
     const all = clientCaPem + frontCaPem;
@@ -86,7 +89,9 @@ export class CertificateLoop {
   }
 }
 
-/** A node that was deleted, a load balancer that is gone: whoever lives would have renewed by now. */
+/**
+ * Whether the record belongs to a deleted node or a vanished load balancer. A live member would have renewed by now.
+ */
 function isGone({ beginsMs, endsMs }: CertificateRecord): boolean {
   return Date.now() > endsMs - (endsMs - beginsMs) * alarmShare;
 }

@@ -6,7 +6,7 @@ import { isSameAddress } from './reserved-names.ts';
 
 export interface NameChanges {
   readonly missing: readonly string[];
-  /** As the certificate spells them. */
+  /** The retired names, spelled as in the certificate. */
   readonly surplus: readonly string[];
 }
 

@@ -1,4 +1,4 @@
-/** The authority that is to follow one that signs: made here, or brought by a person. */
+/** Prepares the next CA of a rotation, which is either generated here or supplied by an administrator. */
 import { X509Certificate } from 'node:crypto';
 import { ApiError } from '../../api/status.ts';
 import { writeDurably } from '../../lib/tls/pair-files.ts';
@@ -8,18 +8,25 @@ import type { Authority, Succession } from './authority-change.ts';
 import type { SigningAuthority } from './signing-authority.ts';
 
 export interface OwnAuthority {
-  /** PEM, with those up to the root. */
+  /** The CA certificate and its chain up to the root, in PEM format. */
   readonly certificate: string;
   readonly key: string;
 }
 
-/** Where the key of that authority (a fingerprint) lies until it signs. Other masters fetch it here. */
+/**
+ * Returns the file that holds the key of the CA with the fingerprint `authority` until it signs. Other masters fetch
+ * the key from it.
+ */
 export function nextKeyFile({ files }: SigningAuthority, authority: string): string {
-  // One file for each: masters of one machine share the folder, and one may still tidy up after the last change when the next one has begun.
+  // Each CA has its own file: masters on one host share the directory, and one may still be cleaning up after the last
+  // rotation when the next has begun.
   return `${files.keyFile}.next-${authority.replaceAll(':', '').slice(0, 16).toLowerCase()}`;
 }
 
-/** Writes the key, but nobody hears of it yet. `name`: of one that is made. @throws ApiError for one that cannot be used */
+/**
+ * Writes the next CA's key, without announcing the CA yet. `name` is the name for a generated CA.
+ * @throws ApiError if the supplied CA cannot be used
+ */
 export async function prepareNext(signing: SigningAuthority, name: string, own?: OwnAuthority): Promise<Succession> {
   const old = await signing.load();
   const [{ createCa, loadCa }, { crossSign }] = await Promise.all([
@@ -45,7 +52,7 @@ export async function presentAuthority(signing: SigningAuthority): Promise<Autho
   return describe(withWay((await signing.load()).certificatePem, signing.certificate));
 }
 
-/** The authority, and those between it and its root. */
+/** Returns the PEM of the signing CA and its chain up to the root. */
 function withWay(pem: string, signer: X509Certificate): string {
   const known = parseCertificates(pem);
   const way = [signer];

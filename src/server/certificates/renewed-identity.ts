@@ -1,4 +1,7 @@
-/** What a renewed certificate says. The cluster decides that, not the certificate that is presented. Pure. */
+/**
+ * Decides the identity in a renewed certificate from the cluster's state, not only from the presented certificate.
+ * Pure.
+ */
 import { ApiError } from '../../api/status.ts';
 import { identities } from '../../apiserver/types.ts';
 import type { CertificateRequest } from '../../pki/certificate-authority.ts';
@@ -14,7 +17,10 @@ export interface CurrentMembers {
 
 const balancerPrefix = 'trimast:lb:';
 
-/** `present`: what the caller's certificate says. @throws ApiError Forbidden unless the caller is a current member */
+/**
+ * `present` is the identity in the caller's certificate.
+ * @throws ApiError Forbidden unless the caller is a current member
+ */
 export function renewedIdentity(
   present: CertificateRequest,
   kind: MemberKind,
@@ -32,7 +38,7 @@ export function renewedIdentity(
     return {
       ...present,
       organizations: [identities.nodesGroup],
-      // Released versions signed these for a node that asked for them.
+      // Removes the API's own names, which released versions signed for any node that requested them.
       dnsNames: dnsNames.filter((one) => !isServiceName(one, members.network)),
       ips: ips.filter((one) => !isSharedApiAddress(one, members.network)),
     };

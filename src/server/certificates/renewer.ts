@@ -1,6 +1,7 @@
 /**
- * Sees to the certificates that a master has: its own, the front proxy's, and those of the administrator and of etcd's clients that lie beside them. It signs them
- * itself, long before they end, and follows a change of the authority. Masters of one machine share these files; that does no harm (pair-files.ts).
+ * Renews a master's certificates: its own, the front proxy's, and those of the administrator and the etcd client in the
+ * same directory. The master signs them itself, well before expiry, and follows CA rotations. Masters on one host can
+ * safely share these files (see pair-files.ts).
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync, rmSync, statSync } from 'node:fs';
@@ -23,20 +24,23 @@ import { nameChanges } from './name-changes.ts';
 import { nextKeyFile } from './next-authority.ts';
 import { frontProxyAuthority, type SigningAuthority } from './signing-authority.ts';
 
-/** Changed files are in use by then, in every thread: what is reported is what is so. */
+/**
+ * After this long, every thread has reloaded a changed file. Reports wait for it, so that they describe the files in
+ * use.
+ */
 const takenUpMs = 3_000;
 
 export interface CertificateRenewerOptions {
   readonly config: Pick<MasterConfig, 'tls' | 'frontProxy'>;
   readonly signing: SigningAuthority;
-  /** Host names and addresses by which this master is reached: its certificate is to be for all of them. */
+  /** The host names and addresses of this master. Its certificate must cover all of them. */
   readonly names: readonly string[];
-  /** Names that its certificate must no longer have. Both lists are read at every look. */
+  /** Names that the certificate must no longer have. Both lists are reread on every check. */
   readonly retiredNames?: readonly string[];
   readonly registry: CertificateRegistry;
-  /** Life of what is signed here. */
+  /** The lifetime of issued certificates. */
   readonly days: number;
-  /** gRPC addresses of the other masters. */
+  /** Returns the gRPC addresses of the other masters. */
   readonly others: () => readonly string[];
   readonly logger: Logger;
 }
@@ -52,7 +56,10 @@ export class CertificateRenewer {
     this.#front = frontProxy && frontProxyAuthority(frontProxy);
   }
 
-  /** One look at everything. @throws Error when something cannot be done now; the next look tries again */
+  /**
+   * Checks all certificates once, and renews those that are due.
+   * @throws Error if a step fails; the next call retries it
+   */
   async look(): Promise<void> {
     const { config, registry, signing } = this.#options;
     const { change } = registry;
@@ -67,17 +74,18 @@ export class CertificateRenewer {
 
   async #follow(change: AuthorityChange): Promise<void> {
     const { config, signing } = this.#options;
-    // That of the front proxy first: who has taken the other one, which is reported, has taken both.
+    // The front proxy CA goes first. Only the cluster CA is reported, so a report then implies that both were updated.
     if (change.frontProxy && this.#front) await this.#take({ ...change, ...change.frontProxy }, this.#front);
     await this.#take(change, signing, config.tls.caFile);
   }
 
-  /** `alsoTrustedIn`: a file beside that of the authority itself. */
+  /** Applies the current rotation step to one CA's files. `alsoTrustedIn` is an additional CA bundle to update. */
   async #take(change: AuthorityChange, signing: SigningAuthority, alsoTrustedIn?: string): Promise<void> {
     const { logger } = this.#options;
     const nextKey = nextKeyFile(signing, change.signer);
     const signs = () => signing.isHere && signing.certificate.fingerprint256 === change.signer;
-    // Who cannot sign with the new authority does not trust it yet: so nobody goes on before every master can.
+    // A master fetches the new key before it trusts the new CA, so the rotation cannot advance until every master can
+    // sign.
     if (!signs() && !isKeyOf(nextKey, change)) await this.#fetchKey(change, nextKey);
     const wanted = instructionsOf(change, undefined);
     for (const file of new Set([alsoTrustedIn ?? signing.files.certFile, signing.files.certFile]))
@@ -92,7 +100,10 @@ export class CertificateRenewer {
     for (const one of [change.signer, ...change.previous]) rmSync(nextKeyFile(signing, one), { force: true });
   }
 
-  /** What was done long ago may have been changed by hand since. */
+  /**
+   * Logs a failed rotation step. For a finished rotation it uses debug level, because the files may have been edited
+   * since.
+   */
   #stuck({ step }: AuthorityChange, { message: reason }: Error): void {
     this.#options.logger[step === 'done' ? 'debug' : 'warn'](
       { step, reason },
@@ -132,7 +143,7 @@ export class CertificateRenewer {
       const certificate = new X509Certificate(readFileSync(files.certFile));
       const signer = signing.certificate;
       if (change && change.step !== 'trust' && !certificate.verify(signer.publicKey)) return false;
-      // One that nobody here has signed is somebody else's to renew.
+      // A certificate from a different CA is managed externally, and is not renewed here.
       if (!certificate.verify(signer.publicKey)) return true;
       const { missing, surplus } = nameChanges(certificate, names, retired);
       if (missing.length + surplus.length > 0) return false;

@@ -15,13 +15,15 @@ export interface ApiEndpoints {
   readonly network: ApiNetwork;
   readonly apiNames: readonly string[];
   readonly masters: readonly MemberAddresses[];
-  /** This master's. It also has names that only `pki issue-master` was told, such as a load balancer's. */
+  /**
+   * This master's certificate. It may have names that were given only to `pki issue-master`, such as a load balancer's.
+   */
   readonly certificate: Pick<X509Certificate, 'checkHost' | 'checkIP'>;
 }
 
 const localRanges = ['127.0.0.0/8', '0.0.0.0/32', '::1/128', '::/128'];
 
-/** Why a node may not have this name or one of these addresses; undefined if it may. */
+/** Returns why a node may not use this name or one of these addresses, or undefined if it may. */
 export function reservedProblem(name: string, addresses: readonly string[], api: ApiEndpoints): string | undefined {
   const owner = nameOwner(name, api);
   if (owner !== undefined) return `the name "${name}" belongs to ${owner}`;
@@ -50,12 +52,12 @@ function addressOwner(address: string, { network, apiNames, masters, certificate
   return [network.virtualAddress, ...apiNames].some(isAddress) || certificate.checkIP(address) ? 'the API' : undefined;
 }
 
-/** Names that cluster DNS resolves to a Service. */
+/** Whether cluster DNS resolves the name to a Service. */
 export function isServiceName(name: string, { clusterDomain }: Pick<ApiNetwork, 'clusterDomain'>): boolean {
   return /^kubernetes(\.default)?$|\.svc$/.test(name) || name.endsWith(`.svc.${clusterDomain}`);
 }
 
-/** The API's Service addresses and the virtual address. Not even a node on a master's host has one of them. */
+/** Whether this is a Service address of the API or the virtual IP. Not even a node on a master's host may have one. */
 export function isSharedApiAddress(address: string, network: ApiNetwork): boolean {
   const services = serviceRanges(network).flatMap((range) => {
     const prefix = parsePrefix(range);
@@ -65,7 +67,7 @@ export function isSharedApiAddress(address: string, network: ApiNetwork): boolea
   return [network.virtualAddress, ...services].some((other) => isSameAddress(address, other));
 }
 
-/** An IPv6 address has several spellings. */
+/** Compares parsed addresses, because an IPv6 address has several spellings. */
 export function isSameAddress(address: string, other: string | undefined): boolean {
   const [a, b] = [parseAddress(address), parseAddress(other ?? '')];
   return a !== undefined && a.family === b?.family && a.value === b.value;

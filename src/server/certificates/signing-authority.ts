@@ -1,4 +1,4 @@
-/** The cluster's authority on this master, read again when its files change. The code that can sign is loaded when there is something to sign. */
+/** A CA on this master, reloaded when its files change. The signing code is loaded on first use. */
 import { createPrivateKey, type X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -6,12 +6,12 @@ import { parseCertificates } from '../../lib/tls/pem.ts';
 import type { CertificateAuthority } from '../../pki/certificate-authority.ts';
 
 export interface SigningFiles {
-  /** PEM; several certificates while one authority replaces another. */
+  /** A PEM file. It holds several CAs during a rotation. */
   readonly certFile: string;
   readonly keyFile: string;
 }
 
-/** That of the front proxy has its key beside its certificate. */
+/** Returns the front proxy CA, whose key is in the same directory as its certificate. */
 export function frontProxyAuthority({ caFile }: { readonly caFile: string }): SigningAuthority {
   return new SigningAuthority({ certFile: caFile, keyFile: join(dirname(caFile), 'ca.key') });
 }
@@ -37,7 +37,10 @@ export class SigningAuthority {
     return this.#loaded.authority;
   }
 
-  /** Which of the authorities signs now. @throws Error when none belongs to the key */
+  /**
+   * The CA certificate that matches the key, and so currently signs.
+   * @throws Error if no certificate matches the key
+   */
   get certificate(): X509Certificate {
     const signature = this.#signature();
     if (this.#certificate?.signature !== signature) {

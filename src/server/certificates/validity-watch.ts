@@ -1,7 +1,7 @@
 /**
- * Reissues this master's certificates when its clock lies outside their validity, as it does after they were signed
- * under a wrong clock. Regular renewal needs a quorum, and masters with such certificates cannot form one. So this
- * watch starts before consensus and uses local files only.
+ * Reissues this master's certificates when they are not valid at the current time, for example after they were signed
+ * under a wrong clock. Regular renewal needs a quorum, which masters with such certificates cannot form. This check
+ * therefore starts before Raft and uses only local files.
  */
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** The level that the cluster has reached, in the replicated state: `{"level":N}` below a prefix that API clients cannot write. */
+/** Stores the cluster's level in the replicated state, as `{"level":N}` under a key that API clients cannot write. */
 import type { Store } from '../../store/types.ts';
 import { ConfigError } from '../load-config.ts';
 import { knownLevel } from './levels.ts';
@@ -13,13 +13,13 @@ export class ClusterLevel {
     this.#store = store;
   }
 
-  /** As this replica knows it. */
+  /** The level according to this replica, which may be stale. */
   get current(): number {
     const item = this.#store.get(levelKey);
     return item ? (JSON.parse(Buffer.from(item.value).toString('utf8')) as { level: number }).level : 0;
   }
 
-  /** @throws ConfigError when a newer program has brought the cluster to a level that this one does not know */
+  /** @throws ConfigError if a newer version has raised the cluster to a level that this version does not support */
   check(): void {
     const { current } = this;
     if (current <= knownLevel) return;
@@ -28,7 +28,7 @@ export class ClusterLevel {
     );
   }
 
-  /** Never goes down. */
+  /** Raises the level. It never lowers it. */
   async raise(level: number, fenceTerm: number): Promise<void> {
     const known = this.#store.get(levelKey);
     if (level <= this.current) return;
@@ -41,7 +41,7 @@ export class ClusterLevel {
     );
   }
 
-  /** Resolves when the cluster is there; false when the signal aborted first. */
+  /** Resolves to true when the cluster has reached `level`, or to false if the signal aborts first. */
   async reached(level: number, signal: AbortSignal): Promise<boolean> {
     while (!signal.aborted) {
       if (this.current >= level) return true;
@@ -70,7 +70,7 @@ export class ClusterLevel {
         };
         signal.addEventListener('abort', end, { once: true });
       } catch {
-        // Compacted meanwhile: the next one starts later.
+        // The revision was compacted. The next watch starts from a later one.
         pause();
       }
     });

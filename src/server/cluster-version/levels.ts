@@ -1,15 +1,16 @@
 /**
- * Which forms of stored data and of messages a cluster uses. A new form is used once every master knows it, so that neighbouring versions work together
- * and an upgrade can be taken back half way. What a level brought stays: once it is reached, a program that does not know it refuses to start.
+ * Levels define which storage and message formats a cluster uses. A new format is used only once every master supports
+ * it, so that adjacent versions interoperate and a partial upgrade can be rolled back. A level is permanent: once it is
+ * reached, a version that does not support it refuses to start.
  */
 
-/** In the order in which they came. A cluster without a record is at `released`. */
+/** The levels in the order of their introduction. A cluster without a stored level is at `released`. */
 export const levels = {
-  /** Log format 3, command format 2, objects as they are. */
+  /** Log format 3, command format 2, and unencrypted objects. */
   released: 0,
   /** Values below `/registry/` may be encrypted. */
   encryptedValues: 1,
-  /** Commands and snapshots of the store of format 3: keys over 4 KiB, and deletions that outlast compaction. */
+  /** Store commands and snapshots use format 3, which allows keys over 4 KiB and deletions that outlast compaction. */
   storeFormat3: 2,
   /** Batches of the store's commands may be compressed. */
   compressedBatches: 3,
@@ -21,10 +22,13 @@ export const levels = {
   kubernetes137: 6,
 } as const;
 
-/** The highest that this program knows. */
+/** The highest level that this version supports. */
 export const knownLevel: number = Math.max(...Object.values(levels));
 
-/** What all of them know; undefined while one has not said it. Programs that know no levels say 0. */
+/**
+ * Returns the highest level that all masters support, or undefined if one has not responded. Versions without levels
+ * report 0.
+ */
 export function commonLevel(known: readonly (number | undefined)[]): number | undefined {
   return known.includes(undefined) ? undefined : Math.min(...(known as readonly number[]));
 }

@@ -1,16 +1,16 @@
-/** By the leader: as soon as every master says that it knows more than the cluster uses, the cluster uses it. */
+/** A leader loop that raises the cluster's level as soon as every master supports a higher one. */
 import type { LeaderContext } from '../../client/types.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { ClusterLevel } from './cluster-level.ts';
 import { commonLevel, knownLevel } from './levels.ts';
 
-/** A new cluster's masters answer within moments, an upgrade takes minutes. */
+/** The pause grows, because a new cluster's masters respond within moments, but an upgrade takes minutes. */
 const firstPauseMs = 250;
 const longestPauseMs = 5_000;
 
 export interface RaiseOptions {
   readonly level: ClusterLevel;
-  /** What every other member knows now; undefined for one that does not answer. */
+  /** Returns the level that each other member supports, or undefined for one that does not respond. */
   readonly askOthers: () => Promise<readonly (number | undefined)[]>;
   /** Runs before the cluster gets that level. If it throws, the level stays and it runs again. */
   readonly prepare?: ((level: number) => Promise<void>) | undefined;

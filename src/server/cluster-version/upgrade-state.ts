@@ -1,4 +1,4 @@
-/** Tells the API server whether the cluster has a level, and waits for one that the leader is about to record. */
+/** Reports to the API server whether the cluster has reached a level, and waits if the leader is about to record it. */
 import type { UpgradeState } from '../../apiserver/admission/upgrade/unfinished-upgrade.ts';
 import type { RaiseOptions } from './raise-level.ts';
 
@@ -14,7 +14,8 @@ export function upgradeState(
   /** Shared by all requests that wait. */
   let confirming: Promise<boolean> | undefined;
   const ask = async () => {
-    // A master that does not answer may be starting. One that answers with less settles the question.
+    // A master that does not respond may be starting. One that reports a lower level proves that the upgrade is
+    // unfinished.
     if ((await askOthers()).some((known) => known !== undefined && known < wanted)) return false;
     return level.reached(wanted, AbortSignal.timeout(waitMs));
   };

@@ -1,6 +1,7 @@
 /**
- * A master tells the cluster where it is, at every start and whenever the cluster thinks otherwise: so a changed address in its configuration is
- * enough to move it. The leader cannot reach a master that has moved, so it tells whichever master it can reach.
+ * Announces this master's addresses whenever they differ from the cluster's record, so changing the configuration is
+ * enough to move a master. The leader cannot reach a master that has moved, so the announcement goes to any reachable
+ * master.
  */
 
 import * as grpc from '@grpc/grpc-js';
@@ -30,9 +31,9 @@ export interface AnnounceOptions {
   readonly key: IdentityKey;
   readonly logger: Logger;
   readonly signal: AbortSignal;
-  /** The member of this name and id goes on at another machine: this one is a copy of it. */
+  /** Called if the member with this name and ID is running on another host, which makes this master a copy. */
   readonly onCopy: (reason: string) => void;
-  /** It may have acknowledged more than it has: it can come back only without its data. */
+  /** Called if this master's log may lack entries that it has acknowledged. It can rejoin only without its data. */
   readonly onOutdated: (reason: string) => void;
 }
 
@@ -54,7 +55,7 @@ export async function keepAnnouncing(options: AnnounceOptions): Promise<void> {
     );
   };
   const tell = async (): Promise<void> => {
-    // Behind whatever sequence is known, also when this machine's clock was set back.
+    // Higher than any known sequence, even if this host's clock was set back.
     const sequence = Math.max(Date.now(), (registry.get(own.id)?.sequence ?? 0) + 1);
     const record = signRecord(own, sequence, key);
     if (raft.leadership().leaderId !== undefined) return membership.announce(record);
@@ -89,7 +90,7 @@ export async function keepAnnouncing(options: AnnounceOptions): Promise<void> {
         if (error instanceof CopyError) return onCopy(error.message);
         const { code, details: reason = (error as Error).message } = error as Partial<grpc.ServiceError>;
         if (code === grpc.status.DATA_LOSS) return onOutdated(reason);
-        // At the start of a cluster nobody leads for a moment.
+        // Only repeated failures are logged, because a starting cluster briefly has no leader.
         if (++failures % toldEveryFailures === 0) logger.warn({ reason }, 'this master could not announce itself');
       }
     }

@@ -1,7 +1,7 @@
 import * as grpc from '@grpc/grpc-js';
 import { copyRefusal, outdatedRefusal } from '../../raft/core/membership.ts';
 
-/** What a caller of the cluster service is told. */
+/** An error of the cluster service, with the gRPC code for the caller. */
 export class ClusterCallError extends Error {
   override readonly name = 'ClusterCallError';
   readonly code: grpc.status;
@@ -12,7 +12,7 @@ export class ClusterCallError extends Error {
   }
 }
 
-/** One mapping for everything that a call may end in. */
+/** Maps any error of a cluster service call to a gRPC status. */
 export function toServiceError(error: unknown): { code: grpc.status; details: string } {
   const details = error instanceof Error ? error.message : String(error);
   if (error instanceof ClusterCallError) return { code: error.code, details };

@@ -1,10 +1,10 @@
 /**
- * A cluster's id and epoch as consensus knows them. The epoch goes up when a cluster is recovered from a lost quorum or restored from a backup:
- * whoever still has data of an earlier epoch is as foreign as a member of another cluster.
+ * The cluster ID and epoch that Raft uses. The epoch rises when a cluster is recovered from quorum loss or restored
+ * from a backup. A master with data from an earlier epoch is rejected like a member of another cluster.
  */
 export interface ClusterIdentity {
   readonly clusterId: string;
-  /** Undefined: 1. */
+  /** Defaults to 1. */
   readonly epoch?: number | undefined;
 }
 
@@ -19,7 +19,10 @@ export function parseRaftClusterId(text: string): { clusterId: string; epoch: nu
   return at < 0 ? { clusterId: text, epoch: 1 } : { clusterId: text.slice(0, at), epoch: Number(text.slice(at + 1)) };
 }
 
-/** Why a folder of `found` is of no use to a member of `wanted`, and what to do; undefined when it is. */
+/**
+ * Explains why a member of `wanted` cannot use a data directory of `found`, and what to do. Returns undefined if they
+ * match.
+ */
 export function explainMismatch(dataDir: string, found: string, wanted: ClusterIdentity): string | undefined {
   const { clusterId, epoch } = parseRaftClusterId(found);
   const ours = { clusterId: wanted.clusterId, epoch: wanted.epoch ?? 1 };

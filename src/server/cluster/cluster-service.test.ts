@@ -2,7 +2,7 @@ import * as grpc from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
 import { addClusterService, type ClusterServiceOptions } from './cluster-service.ts';
 
-/** What an administrator is answered who tells this master to begin again. */
+/** Calls Restart as an administrator and returns the response. */
 function askToRestart(restart: () => void): Promise<unknown> {
   let handlers: grpc.UntypedServiceImplementation = {};
   const server = {

@@ -1,4 +1,7 @@
-/** `trimast.cluster.v1`: for administrators and between masters. Any master serves it; what the leader decides goes to it through the log. */
+/**
+ * Implements `trimast.cluster.v1`, for administrators and other masters. Any master serves it, and forwards the
+ * leader's decisions through Raft.
+ */
 import * as grpc from '@grpc/grpc-js';
 import { identities } from '../../apiserver/types.ts';
 import { ClusterService, Member_Role } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
@@ -16,7 +19,7 @@ import type { MemberRegistry } from './member-registry.ts';
 import type { Membership } from './membership.ts';
 import { type SnapshotSource, sendSnapshot } from './snapshot-source.ts';
 
-/** Each holds what the state has changed meanwhile in memory. */
+/** Limits concurrent snapshots, because each keeps in memory the data that has been overwritten since it began. */
 const maxSnapshots = 2;
 const masterUserPrefix = 'trimast:master:';
 
@@ -32,11 +35,14 @@ export interface ClusterServiceOptions {
   readonly registry: MemberRegistry;
   readonly directory: MemberDirectory;
   readonly level: ClusterLevel;
-  /** Ends this master and begins it again, a moment later. @throws Error that names why it would not start: it goes on */
+  /**
+   * Schedules a restart of this master.
+   * @throws Error that says why it could not start again; the master then keeps running
+   */
   readonly restart: () => void;
-  /** Why this master does not serve; undefined while it does. */
+  /** Returns why this master is not serving, or undefined if it is. */
   readonly refusal: () => string | undefined;
-  /** What is known to be wrong with others. */
+  /** Returns the known problems of other members, by member ID. */
   readonly problems: () => ReadonlyMap<number, string>;
   readonly logger: Logger;
 }
@@ -123,7 +129,7 @@ export function addClusterService(server: grpc.Server, options: ClusterServiceOp
       const id = Number(call.request.id);
       const known = directory.list().find((member) => member.id === id) ?? registry.get(id);
       const now = record && fromWire(record);
-      // Who was entered by its address only has no name yet: its certificate gives it one.
+      // A member that was added only by address has no name yet, so its certificate determines the name.
       requireSelf(call, known?.name || now?.name);
       if (now && (now.id !== id || (known?.name && known.name !== now.name)))
         throw new ClusterCallError(grpc.status.INVALID_ARGUMENT, `member ${id} is ${known?.name}, not ${now.name}`);
@@ -178,7 +184,10 @@ function requireServing(refusal: () => string | undefined): void {
     throw new ClusterCallError(grpc.status.UNAVAILABLE, `this master does not serve: ${reason}`);
 }
 
-/** Administrators and masters. @throws ClusterCallError PERMISSION_DENIED */
+/**
+ * Allows only administrators and masters.
+ * @throws ClusterCallError PERMISSION_DENIED
+ */
 function requireOperator(call: Caller): void {
   const { commonName, organizations } = peerSubject(call);
   const allowed: readonly string[] = [identities.peersOrganization, identities.mastersGroup];
@@ -189,7 +198,7 @@ function requireOperator(call: Caller): void {
   );
 }
 
-/** The master of that name and nobody else. */
+/** Allows only the master called `name`. */
 function requireSelf(call: Caller, name: string | undefined): void {
   const { commonName, organizations } = peerSubject(call);
   const isMaster = organizations.includes(identities.peersOrganization);

@@ -10,7 +10,7 @@ test('a master believes that it is a copy when it was told so three times, with 
   verdicts.judge(copy, 0);
   verdicts.judge(copy, 10);
   verdicts.judge(copy, 4_000);
-  // The leader was asked in a better moment.
+  // A different response from the leader resets the count.
   verdicts.judge(answer(grpc.status.FAILED_PRECONDITION), 5_000);
   for (const nowMs of [8_000, 12_000]) verdicts.judge(copy, nowMs);
   verdicts.judge(answer(grpc.status.UNAVAILABLE), 13_000);

@@ -1,11 +1,14 @@
-/** When a master believes that it is a copy of another machine: after the leader has said so a few times in a row, with time between. */
+/**
+ * Decides when a master is a copy of one on another host: after the leader has said so several times in a row, with
+ * pauses in between.
+ */
 import * as grpc from '@grpc/grpc-js';
 
-/** One answer may be about the moment in which the machine moved. */
+/** A single verdict may date from the moment at which the host was moving. */
 const neededVerdicts = 3;
 const betweenMs = 3_000;
 
-/** The member whose name this master bears goes on at another machine. */
+/** This master is a copy: the member with its name is running on another host. */
 export class CopyError extends Error {
   override readonly name = 'CopyError';
 }
@@ -14,11 +17,14 @@ export class CopyVerdicts {
   #count = 0;
   #lastMs = Number.NEGATIVE_INFINITY;
 
-  /** `error`: how a call to another master ended. @throws CopyError when there is no doubt any more */
+  /**
+   * Records the error of a call to another master.
+   * @throws CopyError once enough consecutive verdicts say that this master is a copy
+   */
   judge(error: unknown, nowMs = performance.now()): void {
     const { code, details = '' } = error as Partial<grpc.ServiceError>;
     if (code !== grpc.status.ALREADY_EXISTS) {
-      // Who cannot say anything now takes nothing back.
+      // An unavailable or timed-out master gives no verdict, so it does not reset the count.
       if (code !== grpc.status.UNAVAILABLE && code !== grpc.status.DEADLINE_EXCEEDED) this.#count = 0;
       return;
     }

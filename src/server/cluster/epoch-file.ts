@@ -1,6 +1,7 @@
 /**
- * `NAME.epoch.json` beside a master's certificate: the latest epoch of its cluster that this machine knows. It does not lie with the data, for it has to
- * refuse an old disk that comes back. What the configuration says counts where it is later.
+ * `NAME.epoch.json`, beside a master's certificate, stores the latest cluster epoch that this host knows. It is outside
+ * the data directory so that it can reject an old data disk that comes back. A later epoch in the configuration takes
+ * precedence.
  */
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -17,12 +18,12 @@ export function readEpoch(owner: Owner): KnownEpoch {
     const counts = clusterId === owner.clusterId && Number.isSafeInteger(epoch) && epoch >= configured.epoch;
     return counts ? { epoch, ...(proposer !== undefined && { proposer }) } : configured;
   } catch {
-    // Most clusters have only one epoch.
+    // The file is missing or unreadable. Most clusters stay in their first epoch and never write it.
     return configured;
   }
 }
 
-/** On disk when it returns: others rely on it. */
+/** The epoch is durable when this returns, because other masters rely on it. */
 export function writeEpoch(owner: Owner, known: KnownEpoch): void {
   replaceFileSync(fileOf(owner), `${JSON.stringify({ clusterId: owner.clusterId, ...known })}\n`);
 }

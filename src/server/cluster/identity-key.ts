@@ -1,4 +1,7 @@
-/** What a master is, whatever its addresses and certificates are: an Ed25519 key pair, made at its first start and never replaced by itself. */
+/**
+ * A master's identity, independent of its addresses and certificates: an Ed25519 key pair that is created at its first
+ * start and never replaced automatically.
+ */
 import { createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject, sign, verify } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
@@ -11,7 +14,10 @@ export interface IdentityKey {
   sign(text: string): Uint8Array;
 }
 
-/** Makes the file where it is missing; readable by its owner only. @throws Error when it is there and no key */
+/**
+ * Loads the key. A missing file is created, readable only by its owner.
+ * @throws Error if the file exists but holds no valid key
+ */
 export function loadIdentityKey(file: string): IdentityKey {
   if (!existsSync(file)) {
     const { privateKey } = generateKeyPairSync('ed25519');
@@ -41,7 +47,7 @@ export function verifySignature(publicKey: Uint8Array, text: string, signature: 
     const key = createPublicKey({ key: Buffer.from(publicKey), type: 'spki', format: 'der' });
     return key.asymmetricKeyType === 'ed25519' && verify(undefined, Buffer.from(text), key, signature);
   } catch {
-    // Bytes that are no key have signed nothing.
+    // A malformed key cannot verify any signature.
     return false;
   }
 }

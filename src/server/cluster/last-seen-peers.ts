@@ -1,4 +1,4 @@
-/** The other masters as the dispatcher asks them, following who is a member. */
+/** Holds the dispatcher's clients for the other masters, and keeps them in sync with the membership. */
 import type * as grpc from '@grpc/grpc-js';
 import { createLastSeenPeer, type LastSeenPeer } from '../../dispatcher/index.ts';
 import type { MemberDirectory } from './member-directory.ts';

@@ -1,6 +1,7 @@
 /**
- * Who is a member now and where: consensus says who, the registry where, the configuration file fills in for members that have not announced
- * themselves yet. A copy lies in the data folder, so that a master that lost its state still knows whom to ask.
+ * Lists the current members and their addresses. Raft defines the membership, and the registry holds the addresses. The
+ * configuration supplies those of members that have not announced themselves yet. A copy is stored on disk, so that a
+ * master that lost its state can still find its peers.
  */
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -19,9 +20,12 @@ const fileName = 'members.json';
 
 export interface MemberDirectory {
   list(): readonly DirectoryMember[];
-  /** Others than this master. */
+  /** All members except this master. */
   others(): readonly DirectoryMember[];
-  /** Until the signal aborts. A leader loop must pass its own, or the listener keeps all caches of its term alive. */
+  /**
+   * Calls the listener on changes until the signal aborts. A leader loop must pass its own signal, or the listener
+   * keeps all caches of its term alive.
+   */
   onChange(listener: (members: readonly DirectoryMember[]) => void, signal?: AbortSignal): void;
 }
 
@@ -70,7 +74,7 @@ export function createMemberDirectory(
   };
 }
 
-/** Whom clients may ask, by the address of one port: members that vote. */
+/** Returns the voting members, which clients may use, with their address on the given port. */
 export function servingMembers(
   directory: Pick<MemberDirectory, 'list'>,
   port: 'apiAddress' | 'grpcAddress',
@@ -86,25 +90,28 @@ export function configured(config: MasterConfig, id: number): MemberAddresses | 
   return member && { etcdAddress: '', ...member };
 }
 
-/** The members as this master knew them last, for who looks while it does not run. */
+/** Returns the members that this master last knew, for tools that run while it is stopped. */
 export function knownMembers(config: MasterConfig): readonly MasterMember[] {
   const copy = readCopy(config);
   return copy.length > 0 && copy.every(({ grpcAddress }) => grpcAddress !== '') ? copy : config.members;
 }
 
-/** Empty: the first start. The configuration is all there is. */
+/** Returns an empty list if no copy exists, as at the first start. */
 function readCopy(config: MasterConfig): readonly DirectoryMember[] {
   for (const file of copiesOf(config)) {
     try {
       return JSON.parse(readFileSync(file, 'utf8')) as DirectoryMember[];
     } catch {
-      // Not written yet, or lost with its disk.
+      // The copy was not written yet, or was lost with its disk.
     }
   }
   return [];
 }
 
-/** The second one lies with the identity key, apart from the data: the first of several masters has nobody else in its configuration. */
+/**
+ * The second copy is beside the identity key, outside the data directory. It is needed because the first master's
+ * configuration lists no other master.
+ */
 function copiesOf({ dataDir, identityKeyFile, name }: MasterConfig): string[] {
   const beside = identityKeyFile === undefined ? [] : [join(dirname(identityKeyFile), `${name}.${fileName}`)];
   return [join(dataDir, fileName), ...beside];

@@ -36,7 +36,7 @@ describe('refuseAnnouncement', () => {
     const wire = fromWire({ ...toWire(record), $typeName: 'trimast.cluster.v1.MemberRecord' } as never);
     expect(wire).toEqual(record);
     expect(refuseAnnouncement(wire, signRecord(addresses, 4, key))).toBeUndefined();
-    // Entered by an administrator, who knew no key.
+    // The known record was added by an administrator and has no key.
     expect(refuseAnnouncement(record, { ...addresses, publicKey: '', signature: '', sequence: 0 })).toBeUndefined();
   });
 

@@ -1,9 +1,8 @@
 /**
- * Where a member is reached, signed by itself. Stored as JSON; the signature is over the lines
+ * A member's addresses, signed by the member and stored as JSON. The signature covers these values, joined by line
+ * feeds: `trimast-member-1`, id, name, apiAddress, grpcAddress, raftAddress, etcdAddress, sequence.
  *
- *   trimast-member-1, id, name, apiAddress, grpcAddress, raftAddress, etcdAddress, sequence
- *
- * with a line feed between them. A record without a key was entered by an administrator and is replaced by the member's first own one.
+ * A record without a key was added by an administrator, and is replaced by the member's first announcement.
  */
 import type { MemberRecord as WireRecord } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
 import { type IdentityKey, verifySignature } from './identity-key.ts';
@@ -14,12 +13,12 @@ export interface MemberAddresses {
   readonly apiAddress: string;
   readonly grpcAddress: string;
   readonly raftAddress: string;
-  /** Empty: none. */
+  /** Empty if the member has no etcd port. */
   readonly etcdAddress: string;
 }
 
 export interface MemberRecord extends MemberAddresses {
-  /** Base64; empty in a record by an administrator. */
+  /** Base64. Empty in a record that an administrator added. */
   readonly publicKey: string;
   readonly signature: string;
   readonly sequence: number;
@@ -38,7 +37,7 @@ export function signRecord(addresses: MemberAddresses, sequence: number, key: Id
   return { ...signed, publicKey: base64(key.publicKey), signature: base64(key.sign(signedText(signed))) };
 }
 
-/** Why an announcement does not count; undefined when it does. */
+/** Returns why an announcement is refused, or undefined if it is valid. */
 export function refuseAnnouncement(announced: MemberRecord, known: MemberRecord | undefined): string | undefined {
   const { publicKey, signature, sequence, name, id } = announced;
   const bytes = (text: string) => Buffer.from(text, 'base64');

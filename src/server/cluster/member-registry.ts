@@ -1,6 +1,6 @@
 /**
- * Members' records in the replicated state, below a prefix that API clients cannot write: what consensus does not know of a member (its other
- * addresses, its key).
+ * Stores member records in the replicated state, under a prefix that API clients cannot write. They hold the data that
+ * Raft does not: a member's other addresses and its key.
  */
 import { prefixEnd, type Store } from '../../store/types.ts';
 import type { MemberRecord } from './member-record.ts';
@@ -16,7 +16,7 @@ export class MemberRegistry {
     this.#store = store;
   }
 
-  /** From this replica's memory. */
+  /** Reads from this replica's memory, which may be stale. */
   get(id: number): MemberRecord | undefined {
     const item = this.#store.get(prefix + id);
     return item && decode(item.value);
@@ -26,13 +26,16 @@ export class MemberRegistry {
     return this.#store.range({ key: prefix, end: prefixEnd(prefix) }).items.map(({ value }) => decode(value));
   }
 
-  /** Whether a member of that name was entered, or announced itself, after that revision. */
+  /** Whether a member with this name was added, or announced itself, after `revision`. */
   hasSince(name: string, revision: number): boolean {
     const { items } = this.#store.range({ key: prefix, end: prefixEnd(prefix) });
     return items.some(({ value, modRevision }) => modRevision > revision && decode(value).name === name);
   }
 
-  /** Nothing is written when the record has changed since it was read, or `refuse` gives a reason, which is thrown. */
+  /**
+   * Stores the record.
+   * @throws RefusedError if `refuse` returns a reason or the record was changed concurrently
+   */
   async save(record: MemberRecord, refuse: (known: MemberRecord | undefined) => string | undefined): Promise<void> {
     await this.#store.linearizable();
     const key = prefix + record.id;
@@ -63,7 +66,7 @@ export class MemberRegistry {
         signal.addEventListener('abort', () => watch.cancel(), { once: true });
         listener();
       } catch {
-        // Compacted meanwhile: the next one starts later.
+        // The revision was compacted. The next watch starts from a later one.
         again();
       }
     };

@@ -18,7 +18,7 @@ const record = (id: number): MemberRecord => ({
   sequence: 7,
 });
 
-/** Consensus does what it is asked, and remembers it. */
+/** Uses a fake Raft node that applies and records every membership change. */
 function setUp(...first: RaftMember[]) {
   let members = first;
   const changes: MembershipChange[] = [];

@@ -1,4 +1,4 @@
-/** Changes of who is a member, as callers ask for them: consensus decides, the registry remembers where the member is. */
+/** Carries out membership changes. Raft decides the membership, and the registry stores each member's addresses. */
 import * as grpc from '@grpc/grpc-js';
 import type { ChangeMembershipRequest } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -8,15 +8,18 @@ import { ClusterCallError } from './cluster-call-error.ts';
 import { fromWire, type MemberRecord, refuseAnnouncement } from './member-record.ts';
 import type { MemberRegistry } from './member-registry.ts';
 
-/** A member that joins may have to take in a large snapshot; what is not done then goes on by itself. */
+/** A joining member may need a large snapshot. After this timeout the change continues in the background. */
 const changeTimeoutMs = 20_000;
 const addressPattern = /^.+:\d+$/;
 
 export interface Membership {
   change(request: ChangeMembershipRequest): Promise<void>;
-  /** `logEnd`: its last entry; 0: it does not say. */
+  /** `logEnd` is the member's last log entry. A value of 0 means that it was not sent. */
   announce(record: MemberRecord, logEnd?: { readonly lastIndex: number; readonly lastTerm: number }): Promise<void>;
-  /** `disk` marks its new data folder; `now`: where it is, as it says. An earlier version says neither. */
+  /**
+   * `disk` identifies the member's new data directory, and `now` holds its current addresses. Earlier versions send
+   * neither.
+   */
   rejoin(id: number, reason: string, disk?: string, now?: MemberRecord): Promise<void>;
 }
 
@@ -24,16 +27,16 @@ export function createMembership(
   raft: Pick<RaftNode<unknown>, 'members' | 'changeMembership'>,
   registry: MemberRegistry,
   logger: Logger,
-  /** A master comes back empty; called once it is let go of. */
+  /** Called after a master that lost its data has been removed and added again. */
   onRejoin: (name: string, reason: string) => void,
-  /** An administrator is about to remove this member. */
+  /** Called before an administrator's request removes or replaces this member. */
   beforeRemoval: (id: number) => Promise<void> = async () => undefined,
 ): Membership {
   const options = { timeoutMs: changeTimeoutMs };
   const peer = ({ id, name, raftAddress }: MemberRecord) => ({ id, name, address: raftAddress });
   const find = (id: number): RaftMember | undefined => raft.members().find((member) => member.id === id);
 
-  /** By an administrator: whatever key was known under this id is forgotten. */
+  /** Stores an unsigned record, which discards any key known for this ID. */
   const enter = async (record: MemberRecord): Promise<void> => {
     checkRecord(record);
     await registry.save({ ...record, publicKey: '', signature: '', sequence: 0 }, () => undefined);
@@ -92,7 +95,7 @@ export function createMembership(
       if (reason !== undefined) throw refused(reason);
       if (member.address !== record.raftAddress) {
         logger.info({ member: record.name, from: member.address, to: record.raftAddress }, 'a member has moved');
-        // An earlier version knows no term.
+        // Earlier versions do not send the term.
         const moved = logEnd && { moved: logEnd.lastTerm === 0 ? { lastIndex: logEnd.lastIndex } : logEnd };
         const { id, raftAddress: address } = record;
         await raft.changeMembership({ type: 'update-address', id, address, ...moved }, options);
@@ -102,11 +105,11 @@ export function createMembership(
 
     async rejoin(id, reason, disk = '', now) {
       const known = registry.get(id);
-      // Entered by its address only (etcd's interface), perhaps under another id than the one in its configuration.
+      // Finds a member that was added only by address, through the etcd API. Its ID may differ from the configured one.
       const entered = now && raft.members().find(({ name, address }) => name === '' && address === now.raftAddress);
       const member = find(id) ?? entered;
       if (member?.disk !== undefined && member.disk === disk) {
-        // Either the answer was lost, or the member has moved since it was admitted.
+        // This disk was already admitted: either the response was lost, or the member has moved since.
         if (now && now.raftAddress !== member.address) await readmit(now, disk);
         return;
       }
@@ -119,7 +122,7 @@ export function createMembership(
       else if (!member) logger.info({ member: record.name, id }, 'a member comes that was entered before');
       else logger.warn({ member: record.name, reason }, 'a member has lost its data: it leaves and joins again, empty');
       if (entered && entered.id !== id) await raft.changeMembership({ type: 'remove', id: entered.id }, options);
-      // Its key may be lost too: its certificate says who it is.
+      // Its identity key may be lost too, so its certificate identifies it.
       if (now) await enter(now);
       const promote = entered ? entered.promote === true : true;
       await takeInAnew(raft, { ...peer(record), ...(disk !== '' && { disk }) }, { ...options, promote });

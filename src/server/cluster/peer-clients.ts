@@ -1,4 +1,4 @@
-/** Clients of other masters' cluster service, one per address, kept open. */
+/** Caches open clients for the cluster service of other masters, one per address. */
 import type * as grpc from '@grpc/grpc-js';
 import { ClusterService } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
 import { GrpcClient } from '../../lib/grpc/service.ts';

@@ -1,4 +1,4 @@
-/** The whole state at one revision, for backups: what a master sends, and how a caller takes it in. */
+/** Sends and receives snapshots of the whole state at one revision, for backups. */
 import { once } from 'node:events';
 import { crc32 } from 'node:zlib';
 import type * as grpc from '@grpc/grpc-js';
@@ -9,7 +9,7 @@ import type { Store } from '../../store/types.ts';
 import type { ClusterIdentity } from './cluster-identity.ts';
 
 const linearizableTimeoutMs = 10_000;
-/** A snapshot that is not read to its end is given up after this long without progress. */
+/** A snapshot is abandoned if its reader makes no progress for this long. */
 const stalledTimeoutMs = 60_000;
 
 export interface SnapshotSource {
@@ -27,10 +27,13 @@ export interface TakenSnapshot {
   readonly chunks: AsyncIterable<Uint8Array>;
 }
 
-/** Has everything that was acknowledged before the call, anywhere. @throws StoreError unavailable */
+/**
+ * Takes a snapshot that contains every write that any master acknowledged before the call.
+ * @throws StoreError unavailable
+ */
 export async function takeSnapshot({ store, takeSnapshot: take, identity }: SnapshotSource): Promise<TakenSnapshot> {
   await store.linearizable({ timeoutMs: linearizableTimeoutMs });
-  // Both in this turn of the event loop: they are of the same moment.
+  // Both calls run in the same event loop turn, so they see the same state.
   const { revision, appliedIndex } = store.stateHash();
   const chunks = inSlices(take());
   return {
@@ -43,7 +46,7 @@ export async function takeSnapshot({ store, takeSnapshot: take, identity }: Snap
   };
 }
 
-/** A chunk takes a few milliseconds to make: between two of them others have their turn. */
+/** Yields to the event loop between chunks, because each takes a few milliseconds to produce. */
 async function* inSlices(chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   for await (const chunk of chunks) {
     yield chunk;
@@ -51,7 +54,7 @@ async function* inSlices(chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array
   }
 }
 
-/** Writes a snapshot into a call, at the pace at which the caller reads. Returns when all is written. */
+/** Streams a snapshot to a gRPC caller, with backpressure. Resolves when everything is written. */
 export async function sendSnapshot(
   call: grpc.ServerWritableStream<unknown, object>,
   source: SnapshotSource,
@@ -74,7 +77,10 @@ export async function sendSnapshot(
   await write({ case: 'end', value: { chunks: count, bytes } });
 }
 
-/** The other side: checks every chunk and that nothing is missing. @throws Error by the iteration; the stream's own for the header */
+/**
+ * Receives a snapshot, and verifies each chunk's checksum and the chunk count.
+ * @throws Error if the header does not arrive; later failures are thrown while iterating over `chunks`
+ */
 export async function fetchSnapshot(client: GrpcClient<typeof ClusterService>): Promise<TakenSnapshot> {
   const stream = client.serverStream(ClusterService.method.snapshot, {});
   const messages = stream[Symbol.asyncIterator]();

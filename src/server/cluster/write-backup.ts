@@ -14,7 +14,7 @@ export interface WrittenBackup {
   readonly trailer: Trailer;
 }
 
-/** @throws BackupError, or what the snapshot's stream threw; then nothing is left in the target. */
+/** @throws BackupError, or the error of the snapshot stream. No partial backup is left in the target. */
 export async function writeBackup(
   target: BackupTarget,
   { chunks, ...snapshot }: TakenSnapshot,

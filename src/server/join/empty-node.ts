@@ -1,4 +1,7 @@
-/** One step of taking a node out of the cluster: no new pods, evictions, and its end when nothing is left. Asked again until that is so. */
+/**
+ * Performs one step of removing a node: cordons it, evicts its pods, and deletes the Node once it is empty. The caller
+ * repeats it until it is done.
+ */
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { ApiError, isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
@@ -49,7 +52,7 @@ export async function emptyNode(
   return { done: false, pods: left.filter((one) => one !== undefined), unmanaged: [] };
 }
 
-/** Neither those that have ended, nor those that belong to the node itself. */
+/** Returns the pods to evict: all except finished pods, mirror pods and DaemonSet pods. */
 export function podsToMove(pods: readonly Pod[]): Pod[] {
   return pods.filter(({ metadata, status }) => {
     if (status?.phase === 'Succeeded' || status?.phase === 'Failed') return false;

@@ -180,7 +180,7 @@ describe('a worker', () => {
     await addNode('gone', '10.0.0.31', 'Unknown');
     await addNode('alive', '10.0.0.32', 'True');
     expect((await enrol(token, { name: 'gone', address: '10.0.0.99' })).status).toBe(200);
-    // Knowing what the Node object says is not enough: the request must come from that machine, as the test's do here.
+    // Knowing the Node's details is not enough: the request must come from that host, as this test's requests do.
     expect((await enrol(token, { name: 'alive', address: '10.0.0.32' })).status).toBe(409);
     await addNode('here', '10.0.0.34', 'True', '127.0.0.1');
     expect((await enrol(token, { name: 'here', address: '10.0.0.34' })).status).toBe(200);

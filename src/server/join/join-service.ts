@@ -1,6 +1,6 @@
 /**
- * Machines come to the cluster and leave it: everything below `/trimast/` on the API's port, the one address that a new machine has to know. It has no
- * certificate yet, only a token in the body of its request. What a token allows is checked here and nowhere else.
+ * Serves joining and leaving under `/trimast/` on the API port, the only address that a new host needs. A joining host
+ * has no certificate yet, only a token in the request body. A token's permissions are checked only here.
  */
 
 import { X509Certificate } from 'node:crypto';
@@ -52,20 +52,20 @@ export const joinPrefix = '/trimast/';
 const maxMoreAddresses = 8;
 
 export interface JoinServiceOptions {
-  /** With `signing`: without the authority's key nobody can be let in. */
-  /** The file, which a new master gets. The cluster's settings reach that with the replicated state. */
+  /** `config` needs `signing`: without the CA key, no host can join. */
+  /** The configuration file, which a new master receives. It gets the cluster settings through the replicated state. */
   readonly config: MasterConfig;
-  /** With the cluster's settings. Default: `config`. */
+  /** Returns the configuration with the cluster settings applied. Defaults to `config`. */
   readonly current?: () => MasterConfig;
   readonly store: Store;
   readonly directory: Pick<MemberDirectory, 'list'>;
   readonly registry: Pick<MemberRegistry, 'save'>;
-  /** @throws Error with the reason when the others could not work without it */
+  /** @throws Error with the reason if the cluster could not work without that member */
   readonly removeMember: (id: number) => Promise<void>;
-  /** As this master itself. */
+  /** A client with this master's own identity. */
   readonly client: ApiClient;
   readonly evict: EmptyNodeOptions['evict'];
-  /** Absent: a node that has left keeps its identity. */
+  /** If absent, the certificate of a node that leaves is not revoked. */
   readonly revocations?: Pick<Revocations, 'revoke' | 'nextIssueMs'> | undefined;
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly logger: Logger;
@@ -77,7 +77,7 @@ export function createJoinService(options: JoinServiceOptions): JoinService {
   const service = new Joining(options);
   return async (exchange) => {
     const answer = await service.answer(exchange);
-    // The authority's key may be in it: no audit log gets to see that.
+    // The response may contain the CA key, so it must not reach the audit log.
     exchange.audit = undefined;
     await exchange.sendJson(200, answer);
   };
@@ -172,13 +172,14 @@ class Joining {
 
   async #worker(exchange: Exchange, request: WorkerRequest): Promise<WorkerAnswer> {
     const { config, client, revocations, logger } = this.#options;
-    // A master's token may do all that a worker's may.
+    // A master token also allows joining as a worker.
     const { id, role } = await this.#tokens.check(request.token);
     const { name, address, moreAddresses, publicKey, proof } = request;
     if (!Array.isArray(moreAddresses) || moreAddresses.length > maxMoreAddresses)
       throw new ApiError('BadRequest', `moreAddresses must be a list of at most ${maxMoreAddresses} addresses`);
     refuse(nameProblem(name) ?? addressProblem(address) ?? moreAddresses.map(addressProblem).find(Boolean));
-    // Both could obtain the CA key. This is how a master becomes a worker too.
+    // Holders of a master token and administrators could obtain the CA key anyway. This also lets a master become a
+    // worker.
     const isTrusted = role === 'master' || exchange.context.user.groups.includes(identities.mastersGroup);
     if (!isTrusted) this.#refuseReserved(name, [address, ...moreAddresses]);
     if (!hasKey(publicKey, keyPurpose(request), Buffer.from(proof, 'base64')))
@@ -250,7 +251,7 @@ class Joining {
       });
     const id = await nextMemberId(store, () => directory.list().map((member) => member.id));
     const member = masterMember(id, name, address);
-    // With that it is known, and taken in when it asks for it: not before its programs run.
+    // Only registers the member. It is added to Raft when it requests that, so not before its process runs.
     const unsigned = { publicKey: '', signature: '', sequence: 0 };
     await registry.save({ etcdAddress: '', ...member, ...unsigned }, () => undefined);
     logger.info({ master: name, id, address, token: token.id }, 'a machine joins as a master');
@@ -289,7 +290,7 @@ async function readJson(exchange: Exchange): Promise<unknown> {
     const value: unknown = JSON.parse(bytes.toString('utf8'));
     if (value !== null && typeof value === 'object') return value;
   } catch {
-    // Told below.
+    // Invalid JSON is reported below.
   }
   throw new ApiError('BadRequest', 'the body is no JSON object');
 }

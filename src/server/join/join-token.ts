@@ -1,10 +1,9 @@
 /**
- * What one copies to a machine that is to join:
+ * A join token has the form `ROLE.ID.SECRET.AUTHORITY`. The ID has 8 characters, the secret 24 and `AUTHORITY` 52, all
+ * in lower-case base32 (RFC 4648).
  *
- *   ROLE.ID.SECRET.AUTHORITY       worker.k2fq7xa4.m4t6…24 characters.q7dw…52 characters
- *
- * `AUTHORITY` is the SHA-256 of the public key of the cluster's certificate authority. By it the machine knows whom it talks to before it sends the secret. The
- * cluster keeps the secret's hash only. All in lower-case letters and the digits 2 to 7 (RFC 4648, base 32).
+ * `AUTHORITY` is the SHA-256 of the cluster CA's public key. The joining host uses it to verify the server before it
+ * sends the secret. The cluster stores only the secret's hash.
  */
 import { createHash, randomBytes, timingSafeEqual, type X509Certificate } from 'node:crypto';
 
@@ -31,13 +30,13 @@ export function formatJoinToken({ role, id, secret, authority }: JoinToken): str
   return [role, id, secret, authority].join('.');
 }
 
-/** Undefined: it is none, or not a whole one. */
+/** Returns undefined if the text is not a complete join token. */
 export function parseJoinToken(text: string): JoinToken | undefined {
   const [, role, id, secret, authority] = form.exec(text) ?? [];
   return role === undefined ? undefined : { role: role as JoinRole, id: id!, secret: secret!, authority: authority! };
 }
 
-/** Of an authority's certificate; one that is signed anew with the same key has the same. */
+/** Hashes the CA's public key, so a CA certificate that is reissued with the same key keeps its hash. */
 export function authorityHash(certificate: X509Certificate): string {
   return base32(
     createHash('sha256')

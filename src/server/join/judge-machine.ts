@@ -1,4 +1,4 @@
-/** Whether a machine may have the name and address with which it comes. Pure. */
+/** Decides whether a joining host may use its name and address. Pure. */
 
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { parseAddress } from '../../api/meta/address.ts';
@@ -9,15 +9,15 @@ const labelPattern = '[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?';
 const nodeName = new RegExp(`^${labelPattern}(\\.${labelPattern})*$`);
 const masterName = /^[a-z0-9]([a-z0-9.-]{0,61}[a-z0-9])?$/;
 
-/** What is wrong with a name; it is also that of files and certificates. */
+/** Returns the problem with a host's name, if any. The name is also used in file names and certificates. */
 export function nameProblem(name: unknown): string | undefined {
   if (typeof name === 'string' && name.length <= 63 && nodeName.test(name) && masterName.test(name)) return undefined;
   return `"${String(name)}" cannot name a machine: use at most 63 lower-case letters, digits, "-" and ".", as in --name worker-1`;
 }
 
 /**
- * Why the node cannot come; undefined when it can, also in the place of one that is gone. `source`: where the request
- * comes from; absent for a caller who is trusted.
+ * Returns why the worker cannot join, or undefined if it can. It may replace a node that is not Ready. `source` is the
+ * request's source address, and is absent for a trusted caller.
  */
 export function workerProblem(
   machine: JoiningMachine & { readonly moreAddresses?: readonly string[] },
@@ -27,7 +27,7 @@ export function workerProblem(
   const { name, address, moreAddresses = [] } = machine;
   const wrong = nameProblem(name) ?? addressProblem(address);
   if (wrong !== undefined) return wrong;
-  // Address and machine ID stand in the Node object, so they alone prove nothing.
+  // The address and machine ID can be read from the Node object, so they alone prove nothing.
   const isOwn = (node: Node) => isSame(node, machine) && (source === undefined || hasAddress(node, source));
   const living = nodes.filter((node) => isReady(node) && !isOwn(node));
   const namesake = living.find((node) => node.metadata?.name === name);
@@ -48,7 +48,7 @@ export function addressProblem(address: unknown): string | undefined {
   return typeof address === 'string' && parseAddress(address) ? undefined : `"${String(address)}" is no IP address`;
 }
 
-/** The machine was set up anew. A clone has the id of its original, but another address. */
+/** Whether this is the same host, joining again. A clone has the same machine ID but another address. */
 function isSame(node: Node, { name, address, machineId }: JoiningMachine): boolean {
   const known = node.status?.nodeInfo?.machineID ?? '';
   return node.metadata?.name === name && hasAddress(node, address) && known === machineId;

@@ -1,7 +1,7 @@
-/** Where a machine of the cluster listens. */
+/** The ports on which the cluster's hosts listen. */
 import type { MasterMember } from '../config.ts';
 
-/** `lifeline`: by it the others notice at once that a master has ended. */
+/** Peers use the `lifeline` port to detect a master's exit at once. */
 export const machinePorts = { api: 6443, grpc: 6444, raft: 6445, lifeline: 6446, etcd: 2379, agent: 10250 } as const;
 
 export function at(address: string, port: number): string {

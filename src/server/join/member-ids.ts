@@ -1,10 +1,12 @@
-/** The next id for a master. None is given twice: a member that was removed may turn up again with what it had. */
+/**
+ * Allocates member IDs for masters. An ID is never reused, because a removed member may come back with its old data.
+ */
 import { ApiError } from '../../api/status.ts';
 import type { Store } from '../../store/types.ts';
 
 const key = '/registry/trimast/last-member-id';
 const attempts = 20;
-/** Ids from here on were chosen at random, for members that came through etcd's interface. */
+/** IDs at or above this value were chosen at random, for members added through the etcd API. */
 const randomFrom = 2 ** 32;
 
 export async function nextMemberId(store: Store, taken: () => readonly number[]): Promise<number> {

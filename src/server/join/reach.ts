@@ -1,4 +1,6 @@
-/** Whether a machine that wants to join is reached on its ports: a firewall is found before the cluster counts on the machine. */
+/**
+ * Checks that a joining host's ports are reachable, to find firewall problems before the cluster depends on the host.
+ */
 import { connect } from 'node:net';
 import { machinePorts } from './machine-ports.ts';
 
@@ -9,7 +11,7 @@ export function isMachinePort(port: unknown): port is number {
   return typeof port === 'number' && allowedPorts.has(port);
 }
 
-/** Undefined: the machine that greets so answers there. */
+/** Returns undefined if the port sends `greeting`, which proves that the joining host is listening on it. */
 export function portProblem(host: string, port: number, greeting: string): Promise<string | undefined> {
   return new Promise((resolve) => {
     const socket = connect({ host, port });
@@ -40,7 +42,7 @@ const reasons: Readonly<Record<string, string>> = {
   ENETUNREACH: 'there is no route to the machine',
 };
 
-/** Whether anybody listens at `host:port` of a member. */
+/** Whether a TCP connection to `host:port` succeeds. */
 export function answers(host: string, port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect({ host, port });

@@ -1,6 +1,6 @@
 /**
- * What one master's configuration says for all of them, with the files that it names: a new master gets both. Whatever a later version adds to the
- * configuration comes along, unless it is listed here as a master's own.
+ * Extracts the shared part of a master's configuration and the files that it names, for a new master. Every field is
+ * shared, including fields of later versions, unless it is listed here as specific to one master.
  */
 import { readFileSync, statSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
@@ -11,7 +11,7 @@ const ownFields: ReadonlySet<string> = new Set<keyof MasterConfig>([
   ...(['name', 'memberId', 'found', 'join', 'identityKeyFile', 'dataDir', 'listen', 'members', 'tls', 'user'] as const),
 ]);
 
-/** The folder of a configuration: that above its certificates. */
+/** Returns the configuration directory, which is the parent of the certificate directory. */
 export function configurationFolder({ tls }: Pick<MasterConfig, 'tls'>): string {
   return dirname(dirname(tls.caFile));
 }
@@ -24,7 +24,7 @@ export function sharedConfiguration(config: MasterConfig): Pick<MasterAnswer, 'c
   const take = (path: string): string => {
     const inside = path.startsWith(`${folder}/`) ? relative(folder, path) : undefined;
     const place = usual.get(path) ?? inside;
-    // Each master writes an audit log of its own.
+    // Each master writes its own audit log.
     if (path !== config.apiServer?.audit?.log?.path && isFile(path)) {
       if (place === undefined) elsewhere.add(path);
       else files.set(path, { path: place, content: readFileSync(path).toString('base64') });
@@ -39,7 +39,7 @@ export function sharedConfiguration(config: MasterConfig): Pick<MasterAnswer, 'c
   };
   const shared = Object.fromEntries(Object.entries(config).filter(([name]) => !ownFields.has(name)));
   take(config.tls.caFile);
-  // The authority that stands behind the front proxy's certificate signs the next one.
+  // The new master needs the front proxy CA's key to renew that certificate.
   if (config.frontProxy) take(join(dirname(config.frontProxy.caFile), 'ca.key'));
   return { config: walk(shared) as MasterAnswer['config'], files: [...files.values()], elsewhere: [...elsewhere] };
 }
@@ -58,7 +58,7 @@ export function withHostNeeds(config: MasterConfig, current: MasterConfig): Mast
   };
 }
 
-/** Without these nobody is a master: wherever they lie here, a new one has them where it looks for them. */
+/** Maps the files that every master needs to their standard paths on a new master, wherever they are on this host. */
 function usualPlaces({ tls, signing, serviceAccountKeyFile, frontProxy }: MasterConfig): ReadonlyMap<string, string> {
   return new Map([
     ...(frontProxy

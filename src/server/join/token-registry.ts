@@ -1,4 +1,7 @@
-/** Tokens in the replicated state, below a prefix that API clients cannot write: so any master can check them, and a backup holds no secret of them. */
+/**
+ * Stores join tokens in the replicated state, under a prefix that API clients cannot write, so any master can check
+ * them. Only hashes are stored, so a backup contains no token secrets.
+ */
 import { ApiError } from '../../api/status.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { prefixEnd, type Store } from '../../store/types.ts';
@@ -13,7 +16,7 @@ import {
 
 const prefix = '/registry/trimast/join-tokens/';
 const maxTokens = 100;
-/** One that has ended is known for so long, to say so to who comes with it. */
+/** An expired token is kept for this long, so that the error can say that it has expired. */
 const rememberedMs = 7 * 24 * 60 * 60_000;
 export const longestLifeMs = 365 * 24 * 60 * 60_000;
 
@@ -35,7 +38,10 @@ export class TokenRegistry {
     this.#clock = clock;
   }
 
-  /** The token as text, which nobody can read again. @throws ApiError for a life that is none, or too many tokens */
+  /**
+   * Creates a token and returns its text, which cannot be retrieved again.
+   * @throws ApiError for an invalid lifetime or too many tokens
+   */
   async create(role: JoinRole, lifeMs: number, authority: string): Promise<{ token: string; record: TokenRecord }> {
     if (!(lifeMs > 0 && lifeMs <= longestLifeMs))
       throw new ApiError('BadRequest', 'a token lives for more than nothing and at most a year');
@@ -58,7 +64,7 @@ export class TokenRegistry {
     return { token: formatJoinToken(token), record };
   }
 
-  /** Those that are still good. */
+  /** Returns the tokens that have not expired. */
   async list(): Promise<TokenRecord[]> {
     await this.#store.linearizable();
     return this.#all().filter(({ endsMs }) => endsMs > this.#clock.nowMs());
@@ -72,7 +78,10 @@ export class TokenRegistry {
     await this.#store.transact({ compare: [], success: [{ type: 'delete', key: prefix + id }] });
   }
 
-  /** What the token allows. @throws ApiError Unauthorized with the reason and what to do */
+  /**
+   * Verifies a token and returns its record.
+   * @throws ApiError Unauthorized with the reason and what to do
+   */
   async check(text: unknown): Promise<TokenRecord> {
     const token = typeof text === 'string' ? parseJoinToken(text) : undefined;
     if (!token) throw refused('this is no token to join with');
