@@ -11,7 +11,7 @@ const own = {
   revision: 9,
 } as unknown as MasterStatus;
 
-test('a master tells of all: who leads, who is silent, and what the leader knows to be wrong', async () => {
+test('a master reports the leader, the unresponsive masters, and the problems that the leader knows of', async () => {
   let nowMs = 0;
   const asked: number[] = [];
   const leader = { role: 'leader', term: 4, revision: 10, problems: { '3': 'its disk is gone' } };

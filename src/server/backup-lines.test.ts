@@ -72,36 +72,39 @@ function createWorld() {
   return { Cluster, removed, pass };
 }
 
-test.each([1, 2, 3, 4, 5, 6])('seed %i: copies neither delay nor expire the backups of each other', async (seed) => {
-  const { Cluster, removed, pass } = createWorld();
-  let state = seed;
-  const random = (below: number) => {
-    state = (state * 48_271) % 2_147_483_647;
-    return state % below;
-  };
-  const all = [new Cluster(false)];
-  let running = [...all];
-  for (let step = 0; step < 120; step++) {
-    pass(1 + random(4));
-    if (random(12) === 0) {
-      all.push(new Cluster(true));
-      running.push(all.at(-1)!);
+test.each([1, 2, 3, 4, 5, 6])(
+  "seed %i: copies of a cluster neither delay nor expire each other's backups",
+  async (seed) => {
+    const { Cluster, removed, pass } = createWorld();
+    let state = seed;
+    const random = (below: number) => {
+      state = (state * 48_271) % 2_147_483_647;
+      return state % below;
+    };
+    const all = [new Cluster(false)];
+    let running = [...all];
+    for (let step = 0; step < 120; step++) {
+      pass(1 + random(4));
+      if (random(12) === 0) {
+        all.push(new Cluster(true));
+        running.push(all.at(-1)!);
+      }
+      if (running.length > 1 && random(15) === 0) running = running.toSpliced(random(running.length), 1);
+      for (const cluster of running) {
+        cluster.revision += random(1000);
+        const { problem, lastAt } = await cluster.lead();
+        expect(problem).toBeUndefined();
+        expect(cluster.names.at(-1)).toContain(lastAt!.replace(/[-:]|\.\d+/g, ''));
+        expect(Date.now() - Date.parse(lastAt!)).toBeLessThan(6 * hourMs);
+      }
+      for (const { names, written } of all) expect(names).toHaveLength(Math.min(keep, written));
     }
-    if (running.length > 1 && random(15) === 0) running = running.toSpliced(random(running.length), 1);
-    for (const cluster of running) {
-      cluster.revision += random(1000);
-      const { problem, lastAt } = await cluster.lead();
-      expect(problem).toBeUndefined();
-      expect(cluster.names.at(-1)).toContain(lastAt!.replace(/[-:]|\.\d+/g, ''));
-      expect(Date.now() - Date.parse(lastAt!)).toBeLessThan(6 * hourMs);
-    }
-    for (const { names, written } of all) expect(names).toHaveLength(Math.min(keep, written));
-  }
-  expect([all.length > 2, removed.length > 20]).toEqual([true, true]);
-  expect(removed.filter(({ by, writer }) => by !== writer)).toEqual([]);
-});
+    expect([all.length > 2, removed.length > 20]).toEqual([true, true]);
+    expect(removed.filter(({ by, writer }) => by !== writer)).toEqual([]);
+  },
+);
 
-test('status warns of a copy that writes to the place, but not of the cluster that a restore replaced', async () => {
+test('status warns of a copy that writes to the same destination, but not of the cluster that a restore replaced', async () => {
   const { Cluster, pass } = createWorld();
   const warningOf = async (cluster: InstanceType<typeof Cluster>) => backupWarning(await cluster.lead(), Date.now());
   const original = new Cluster(false);

@@ -59,7 +59,7 @@ test('with keepManual, retention deletes only scheduled backups', async () => {
   expect(files).toEqual(new Set([made, past]));
 });
 
-test('the first backup waits for notBefore, unless a wrong clock wrote it', async () => {
+test('the first backup waits for notBefore, unless it is implausibly far in the future', async () => {
   const notBefore = new Date(Date.now() + 3_600_000).toISOString();
   const waiting = await firstRound('6h', [], { notBefore });
   expect([waiting.files.size, waiting.status.nextAt]).toEqual([0, notBefore]);

@@ -76,7 +76,7 @@ test('history is compacted by age although no leadership lasts an interval', asy
   expect(calls.map(([revision, options]) => [revision, options?.fenceTerm])).toEqual([[100, 3]]);
 });
 
-test('age is no reason where clients of etcd keep keys, or did; size is', async () => {
+test('compacts only by size, not by age, once etcd clients have stored keys', async () => {
   const { calls, store, pass } = setUp();
   store.clientKeys = 1;
   await pass(historyCheckMs);
@@ -88,13 +88,13 @@ test('age is no reason where clients of etcd keep keys, or did; size is', async 
   expect(calls).toHaveLength(1);
 });
 
-test('on a store without writes the current revision can still be watched from', async () => {
+test('an idle store can still be watched from its current revision', async () => {
   const { calls, pass } = setUp();
   await pass(2 * compactionIntervalMs);
   expect(calls.map(([revision]) => revision)).toEqual([99, 99]);
 });
 
-test('history that outgrows its budget is compacted at the next look', async () => {
+test('history that exceeds its budget is compacted at the next check', async () => {
   const { calls, store, pass } = setUp();
   store.revision = 1_001;
   store.historyBytes = 64 * mib;
@@ -114,7 +114,7 @@ test('nothing is compacted after leadership has ended', async () => {
   expect(calls).toEqual([]);
 });
 
-test('the budget grows with what is live, within the quota; without space all of history goes', () => {
+test('the history budget grows with live data up to a share of the quota, and the no-space alarm compacts all history', () => {
   expect(targetBySize(1_000, 1, usage(200 * mib, { liveBytes: 400 * mib }))).toBeUndefined();
   expect(targetBySize(1_000, 1, usage(201 * mib, { liveBytes: 400 * mib }))).toBe(503);
   expect(targetBySize(1_000, 1, usage(60 * mib, { quotaBytes: 200 * mib }))).toBeGreaterThan(500);

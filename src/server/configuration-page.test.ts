@@ -26,7 +26,7 @@ test('the page has every field of every file', async () => {
   await expect(text).toMatchFileSnapshot(page);
 });
 
-test.each(Object.entries(files))('the example %s has only fields that there are', (name, fields) => {
+test.each(Object.entries(files))('the example %s has no unknown fields', (name, fields) => {
   const unknown: string[] = [];
   const file = join(root, 'examples/systemd', name);
   // The example's certificate files do not exist.

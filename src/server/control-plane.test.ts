@@ -14,7 +14,7 @@ const leader = {
   backups: { lastAt: '2026-01-02T03:04:05Z' },
 };
 
-test('how far each master is behind the leader, who led by name, and what the leader tells of backups', () => {
+test("reports each master's lag, the leader history by name, and the leader's backup status", () => {
   const { masters, leaders, backups } = describeControlPlane({ own, heard: [leader, own, undefined] }, true, 10);
   expect(masters.map(({ name, behind }) => [name, behind])).toEqual([
     ['m1', 1],
@@ -31,7 +31,7 @@ test('how far each master is behind the leader, who led by name, and what the le
   expect(backups).toEqual({ configured: true, lastAt: '2026-01-02T03:04:05Z' });
 });
 
-test('without a leader nobody can tell how far the others are', () => {
+test('reports no lag while there is no leader', () => {
   const { masters, backups } = describeControlPlane({ own, heard: [undefined, own, undefined] }, false, 10);
   expect(masters[1]).toMatchObject({ answers: true, behind: undefined });
   expect(backups).toEqual({ configured: false });

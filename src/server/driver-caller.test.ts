@@ -133,7 +133,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test.skipIf(!canMount)('a node tells of its drivers, and masters reach them through its port', async () => {
+test.skipIf(!canMount)('a node registers its CSI drivers, and masters reach them through its port', async () => {
   await eventually(async () => {
     const { spec } = await client.get<CSINode>(resources.csiNodes, { name: 'n1' });
     expect(spec.drivers).toMatchObject([{ name, nodeID: 'one' }]);
@@ -148,7 +148,7 @@ test.skipIf(!canMount)('a node tells of its drivers, and masters reach them thro
   });
 });
 
-test.skipIf(!canMount)('a claim gets a volume, a pod mounts it once it is attached, and all of it goes', async () => {
+test.skipIf(!canMount)('a claim is provisioned, attached and mounted, and then fully cleaned up', async () => {
   const network = { podCidr: '10.9.0.0/16', nodeCidrMaskSize: 24, serviceCidr: '10.8.0.0/16', clusterDomain: 'x' };
   const nodeLifecycle = { lastSeen: async (nodes: readonly string[]) => nodes.map(() => 0) };
   const context = { client, term: 1, signal: end.signal };

@@ -3,7 +3,7 @@ import { resources, type TypedObject } from '../api/types.ts';
 import { createTestApi } from '../apiserver/testing/test-api.ts';
 import { explainReach } from './explain-reach.ts';
 
-test('who asks learns what the API would tell them: which policy lets a pod reach a Service', async () => {
+test("explains which policy lets a pod reach a Service, within the caller's permissions", async () => {
   const { client, clientFor } = await createTestApi({ policy: true });
   const put = (resource: (typeof resources)[keyof typeof resources], object: TypedObject) =>
     client.create(resource, object);

@@ -105,14 +105,14 @@ async function read(cache: ImageCache, path: string, what: 'manifests' | 'blobs'
   return text(blob.read(0, blob.sizeBytes)).finally(() => blob.close());
 }
 
-test('a private CA, a challenge without a scope and a layer without a length', async () => {
+test('pulls with a private CA, a challenge without a scope and a layer without a length', async () => {
   const [cache, digest] = [newCache(), addImage('plain')];
   expect(await cache.resolve(nameOf('plain'), '1')).toEqual({ digest });
   expect(await read(cache, 'plain', 'blobs', digestOf('config of plain'))).toBe('config of plain');
   expect([...userAgents]).toEqual([expect.stringMatching(/^trimast\//)]);
 });
 
-test('a redirect to another registry with tokens of its own', async () => {
+test('follows a redirect to another registry that has its own tokens', async () => {
   const [cache, digest] = [newCache(), addImage('mirror/moved')];
   quirk = ({ pathname }, response) =>
     response.writeHead(307, { location: other + pathname.replace('/v2/', '/v2/mirror/') }).end();
@@ -140,7 +140,7 @@ test('a 500 for one repository does not block another', async () => {
   expect(await cache.resolve(nameOf('sound'), '1')).toEqual({ digest });
 });
 
-test("parts that no node asked for are fetched for the nodes' architecture, and served in an outage", async () => {
+test("prefetches unrequested parts for the nodes' architecture, and serves them in an outage", async () => {
   const manifests = ['arm64', 'amd64'].map((architecture) => ({
     ...add(manifestOf(architecture)),
     platform: { os: 'linux', architecture },

@@ -94,7 +94,7 @@ async function fetchBlob(digest: string, what: 'manifests' | 'blobs' = 'blobs', 
   return buffer(body);
 }
 
-test('many nodes ask, and the registry is asked once, with its account', async () => {
+test('concurrent pulls cause one authenticated upstream request per object', async () => {
   const { manifest, layer } = addImage('1', 1_500_000);
   const answers = await Promise.all(Array.from({ length: 10 }, () => client.resolve(image, '1')));
   expect(answers).toEqual(Array(10).fill({ digest: manifest }));
@@ -105,23 +105,23 @@ test('many nodes ask, and the registry is asked once, with its account', async (
   expect((await fetchBlob(layer, 'blobs', 1_499_990)).length).toBe(10);
 });
 
-test('registries that are not cached, and what the registry does not have, are for the node itself to ask', async () => {
+test('leaves uncached registries and missing images for the node to pull directly', async () => {
   expect(await client.resolve({ registry: 'other.example', path: 'app' }, '1')).toBeUndefined();
   expect(await client.resolve(image, 'none')).toBeUndefined();
 });
 
-test('a registry whose manifests have no end is refused after a few MiB', async () => {
+test('refuses an oversized manifest after a few MiB', async () => {
   const { manifest } = addImage('endless', 1_000);
   content.set(manifest, Buffer.alloc(64 * 1024 * 1024, ' '));
   await expect(fetchBlob(manifest, 'manifests')).rejects.toThrow('at most 4194304 bytes');
 });
 
-test('others than nodes and masters get nothing', async () => {
+test('refuses callers other than nodes and masters', async () => {
   const answer = await cluster.call('GET', '/v2/library/app/manifests/1?ns=hub.example', { as: 'eve' });
   expect(answer.status).toBe(403);
 });
 
-test('a registry that has had enough is left alone for as long as it says; what is known is given', async () => {
+test('honors an upstream rate limit for the requested time, and serves cached images meanwhile', async () => {
   const { manifest } = addImage('limited', 1_000);
   await client.resolve(image, 'limited');
   // A newly started master knows only what is stored in the cluster.
@@ -142,7 +142,7 @@ test('a registry that has had enough is left alone for as long as it says; what 
   await cache.stop();
 });
 
-test('when there is no more space the oldest goes, and nothing that a pod uses', async () => {
+test('evicts the oldest image when space runs out, but none that a pod uses', async () => {
   const more = { clock: systemClock, logger: silentLogger, signal: new AbortController().signal };
   const { store, nodes, holdings, pods } = cluster.registry;
   const upkeep = new Upkeep({ client: cluster.client, store, nodes, pods, blobs: holdings.blobs, ...more });

@@ -66,7 +66,7 @@ async function typedList(as: string): Promise<number> {
   return Number(head['grpc-status'] ?? (await once(stream, 'trailers'))[0]['grpc-status']);
 }
 
-test('requests: REST, the dashboard, join, renewal, and typed and generic gRPC', async () => {
+test("limits each user's requests: REST, the dashboard, join, renewal, and typed and generic gRPC", async () => {
   const askEverywhere = (as: string) =>
     Promise.all([
       ...['/api/v1/namespaces', '/ui/session'].map(async (path) => (await e.http.call('GET', path, { as })).status),
@@ -124,7 +124,7 @@ async function etcdWatches(as: string, count: number) {
   return { stream, reasons };
 }
 
-test('etcd: open calls', async () => {
+test("limits each user's open etcd calls", async () => {
   const [first] = [await etcdWatches('caller', 1), await etcdWatches('caller', 1)];
   const client = connect(KV, 'caller');
   await expect(client.unary(KV.method.range, { key })).rejects.toMatchObject({
@@ -137,7 +137,7 @@ test('etcd: open calls', async () => {
   for (let count = 0; count < 3; count++) await client.unary(KV.method.range, { key });
 });
 
-test('etcd: watches, over all streams', async () => {
+test("limits each user's etcd watches across all streams", async () => {
   const first = await etcdWatches('watcher', 2);
   const { stream, reasons } = await etcdWatches('watcher', 2);
   expect(reasons).toEqual(['', expect.stringContaining('"watcher" has 3 open watches')]);
@@ -150,7 +150,7 @@ test('etcd: watches, over all streams', async () => {
   await expect.poll(another).toBe('');
 });
 
-test('etcd: connections', async () => {
+test("limits each user's etcd connections", async () => {
   const [host, port] = e.etcdAddress.split(':');
   const health = async (as: string) => {
     const socket = connectTls({ host, port: Number(port), ...(e.http.tlsOf(as) as object) });
@@ -177,7 +177,7 @@ const request = { url: '/', method: 'POST', headers: {} } as never;
 const unused = undefined as never;
 const messagesOf = (calls: Promise<void>[]) => Promise.all(calls.map((call) => call.catch(({ message }) => message)));
 
-test('exec, attach, port forwarding and logs, for each node', async () => {
+test("limits each user's exec, attach, port forwarding and log streams per node", async () => {
   const { lookUp, end } = stalledLookup();
   const proxy = createStreamingProxy({ findNode: lookUp, agents: unused, nodeLimits: limits });
   const exec = (name: string, node: string) =>
@@ -189,7 +189,7 @@ test('exec, attach, port forwarding and logs, for each node', async () => {
   await expect(exec('busy', 'n1')).rejects.toThrow('reached the lookup');
 });
 
-test('proxy subresources', async () => {
+test("limits each user's requests to proxy subresources", async () => {
   const { lookUp, end } = stalledLookup();
   const proxy = createResourceProxy({
     client: { get: lookUp } as never,
@@ -207,7 +207,7 @@ test('proxy subresources', async () => {
   expect(await messages).toEqual(['reached the lookup', refusal, 'reached the lookup']);
 });
 
-test('aggregated APIs', async () => {
+test("limits each user's requests to aggregated APIs", async () => {
   const { lookUp, end } = stalledLookup();
   const aggregator = new Aggregator({
     services: unused,
@@ -222,7 +222,7 @@ test('aggregated APIs', async () => {
   expect((await messages).slice(-3)).toEqual(['reached the lookup', refusal, 'reached the lookup']);
 });
 
-test('renewal at the gRPC port', async () => {
+test("limits each node's renewal requests on the gRPC port", async () => {
   const renew = async (node: string) => {
     await e.http.pki.ensure(node, agentCertificate(node, ['127.0.0.1']));
     const certificate = new X509Certificate(readFileSync(e.http.pki.files(node).certFile));

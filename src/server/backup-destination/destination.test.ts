@@ -79,7 +79,7 @@ describe('settings are merged field by field', () => {
   const newKeys = () => file('new', 'AWS_ACCESS_KEY_ID=new\nAWS_SECRET_ACCESS_KEY=secret\n');
   const merged = () => ({ ...known().s3, credentials: { accessKeyId: 'new', secretAccessKey: 'secret' } });
 
-  test("keys in the environment or in a file keep the state backups' endpoint, region and CA", () => {
+  test("credentials from the environment or a file keep the state backups' endpoint, region and CA", () => {
     const credentialsFile = file('old', `AWS_ACCESS_KEY_ID=old\nAWS_SECRET_ACCESS_KEY=s\nAWS_REGION=${server.region}`);
     const s3 = { endpoint: server.endpoint, credentialsFile, caFile: file('ca', ca.toString()) };
     onTestFinished(() => void vi.unstubAllEnvs());
@@ -116,7 +116,7 @@ describe('settings are merged field by field', () => {
 });
 
 describe('probes', () => {
-  test('refuse keys that cannot write, and leave nothing behind', async () => {
+  test('reject credentials that cannot write, and leave no object behind', async () => {
     await tryWriting(bucket('limited'));
     expect(server.objects.size).toBe(2);
     await expect(tryWriting(bucket('reader'))).rejects.toThrow('403');
@@ -128,7 +128,7 @@ describe('probes', () => {
     ['new', true],
     ['unlisting', true],
     ['limited', false],
-  ])('say whether the keys "%s" reach the state backups', async (id, reaches) => {
+  ])('report whether the credentials "%s" can access the state backups', async (id, reaches) => {
     expect(await reachesStateBackups(bucket(id), bucket('old'))).toBe(reaches);
   });
 });
@@ -148,7 +148,7 @@ describe("a change of the state backups' settings", () => {
     expect([saved(), findings]).toEqual([bucket('new'), ['ok', 'warning']]);
   });
 
-  test('keeps limited keys, while the endpoint follows', async () => {
+  test('keeps restricted credentials, but updates the endpoint', async () => {
     const endpoint = server.endpoint.replace('127.0.0.1', 'localhost');
     const { saved, policy, findings } = await change('limited', { to, s3: { ...access('new'), endpoint } });
     expect(saved().s3).toEqual({ ...access('limited'), endpoint });
@@ -160,7 +160,7 @@ describe("a change of the state backups' settings", () => {
     expect([saved(), error]).toEqual([bucket('old'), expect.stringContaining('403')]);
   });
 
-  test('that volume backups could not take is reported until they can', async () => {
+  test('is reported until volume backups can adopt it', async () => {
     const { client, policy } = await change('old', bucket('reader'));
     const report = () => checkVolumeBackups({ policy, backups: [] }, 0)[0]!.message;
     expect(report()).toMatch(/keep their previous S3 settings.*403/);
@@ -168,7 +168,7 @@ describe("a change of the state backups' settings", () => {
     expect(report()).toContain('0 of 0 claims');
   });
 
-  test('does not reach volume backups in another bucket', async () => {
+  test('does not affect volume backups in another bucket', async () => {
     expect((await change('old', bucket('new', 's3://other/prod'))).saved()).toEqual(bucket('old'));
   });
 });
@@ -193,7 +193,7 @@ describe('init --from-backup', () => {
     return { ...cluster, said };
   }
 
-  test("a rehearsal from a copy keeps neither production's place nor its keys, and takes no backups", async () => {
+  test("a rehearsal from a copy keeps neither production's destination nor its credentials, and takes no backups", async () => {
     const source = { bucket: bucket('reader', copy), credentials: keys('reader'), isOff: true };
     const { saved, policy } = await restore(bucket('old'), source);
     expect([saved(), policy.spec.suspend]).toEqual([bucket('reader', copy), true]);
@@ -203,17 +203,17 @@ describe('init --from-backup', () => {
     expect((await restore(bucket('old'), { credentials: keys('reader') })).saved()).toEqual(bucket('reader'));
   });
 
-  test('limited keys are not replaced by those of the keys file', async () => {
+  test('restricted credentials are not replaced by those in the keys file', async () => {
     const { saved, said } = await restore(bucket('limited'), { bucket: bucket('old') });
     expect([saved(), said]).toEqual([bucket('limited'), expect.stringContaining('take-over')]);
   });
 
-  test('a source without a repository changes nothing, and says so', async () => {
+  test('a source without a repository changes nothing, and the output says so', async () => {
     const { saved, said } = await restore(bucket('old'), { bucket: bucket('old', 's3://empty/prod') });
     expect([saved(), said]).toEqual([bucket('old'), expect.stringContaining('has no repository')]);
   });
 
-  test('a state from before volume backups were turned on names the repository beside it', async () => {
+  test('restoring a state that predates volume backups points to the repository beside it', async () => {
     const client = { get: () => Promise.reject(new ApiError('NotFound', 'no policy')) } as never;
     const source = { credentials: undefined, scheduledTo: to, isOff: false };
     const said = (place: string) => adaptVolumeBackups(client, { ...source, bucket: bucket('old', place) });
@@ -221,7 +221,7 @@ describe('init --from-backup', () => {
     expect(await said('s3://empty/prod')).toEqual([]);
   });
 
-  test('volume backups that had a place of their own stay there', async () => {
+  test('volume backups with a separate destination keep it', async () => {
     const { saved } = await restore(bucket('old'), { bucket: bucket('old', copy), scheduledTo: 's3://state/prod' });
     expect(saved()).toEqual(bucket('old'));
   });

@@ -17,8 +17,8 @@ function member(name: string, signedBy: string, ...trusted: string[]): [string, 
   return [name, { name, kind: 'node', beginsMs: 0, endsMs: 1, issuer: '', signedBy, trusted, reportedMs: 0 }];
 }
 
-describe('replacing an authority', () => {
-  test('goes step by step, and each waits for everybody', () => {
+describe('CA rotation', () => {
+  test('advances step by step, and each step waits for all members', () => {
     const everybody = ['a', 'b', 'c'];
     const steps: [change: AuthorityChange, done: [string, CertificateRecord], not: [string, CertificateRecord]][] = [
       [begun, member('a', 'OLD', 'OLD', 'NEW', 'ROOT'), member('b', 'OLD', 'OLD', 'NEW')],
@@ -33,7 +33,7 @@ describe('replacing an authority', () => {
     expect(waitingFor({ ...begun, without: ['b', 'c'] }, everybody, new Map([steps[0]![1]]))).toEqual([]);
   });
 
-  test('members are told to trust first, to renew once the new one signs, and to forget the old one last', () => {
+  test('members first trust the new CA, renew once it signs, and drop the old CA last', () => {
     const told = (change: AuthorityChange | undefined) => instructionsOf(change, 'OLD');
     expect(told(undefined)).toEqual({ trust: '', drop: [], renew: false });
     expect(told(begun)).toEqual({ trust: begun.next, drop: [], renew: false });
@@ -44,7 +44,7 @@ describe('replacing an authority', () => {
     expect(instructionsOf({ ...begun, step: 'issue' }, 'NEW').renew).toBe(false);
   });
 
-  test('the old one stays as long as somebody wishes, or for good', () => {
+  test('keepOld keeps the old CA until further notice, and takeBack restores it', () => {
     const kept: AuthorityChange = { ...begun, step: 'issue', keepOld: true };
     expect(nextStep(kept, 5)).toBe(kept);
     const back = takeBack(begun, { next: 'PEM of OLD', signer: 'OLD', fingerprints: ['OLD'] }, 5);

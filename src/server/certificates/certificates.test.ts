@@ -109,7 +109,7 @@ function ask<T>(files: TlsFiles, path: string, question?: object, { port } = lis
 
 const worker = pki.files('worker-1');
 
-test('an agent renews itself, and nobody else', async () => {
+test('an agent can renew only its own identity', async () => {
   const key = createKey();
   const renew = (files: TlsFiles, name: string) => {
     const proof = Buffer.from(proveKey(key, renewalPurpose(name))).toString('base64');
@@ -145,7 +145,7 @@ test('users, deleted nodes and removed masters do not renew', async () => {
   expect((await renewAs(loadBalancerCertificate('lb'))).subject).toContain('CN=trimast:lb:lb');
 });
 
-test('a renewed certificate keeps its time of issue, so that it cannot outrun a revocation', async () => {
+test('a renewed certificate keeps its issue time, so that it cannot escape a revocation', async () => {
   expect(issuedAtMs(await renewAs({ ...agentCertificate('worker-3', []), issuedMs: 1_234 }))).toBe(1_234);
 });
 
@@ -159,7 +159,7 @@ test("a node's renewed certificate has neither other groups nor the API's names"
   expect(renewed.subjectAltName).toBe('DNS:worker-3, IP Address:10.0.0.3');
 });
 
-test("an agent does not take a node at a master's address for a master", async () => {
+test("an agent does not accept a node's certificate at a master's address", async () => {
   const certificates = new ReloadingCertificates(worker);
   const node = await listenForGrpc(server, {
     host: '127.0.0.1',
@@ -179,7 +179,7 @@ test("an agent does not take a node at a master's address for a master", async (
   await expect(call(listener)).rejects.toMatchObject({ code: grpc.status.UNIMPLEMENTED });
 });
 
-test('an agent whose certificate has expired hears so', async () => {
+test('an agent with an expired certificate gets an error that says so', async () => {
   const nowMs = Date.now();
   const late = new PkiDirectory(pki.path);
   vi.spyOn(Date, 'now').mockReturnValue(nowMs - 3 * 86_400_000);
@@ -198,7 +198,7 @@ async function withClockOff(days: number, work: () => Promise<unknown>): Promise
 
 const validFromMs = ({ certFile }: TlsFiles) => Date.parse(new X509Certificate(readFileSync(certFile)).validFrom);
 
-test('a master reissues a certificate from the future, but not when its clock is before the CA', async () => {
+test('a master reissues a certificate that is not yet valid, unless its clock predates the CA', async () => {
   const tls = pki.files('early');
   const config = { tls, signing: { certFile: pki.caFile, keyFile: join(pki.path, 'ca.key') } };
   const request = masterCertificate({ name: 'early', addresses: [], clusterDomain: 'cluster.local' });
@@ -209,7 +209,7 @@ test('a master reissues a certificate from the future, but not when its clock is
   expect(validFromMs(tls)).toBeLessThan(Date.now());
 });
 
-test('an agent replaces a certificate from the future by showing its previous one', async () => {
+test('an agent replaces a certificate that is not yet valid by presenting its previous one', async () => {
   const files = pki.files('worker-2');
   const issue = () => pki.ensure('worker-2', agentCertificate('worker-2', ['127.0.0.1']));
   await issue();
@@ -226,7 +226,7 @@ test('an agent replaces a certificate from the future by showing its previous on
   await expect.poll(() => validFromMs(files) < Date.now(), { timeout: 20_000 }).toBe(true);
 });
 
-test('a renewal that was ordered while the clock was ahead is not repeated forever', async () => {
+test('a renewal that was requested while the clock was ahead is not repeated forever', async () => {
   const own = new CertificateRegistry(createMemoryStore().store);
   await own.renewAll(Date.now() + 86_400_000);
   expect(own.renewBeforeMs).toBe(0);
@@ -249,7 +249,7 @@ async function look(): Promise<void> {
 const waiting = () => waitingFor(registry.change!, everybody, new Map(registry.list().map((one) => [one.name, one])));
 const order = (question: AuthorityOrder) => ask(pki.files('one'), '/authority', question);
 
-test('a master whose certificate lacks a name by which it is reached gets one that has it, once', async () => {
+test("a master reissues its certificate once if it lacks one of the master's names", async () => {
   await look();
   const read = () => readFileSync(other.files('two').certFile, 'utf8');
   const made = read();
@@ -259,7 +259,7 @@ test('a master whose certificate lacks a name by which it is reached gets one th
   expect(read()).toBe(made);
 });
 
-test('masters with folders of their own hand the new key on, and everybody follows step by step', async () => {
+test('masters with separate directories share the new CA key, and all members follow each step', async () => {
   await look();
   const [old] = fingerprintsOf(readFileSync(other.caFile));
   await order({ action: 'replace' });
@@ -295,7 +295,7 @@ test('masters with folders of their own hand the new key on, and everybody follo
   ).toEqual([]);
 });
 
-test('a replacement that has not signed anything yet is taken back', async () => {
+test('a rotation can be rolled back before the new CA has signed anything', async () => {
   await look();
   const files = [pki, other].flatMap((folder) => [folder.caFile, frontOf(folder).caFile]);
   const trusted = () => files.map((file) => fingerprintsOf(readFileSync(file)));
@@ -309,7 +309,7 @@ test('a replacement that has not signed anything yet is taken back', async () =>
   expect(trusted()).toEqual(before);
 });
 
-test('who still tidies up after the last replacement leaves the key of the next one alone; a lost one is no dead end', async () => {
+test("cleanup after the last rotation keeps the next rotation's key, and a lost key allows a rollback", async () => {
   await look();
   const last = registry.change!;
   expect(last.step).toBe('drop');

@@ -7,13 +7,13 @@ import { upgradeState } from './upgrade-state.ts';
 
 const quiet = { info() {}, warn() {} } as never;
 
-test('commonLevel: the lowest one, and none while a master has not answered', () => {
+test('commonLevel is the lowest level, and undefined while a master has not responded', () => {
   expect(commonLevel([1, 3, 2])).toBe(1);
   expect(commonLevel([1, 0])).toBe(0);
   expect(commonLevel([1, undefined])).toBeUndefined();
 });
 
-test('the level rises once every master knows it, and who waits for it learns of that', async () => {
+test('the level rises once every master supports it, and waiters are notified', async () => {
   const { store } = createMemoryStore();
   const level = new ClusterLevel(store);
   const end = new AbortController();
@@ -40,7 +40,7 @@ test('the level rises once every master knows it, and who waits for it learns of
   expect(await reached).toBe(true);
 });
 
-test('a program that does not know the level of its cluster refuses to start, with what to do', async () => {
+test("a version that does not support the cluster's level refuses to start, and says what to do", async () => {
   const { store } = createMemoryStore();
   const level = new ClusterLevel(store);
   expect(() => level.check()).not.toThrow();

@@ -21,7 +21,7 @@ function askToRestart(restart: () => void): Promise<unknown> {
   });
 }
 
-test('a master that would not start again says why and goes on', async () => {
+test('a master that could not start again refuses to restart, and says why', async () => {
   await expect(askToRestart(() => undefined)).resolves.toMatchObject({ restarts: true });
   const refused = askToRestart(() => {
     throw new Error('master.json: memberId is 7');

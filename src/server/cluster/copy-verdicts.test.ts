@@ -4,7 +4,7 @@ import { CopyError, CopyVerdicts } from './copy-verdicts.ts';
 
 const answer = (code: grpc.status) => ({ code, details: 'there are two of member 2' });
 
-test('a master believes that it is a copy when it was told so three times, with time between and nothing else', () => {
+test('a master concludes that it is a copy after three consecutive, spaced verdicts', () => {
   const verdicts = new CopyVerdicts();
   const copy = answer(grpc.status.ALREADY_EXISTS);
   verdicts.judge(copy, 0);

@@ -10,7 +10,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
-test('the later one counts, of the configuration and of the file; that of another cluster never', () => {
+test("readEpoch returns the later of the configured and the stored epoch, and ignores another cluster's file", () => {
   const owner = { name: 'm1', clusterId: 'c', tls: { certFile: join(dir, 'm1.crt') } };
   expect(readEpoch(owner)).toEqual({ epoch: 1 });
   writeEpoch(owner, { epoch: 7, proposer: 3 });

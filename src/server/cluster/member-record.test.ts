@@ -24,13 +24,13 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
-test('an identity key is made once, for its owner only, and stays the same', () => {
+test('an identity key is created once, is readable only by its owner, and does not change', () => {
   expect(loadIdentityKey(join(dir, 'deep/m2.key')).publicKey).toEqual(key.publicKey);
   expect(statSync(join(dir, 'deep/m2.key')).mode & 0o077).toBe(0);
 });
 
 describe('refuseAnnouncement', () => {
-  test('what a member signed counts, also after it went over the wire', () => {
+  test('accepts a record that the member signed, also after a wire round trip', () => {
     const record = signRecord(addresses, 5, key);
     expect(refuseAnnouncement(record, undefined)).toBeUndefined();
     const wire = fromWire({ ...toWire(record), $typeName: 'trimast.cluster.v1.MemberRecord' } as never);
@@ -40,7 +40,7 @@ describe('refuseAnnouncement', () => {
     expect(refuseAnnouncement(record, { ...addresses, publicKey: '', signature: '', sequence: 0 })).toBeUndefined();
   });
 
-  test('a changed field, another key, an older one and another name are refused with the reason', () => {
+  test('refuses a changed field, another key, an older sequence and another name, with the reason', () => {
     const record = signRecord(addresses, 5, key);
     for (const field of ['name', 'apiAddress', 'grpcAddress', 'raftAddress', 'etcdAddress'] as const)
       expect(refuseAnnouncement({ ...record, [field]: 'x:9' }, undefined), field).toContain('not signed');

@@ -37,7 +37,7 @@ function setUp(...first: RaftMember[]) {
   return { membership, registry, changes, rejoined };
 }
 
-test('who lost its data leaves and joins again with its new disk, once, and its key may be new', async () => {
+test('a member that lost its data is removed and added once with its new disk, and may have a new key', async () => {
   const { membership, registry, changes, rejoined } = setUp({
     id: 2,
     name: 'master-2',
@@ -54,7 +54,7 @@ test('who lost its data leaves and joins again with its new disk, once, and its 
   expect(rejoined).toEqual(['master-2']);
 });
 
-test('one that was entered by its address only is let in under its own id and name', async () => {
+test('a member that was added only by address is admitted under its own ID and name', async () => {
   const { membership, changes, rejoined } = setUp({ id: 77, name: '', address: 'm4:3', learner: true });
   await membership.rejoin(4, 'empty', 'd4', record(4));
   expect(changes).toEqual([
@@ -64,7 +64,7 @@ test('one that was entered by its address only is let in under its own id and na
   expect(rejoined).toEqual([]);
 });
 
-test('who was never entered is refused with what to do', async () => {
+test('an unknown member is refused with instructions for adding it', async () => {
   const { membership, changes } = setUp();
   await expect(membership.rejoin(4, 'empty', 'd4', record(4))).rejects.toThrow(
     /trimast member add.*etcdctl member add/,

@@ -113,7 +113,7 @@ async function addNode(name: string, address: string, ready: 'True' | 'Unknown',
 }
 
 describe('tokens', () => {
-  test('are made, listed without their secret, and revoked by administrators only', async () => {
+  test('are created, listed without their secret, and revoked by administrators only', async () => {
     const token = await tokenFor('worker');
     const { id, secret } = parseJoinToken(token)!;
     const listed = await http.call('GET', '/trimast/tokens');
@@ -139,13 +139,13 @@ describe('tokens', () => {
     ],
     ['none', async () => 'K10abc::server:xyz', 'no token'],
     ['no text', async () => undefined as unknown as string, 'no token'],
-  ])('%s opens nothing', async (_, make, message) => {
+  ])('%s is refused', async (_, make, message) => {
     const answer = await enrol(await make());
     expect(answer.status).toBe(401);
     expect(answer.body.message).toContain(message);
   });
 
-  test('end, and say when', async () => {
+  test('expire, and the error says when', async () => {
     const token = await tokenFor('worker', 60_000);
     clock.advance(61_000);
     const answer = await enrol(token);
@@ -169,13 +169,13 @@ describe('a worker', () => {
     expect(answer.text).not.toContain('PRIVATE KEY');
   });
 
-  test('must have the key that it names', async () => {
+  test('must prove that it holds the private key', async () => {
     const { publicKeyPem: publicKey } = createKey();
     const body = { name: 'w1', address: '10.0.0.21', machineId: '', moreAddresses: [], publicKey, proof: 'AAAA' };
     expect((await post('join/worker', { token: await tokenFor('worker'), ...body })).status).toBe(400);
   });
 
-  test('takes the place of one that is gone or the same, not of a living one', async () => {
+  test('can replace a node that is down or is the same host, but not another Ready node', async () => {
     const token = await tokenFor('worker');
     await addNode('gone', '10.0.0.31', 'Unknown');
     await addNode('alive', '10.0.0.32', 'True');
@@ -213,7 +213,7 @@ describe('a worker', () => {
     members.pop();
   });
 
-  test('gets nothing of a master', async () => {
+  test('cannot join as a master with a worker token', async () => {
     const body = { token: await tokenFor('worker'), name: 'm2', address: '10.0.0.12', machineId: '' };
     const answer = await post('join/master', body);
     expect([answer.status, answer.body.message]).toEqual([
@@ -233,7 +233,7 @@ describe('a master', () => {
       ...change,
     });
 
-  test('gets what all masters have, and an id that nobody had', async () => {
+  test('gets the shared configuration and files, and an unused member ID', async () => {
     const { body } = await ask();
     const paths = body.files.map(({ path }: { path: string }) => path).sort();
     expect(paths).toEqual(['audit.yaml', 'pki/ca.crt', 'pki/ca.key', 'pki/service-account.key']);
@@ -253,7 +253,7 @@ describe('a master', () => {
     expect((await ask()).body.member.id).toBe(3);
   });
 
-  test('takes the place of a dead one, not of one that answers', async () => {
+  test('can replace a dead master of the same name, but not one that responds', async () => {
     const living = createServer((socket) => socket.destroy());
     const port = await freePort();
     await new Promise<void>((resolve) => living.listen(port, ownHost, resolve));
@@ -269,7 +269,7 @@ describe('a master', () => {
   });
 });
 
-test('a port counts as open only when this very machine answers there', async () => {
+test('a port counts as open only if the joining host itself responds on it', async () => {
   const token = await tokenFor('worker');
   const ports = [10250];
   const reach = (greeting: string) => post('join/reach', { token, address: '127.0.0.1', ports, greeting });
@@ -279,7 +279,7 @@ test('a port counts as open only when this very machine answers there', async ()
   expect((await post('join/reach', forbidden)).status).toBe(400);
 });
 
-test('a node leaves when it is empty; pods that nobody makes again are asked about first', async () => {
+test('a node leaves once it is empty, and unmanaged pods need confirmation first', async () => {
   await addNode('n1', '10.0.0.41', 'True');
   await api.client.create(resources.pods, pod('lonely', 'n1'));
   expect((await post('leave', { node: 'n1' }, 'eve')).status).toBe(403);

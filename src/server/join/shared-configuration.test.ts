@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import type { MasterConfig } from '../config.ts';
 import { sharedConfiguration, withHostNeeds } from './shared-configuration.ts';
 
-test('a new master finds what every master needs in its usual place, wherever this one has it', () => {
+test('a new master gets the shared files at their standard paths, wherever this master stores them', () => {
   const root = mkdtempSync(join(tmpdir(), 'trimast-shared-'));
   const file = (path: string) => {
     const full = join(root, path);
