@@ -14,7 +14,7 @@ export function rangeProblem(
   ];
   for (const { field, range } of named)
     if (!isRange(range))
-      return { field, problem: `is "${range}", which is no range such as 10.128.0.0/16 or fd00:1::/64` };
+      return { field, problem: `is "${range}", which is not a CIDR range such as 10.128.0.0/16 or fd00:1::/64` };
   for (const [index, { field, range }] of named.entries()) {
     const other = named.slice(0, index).find((one) => rangesOverlap(one.range, range));
     if (other)

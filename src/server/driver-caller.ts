@@ -31,7 +31,7 @@ export function driverCaller({ agents, findNode }: DriverCallerOptions): CallDri
     const { 'grpc-status': code = '', 'grpc-message': message = '' } = response.headers;
     if (code === '0') return fromBinary(method.output, body);
     if (code === '')
-      throw new ApiError('InternalError', `the agent of node "${node}" does not know how to ask drivers`);
+      throw new ApiError('InternalError', `the agent of node "${node}" does not support calls to CSI drivers`);
     throw new RpcError(Number(code), decodeURIComponent(String(message)));
   };
 }

@@ -46,7 +46,7 @@ function answer<Response>(
 ): void {
   const { commonName, organizations } = peerSubject(call);
   if (!organizations.includes(identities.mastersGroup)) {
-    const details = `"${commonName}" is no administrator: a certificate with the organization "${identities.mastersGroup}" is needed`;
+    const details = `"${commonName}" is not an administrator: a certificate with the organization "${identities.mastersGroup}" is needed`;
     callback({ code: grpc.status.PERMISSION_DENIED, details });
     return;
   }

@@ -97,7 +97,10 @@ export class CertificateApi {
   async answer({ method, path, body, certificate, groups }: Question): Promise<object> {
     const administrator = () => {
       if (!groups.includes(identities.mastersGroup))
-        throw new ApiError('Forbidden', `only administrators may: members of ${identities.mastersGroup}`);
+        throw new ApiError(
+          'Forbidden',
+          `this request is only for administrators: members of ${identities.mastersGroup}`,
+        );
     };
     switch (`${method} ${path.slice(certificatesPath.length)}`) {
       case 'POST /report':
@@ -115,12 +118,13 @@ export class CertificateApi {
         administrator();
         return this.#order(body as AuthorityOrder);
       case 'POST /authority-key':
-        if (!certificate || kindOf(certificate) !== 'master') throw new ApiError('Forbidden', 'only masters may');
+        if (!certificate || kindOf(certificate) !== 'master')
+          throw new ApiError('Forbidden', 'only masters may fetch the CA key');
         await this.#options.registry.catchUp();
         requireCurrentMaster(commonName(certificate.subject), this.#options.members);
         return this.#key(String((body as { authority?: unknown }).authority));
       default:
-        throw new ApiError('NotFound', `${method} ${path} is nothing that this master knows`);
+        throw new ApiError('NotFound', `this master does not serve ${method} ${path}`);
     }
   }
 
@@ -147,7 +151,10 @@ export class CertificateApi {
     await registry.catchUp();
     const identity = renewedIdentity(requestLike(present), kind, members);
     if (!hasKey(String(publicKey), renewalPurpose(name), Buffer.from(String(proof), 'base64')))
-      throw new ApiError('BadRequest', 'the member does not have the key that it asks a certificate for');
+      throw new ApiError(
+        'BadRequest',
+        'the member did not prove that it has the private key for the requested certificate',
+      );
     const authority = await this.#signing().load();
     const { issueForKey } = await import('../../pki/certificate-authority.ts');
     // Keeps the original issue time, so that a concurrent revocation also covers the renewed certificate.
@@ -191,32 +198,32 @@ export class CertificateApi {
     const before = await registry.latestChange();
     const change = await this.#ordered(order, before?.step === 'done' ? undefined : before);
     if (!(await registry.saveChange(before, change)))
-      throw new ApiError(
-        'Conflict',
-        'somebody else changed the same at this moment: look at "trimast certs", then try again',
-      );
-    logger.info({ action: order.action, step: change.step }, 'the authority is being replaced');
+      throw new ApiError('Conflict', 'the CA rotation was changed concurrently: check "trimast certs", then try again');
+    logger.info({ action: order.action, step: change.step }, 'CA rotation updated');
     return {};
   }
 
   async #ordered(order: AuthorityOrder, running: AuthorityChange | undefined): Promise<AuthorityChange> {
     if (order.action === 'replace') {
-      if (running)
-        throw new ApiError('Conflict', `an authority is being replaced already, in the step "${running.step}"`);
+      if (running) throw new ApiError('Conflict', `the CA is being replaced already, in the step "${running.step}"`);
       return this.#begin(order);
     }
-    if (!running) throw new ApiError('Conflict', 'no authority is being replaced');
+    if (!running) throw new ApiError('Conflict', 'no CA rotation is in progress');
     if (order.action === 'skip') return { ...running, without: [...new Set([...running.without, ...order.names])] };
     if (order.action === 'drop') {
       if (running.step !== 'issue')
-        throw new ApiError('Conflict', `that comes after "issue", and this is "${running.step}"`);
+        throw new ApiError(
+          'Conflict',
+          `the old CA can be dropped only in the step "issue", but the rotation is in the step "${running.step}"`,
+        );
       return { ...running, keepOld: false };
     }
-    if (order.action !== 'take-back') throw new ApiError('BadRequest', 'the order is none that this master knows');
+    if (order.action !== 'take-back')
+      throw new ApiError('BadRequest', 'this master does not support the requested CA action');
     if (running.step !== 'trust' && !this.#isKeyLost(running))
       throw new ApiError(
         'Conflict',
-        'the new authority has signed already: let it finish, then replace it by another one',
+        'the new CA has signed already: let the rotation finish, then replace the CA again',
       );
     const { frontProxy } = this.#options;
     const oldFront = frontProxy?.isHere ? await presentAuthority(frontProxy) : undefined;
@@ -260,10 +267,10 @@ export class CertificateApi {
       { signing: frontProxy, signer: change?.frontProxy?.signer },
     ];
     const signing = known.find(({ signer }) => signer === authority)?.signing;
-    if (!signing) throw new ApiError('NotFound', 'that authority is not the new one');
+    if (!signing) throw new ApiError('NotFound', 'the requested CA is not the new CA of the current rotation');
     const signs = signing.isHere && signing.certificate.fingerprint256 === authority;
     const file = signs ? signing.files.keyFile : nextKeyFile(signing, authority);
-    if (!existsSync(file)) throw new ApiError('NotFound', 'this master has not got the key yet');
+    if (!existsSync(file)) throw new ApiError('NotFound', 'this master does not have the new CA key yet');
     return { key: readFileSync(file, 'utf8') };
   }
 
@@ -272,7 +279,7 @@ export class CertificateApi {
     if (signing) return signing;
     throw new ApiError(
       'ServiceUnavailable',
-      "this master has no key of the cluster's authority (signing): ask another one",
+      "this master does not have the cluster's CA key (signing): use another master",
     );
   }
 }
@@ -285,5 +292,5 @@ interface Member {
 function memberOf(certificate: X509Certificate | undefined): Member {
   const kind = certificate && kindOf(certificate);
   if (kind) return { certificate, kind };
-  throw new ApiError('Forbidden', 'only members of the cluster may, with their certificate');
+  throw new ApiError('Forbidden', 'only members of the cluster may make this request, with their client certificate');
 }

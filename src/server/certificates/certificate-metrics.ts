@@ -7,7 +7,7 @@ const dayMs = 86_400_000;
 
 /** Registers a gauge of the days until the first certificate of each kind expires. It is negative after expiry. */
 export function addCertificateMetrics(metrics: MetricsRegistry, registry: CertificateRegistry, caFile: string): void {
-  const help = 'Until the first certificate of this kind expires.';
+  const help = 'Days until the first certificate of this kind expires.';
   metrics.sampled({ name: 'trimast_certificate_days_left', help, type: 'gauge', labels: ['kind'] }, () => {
     const authorities = parseCertificates(readFileSync(caFile));
     const all = [

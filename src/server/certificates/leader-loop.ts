@@ -59,7 +59,7 @@ export class CertificateLoop {
     const next = nextStep(change, Date.now());
     if (next === change || this.#context.signal.aborted) return;
     if (await registry.saveChange(change, next, { fenceTerm: this.#context.term }))
-      logger.info({ from: change.step, to: next.step }, 'replacing the authority: everybody has taken this step');
+      logger.info({ from: change.step, to: next.step }, 'CA rotation: all members have completed this step');
   }
 
   /** Warns once per certificate that is close to expiry. */

@@ -37,12 +37,12 @@ export async function prepareNext(signing: SigningAuthority, name: string, own?:
     own === undefined
       ? await createCa(name)
       : await loadCa({ certificatePem: own.certificate, keyPem: own.key }).catch((cause: Error) => {
-          throw new ApiError('BadRequest', `the new authority cannot be used: ${cause.message}`, undefined, { cause });
+          throw new ApiError('BadRequest', `the new CA cannot be used: ${cause.message}`, undefined, { cause });
         });
   const signer = new X509Certificate(Buffer.from(next.certificate.rawData));
   const before = await presentAuthority(signing);
   if (signer.fingerprint256 === before.signer)
-    throw new ApiError('BadRequest', 'that is the authority that signs already');
+    throw new ApiError('BadRequest', "the given CA is already the cluster's signing CA");
   const wanted = describe(withWay(next.certificatePem, signer));
   writeDurably(nextKeyFile(signing, wanted.signer), `${next.keyPem.trimEnd()}\n${await crossSign(old, next)}`, 0o600);
   return { ...wanted, previous: before.fingerprints.filter((one) => !wanted.fingerprints.includes(one)) };

@@ -90,11 +90,11 @@ export class CertificateRenewer {
     const wanted = instructionsOf(change, undefined);
     for (const file of new Set([alsoTrustedIn ?? signing.files.certFile, signing.files.certFile]))
       if (updateAuthorities(file, wanted))
-        logger.info({ file, step: change.step }, 'other authorities are trusted from now on');
+        logger.info({ file, step: change.step }, 'the set of trusted CAs has changed');
     if (change.step === 'trust') return;
     if (!signs()) {
       writeDurably(signing.files.keyFile, readFileSync(nextKey, 'utf8'), 0o600);
-      logger.info({ authority: change.signer }, 'the new authority signs from now on');
+      logger.info({ authority: change.signer }, 'this master signs with the new CA');
     }
     if (change.step !== 'done') return;
     for (const one of [change.signer, ...change.previous]) rmSync(nextKeyFile(signing, one), { force: true });
@@ -107,7 +107,7 @@ export class CertificateRenewer {
   #stuck({ step }: AuthorityChange, { message: reason }: Error): void {
     this.#options.logger[step === 'done' ? 'debug' : 'warn'](
       { step, reason },
-      'this master cannot follow the change of the authority',
+      'this master cannot follow the CA rotation',
     );
   }
 
@@ -125,7 +125,7 @@ export class CertificateRenewer {
         failure = error;
       }
     }
-    throw new Error(`no master gives out the key of the new authority: ${(failure as Error).message}`, {
+    throw new Error(`could not fetch the key of the new CA from any master: ${(failure as Error).message}`, {
       cause: failure,
     });
   }

@@ -27,11 +27,11 @@ export async function keepRaisingLevel(
       if (common !== undefined && common > level.current && !signal.aborted) {
         await prepare?.(common);
         await level.raise(common, term);
-        logger.info({ level: common }, 'all masters know this level: the cluster uses it');
+        logger.info({ level: common }, 'all masters support this level; the cluster level was raised');
         continue;
       }
     } catch (error) {
-      if (!signal.aborted) logger.warn({ error: String(error) }, 'the level could not be raised; next try in a moment');
+      if (!signal.aborted) logger.warn({ error: String(error) }, 'could not raise the cluster level; retrying');
     }
     await new Promise((resolve) => setTimeout(resolve, pauseMs).unref());
     pauseMs = Math.min(longestPauseMs, pauseMs * 2);

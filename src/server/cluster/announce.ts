@@ -84,7 +84,7 @@ export async function keepAnnouncing(options: AnnounceOptions): Promise<void> {
     if (isMember && !isKnown()) {
       try {
         await tell();
-        logger.info({ raft: own.raftAddress, api: own.apiAddress }, 'announced where this master is');
+        logger.info({ raft: own.raftAddress, api: own.apiAddress }, "announced this master's addresses");
         failures = 0;
       } catch (error) {
         if (error instanceof CopyError) return onCopy(error.message);

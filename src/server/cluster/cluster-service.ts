@@ -194,7 +194,7 @@ function requireOperator(call: Caller): void {
   if (organizations.some((organization) => allowed.includes(organization))) return;
   throw new ClusterCallError(
     grpc.status.PERMISSION_DENIED,
-    `"${commonName}" is no administrator: a certificate with the organization "${identities.mastersGroup}" is needed`,
+    `"${commonName}" is not an administrator: a certificate with the organization "${identities.mastersGroup}" is needed`,
   );
 }
 

@@ -51,7 +51,7 @@ export function refuseAnnouncement(announced: MemberRecord, known: MemberRecord 
       `"trimast member remove ${name}" and "trimast member add ${name}"`
     );
   }
-  if (sequence <= known.sequence) return `the announcement of ${name} is older than what is known`;
+  if (sequence <= known.sequence) return `the announcement of ${name} is older than its stored record`;
   return undefined;
 }
 

@@ -55,7 +55,7 @@ export function createMembership(
 
   return {
     async change({ change }) {
-      logger.info({ change: change.case }, 'a membership change is asked for');
+      logger.info({ change: change.case }, 'a membership change was requested');
       switch (change.case) {
         case 'addLearner': {
           const record = fromWire(change.value);
@@ -118,9 +118,13 @@ export function createMembership(
       if (!record || !(member ?? known))
         throw refused(`member ${id} is not known: add it with "trimast member add", or "etcdctl member add"`);
       checkRecord(record);
-      if (entered) logger.info({ member: record.name, id }, 'a member that was entered by its address has come');
-      else if (!member) logger.info({ member: record.name, id }, 'a member comes that was entered before');
-      else logger.warn({ member: record.name, reason }, 'a member has lost its data: it leaves and joins again, empty');
+      if (entered) logger.info({ member: record.name, id }, 'a member that was added by its address is joining');
+      else if (!member) logger.info({ member: record.name, id }, 'a previously registered member is joining');
+      else
+        logger.warn(
+          { member: record.name, reason },
+          'a member has lost its data: removing it and adding it again as an empty learner',
+        );
       if (entered && entered.id !== id) await raft.changeMembership({ type: 'remove', id: entered.id }, options);
       // Its identity key may be lost too, so its certificate identifies it.
       if (now) await enter(now);
@@ -132,11 +136,12 @@ export function createMembership(
 }
 
 function checkRecord(record: MemberRecord): void {
-  if (!Number.isSafeInteger(record.id) || record.id < 1) throw refused(`"${record.id}" is no member id`);
-  if (!/^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/.test(record.name)) throw refused(`"${record.name}" is no name for a member`);
+  if (!Number.isSafeInteger(record.id) || record.id < 1) throw refused(`"${record.id}" is not a valid member ID`);
+  if (!/^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/.test(record.name))
+    throw refused(`"${record.name}" is not a valid member name`);
   for (const field of ['apiAddress', 'grpcAddress', 'raftAddress'] as const)
     if (!addressPattern.test(record[field]))
-      throw refused(`${field} "${record[field]}" of ${record.name} is no host:port`);
+      throw refused(`${field} "${record[field]}" of ${record.name} is not a host:port address`);
 }
 
 function refused(message: string): ClusterCallError {

@@ -61,7 +61,7 @@ export async function sendSnapshot(
 ): Promise<void> {
   const { chunks, ...header } = await takeSnapshot(source);
   const write = async (message: object) => {
-    if (call.cancelled) throw new Error('the caller has gone');
+    if (call.cancelled) throw new Error('the caller has disconnected');
     if (!call.write({ message })) await once(call, 'drain', { signal: AbortSignal.timeout(stalledTimeoutMs) });
   };
   const { clusterId, epoch, revision, appliedIndex, version } = header;

@@ -117,7 +117,7 @@ class Joining {
         return this.#order(await body<TokenOrder>());
       default: {
         const [, id] = /^DELETE \/trimast\/tokens\/([a-z2-7]+)$/.exec(route) ?? [];
-        if (id === undefined) throw new ApiError('NotFound', `${pathname} is nothing that this master knows`);
+        if (id === undefined) throw new ApiError('NotFound', `this master does not serve ${pathname}`);
         requireAdministrator(exchange);
         await this.#tokens.revoke(id);
         return {};
@@ -137,15 +137,16 @@ class Joining {
     if (this.#authority) return this.#authority;
     throw new ApiError(
       'ServiceUnavailable',
-      'this master has no "signing" in its configuration, so nobody can join here',
+      'this master has no "signing" in its configuration, so hosts cannot join through it',
     );
   }
 
   async #order({ role, lifeMs }: TokenOrder): Promise<object> {
-    if (!joinRoles.includes(role)) throw new ApiError('BadRequest', `"${role}" is no role: ${joinRoles.join(' or ')}`);
+    if (!joinRoles.includes(role))
+      throw new ApiError('BadRequest', `"${role}" is not a valid role: use ${joinRoles.join(' or ')}`);
     const hash = authorityHash(this.#signing().certificate);
     const { token, record } = await this.#tokens.create(role, lifeMs, hash);
-    this.#options.logger.info({ token: record.id, role, endsMs: record.endsMs }, 'a token to join with was made');
+    this.#options.logger.info({ token: record.id, role, endsMs: record.endsMs }, 'a join token was created');
     return { token, id: record.id, role, createdMs: record.createdMs, endsMs: record.endsMs };
   }
 
@@ -153,7 +154,7 @@ class Joining {
     await this.#tokens.check(token);
     refuse(addressProblem(address));
     if (!Array.isArray(ports) || !ports.every(isMachinePort) || typeof greeting !== 'string' || greeting.length < 16)
-      throw new ApiError('BadRequest', 'ports and greeting are not those of a machine that joins');
+      throw new ApiError('BadRequest', 'the ports or the greeting of the reachability check are invalid');
     const found = await Promise.all(
       [...new Set(ports)].map(async (port) => [port, await portProblem(address, port, greeting)] as const),
     );
@@ -183,7 +184,10 @@ class Joining {
     const isTrusted = role === 'master' || exchange.context.user.groups.includes(identities.mastersGroup);
     if (!isTrusted) this.#refuseReserved(name, [address, ...moreAddresses]);
     if (!hasKey(publicKey, keyPurpose(request), Buffer.from(proof, 'base64')))
-      throw new ApiError('BadRequest', 'the machine does not have the key that it asks a certificate for');
+      throw new ApiError(
+        'BadRequest',
+        'the host did not prove that it has the private key for the requested certificate',
+      );
     const { items } = await client.list<Node>(resources.nodes);
     const source = exchange.request.socket?.remoteAddress?.replace(/^::ffff:/, '') ?? '';
     const problem = workerProblem(request, items, isTrusted ? undefined : source);
@@ -247,7 +251,7 @@ class Joining {
     this.#signing();
     if (namesake)
       await removeMember(namesake.id).catch((error: Error) => {
-        throw new ApiError('Conflict', `the master that had the name "${name}" cannot be let go of: ${error.message}`);
+        throw new ApiError('Conflict', `the master that had the name "${name}" cannot be removed: ${error.message}`);
       });
     const id = await nextMemberId(store, () => directory.list().map((member) => member.id));
     const member = masterMember(id, name, address);
@@ -292,7 +296,7 @@ async function readJson(exchange: Exchange): Promise<unknown> {
   } catch {
     // Invalid JSON is reported below.
   }
-  throw new ApiError('BadRequest', 'the body is no JSON object');
+  throw new ApiError('BadRequest', 'the body is not a JSON object');
 }
 
 function refuse(problem: string | undefined): void {
@@ -303,6 +307,6 @@ function requireAdministrator({ context: { user } }: Exchange): void {
   if (user.groups.includes(identities.mastersGroup)) return;
   throw new ApiError(
     'Forbidden',
-    `"${user.name}" is no administrator: a member of ${identities.mastersGroup} is needed`,
+    `"${user.name}" is not an administrator: a member of ${identities.mastersGroup} is needed`,
   );
 }

@@ -45,7 +45,7 @@ export function workerProblem(
 }
 
 export function addressProblem(address: unknown): string | undefined {
-  return typeof address === 'string' && parseAddress(address) ? undefined : `"${String(address)}" is no IP address`;
+  return typeof address === 'string' && parseAddress(address) ? undefined : `"${String(address)}" is not an IP address`;
 }
 
 /** Whether this is the same host, joining again. A clone has the same machine ID but another address. */

@@ -22,16 +22,17 @@ export function portProblem(host: string, port: number, greeting: string): Promi
       resolve(problem);
     };
     const timer = setTimeout(
-      () => end(socket.connecting ? 'no answer: a firewall drops what comes' : 'somebody else answers there'),
+      () =>
+        end(socket.connecting ? 'no answer: a firewall drops what comes' : 'another program or host responds there'),
       timeoutMs,
     );
     socket.setEncoding('utf8');
     socket.on('data', (text: string) => {
       heard += text;
       if (heard.startsWith(greeting)) end(undefined);
-      else if (!greeting.startsWith(heard)) end('somebody else answers there');
+      else if (!greeting.startsWith(heard)) end('another program or host responds there');
     });
-    socket.on('end', () => end('somebody else answers there'));
+    socket.on('end', () => end('another program or host responds there'));
     socket.on('error', (error: NodeJS.ErrnoException) => end(reasons[error.code ?? ''] ?? error.message));
   });
 }

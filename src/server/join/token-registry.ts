@@ -44,7 +44,7 @@ export class TokenRegistry {
    */
   async create(role: JoinRole, lifeMs: number, authority: string): Promise<{ token: string; record: TokenRecord }> {
     if (!(lifeMs > 0 && lifeMs <= longestLifeMs))
-      throw new ApiError('BadRequest', 'a token lives for more than nothing and at most a year');
+      throw new ApiError('BadRequest', "a token's lifetime must be positive and at most a year");
     await this.#store.linearizable();
     const nowMs = this.#clock.nowMs();
     const all = this.#all();
@@ -84,14 +84,14 @@ export class TokenRegistry {
    */
   async check(text: unknown): Promise<TokenRecord> {
     const token = typeof text === 'string' ? parseJoinToken(text) : undefined;
-    if (!token) throw refused('this is no token to join with');
+    if (!token) throw refused('this is not a valid join token');
     await this.#store.linearizable();
     const item = this.#store.get(prefix + token.id);
     const record = item && (JSON.parse(Buffer.from(item.value).toString('utf8')) as TokenRecord);
     if (!record) throw refused('this cluster does not know the token: it was revoked, or is mistyped');
     if (!isSecretOf(token.secret, record.secretHash)) throw refused('the token is mistyped');
     if (record.endsMs <= this.#clock.nowMs())
-      throw refused(`the token ended at ${new Date(record.endsMs).toISOString()}`, record.role);
+      throw refused(`the token expired at ${new Date(record.endsMs).toISOString()}`, record.role);
     return record;
   }
 
