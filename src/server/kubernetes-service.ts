@@ -1,4 +1,7 @@
-/** The Service `default/kubernetes`: how clients inside of the cluster find the masters. Its address is the first of the service range. */
+/**
+ * Maintains the Service `default/kubernetes`, through which in-cluster clients find the masters. It has the first
+ * address of the service range.
+ */
 import { isIP, isIPv6 } from 'node:net';
 import type { Endpoints, Service } from '../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../api/generated/types/discovery-v1.ts';
@@ -23,13 +26,13 @@ const httpsPort = 443;
 const endpoints = { group: '', version: 'v1', resource: 'endpoints' };
 const endpointSlices = { group: 'discovery.k8s.io', version: 'v1', resource: 'endpointslices' };
 
-/** Names are looked up again this often: their addresses may change. */
+/** The interval at which host names are resolved again, because their addresses may change. */
 const lookAgainMs = 5_000;
 const retryMs = 500;
 
 /**
- * Corrects the Service now, and until the leadership ends whenever the members, their addresses or their readiness
- * change. Returns a function to call when `config` has changed.
+ * Reconciles the Service now, and again whenever the members, their addresses or their readiness change, until
+ * leadership ends. Returns a function to call when `config` has changed.
  */
 export async function keepKubernetesService(
   { client, signal }: Pick<LeaderContext, 'client' | 'signal'>,
@@ -95,7 +98,7 @@ export async function keepKubernetesService(
 export async function ensureKubernetesService(client: ApiClient, config: ServiceConfig): Promise<void> {
   const initial = planKubernetesService(config);
   await ensure(client, resources.services, initial.service, (present) => present);
-  // As long as no name can be resolved, what an earlier leader found is better than nothing.
+  // While no name resolves, the endpoints that an earlier leader wrote are kept.
   const isKnown = initial.slice.endpoints.length > 0;
   let wanted = initial;
   // The slice comes first, because the nodes route by it.
@@ -109,7 +112,7 @@ export async function ensureKubernetesService(client: ApiClient, config: Service
   );
 }
 
-/** Every HOST:PORT of the API, and so of the image registry. */
+/** Returns every HOST:PORT of the API, which also serves the image registry. */
 function apiHosts({ members, network, apiNames = [] }: ServiceConfig): string[] {
   const masters = members.map(({ apiAddress }) => apiAddress);
   const { port } = splitAddress(masters[0]!);
@@ -122,7 +125,7 @@ interface ServiceConfig {
   readonly members: readonly { readonly apiAddress: string; readonly ready?: boolean | undefined }[];
   readonly network: MasterConfig['network'];
   readonly apiNames?: readonly string[] | undefined;
-  /** Of hosts that are names. Absent: there are none. */
+  /** The resolved address of each host name. Absent if all hosts are IP addresses. */
   readonly addresses?: ReadonlyMap<string, string>;
 }
 
@@ -136,7 +139,7 @@ export function planKubernetesService(
 } {
   const places = config.members.map((member) => splitAddress(member.apiAddress));
   const { addresses } = config;
-  // Without root all masters are on loopback, where no pod finds them, and where endpoints may not be.
+  // Masters of a rootless cluster are on loopback addresses, which pods cannot reach and endpoints may not contain.
   const found = places
     .flatMap(({ host }) => (addresses ? (addresses.get(host) ?? []) : host))
     .filter((host) => !isLoopback(host));
@@ -144,7 +147,7 @@ export function planKubernetesService(
   // A slice has one family, that of the first master; names may have addresses of both.
   const isSix = found.length > 0 ? isIPv6(found[0]!) : isIPv6(clusterIP);
   const hosts = [...new Set(found.filter((host) => isIPv6(host) === isSix))].sort();
-  // Masters without root share an address and differ by port; a Service can name one port only.
+  // A Service has only one target port, although rootless masters share an address and differ by port.
   const { port } = places[0]!;
   const withdrawn = withdrawnHosts(config, hosts, present);
   const listed = (isWithdrawn: boolean) =>

@@ -1,9 +1,11 @@
 /**
- * What runs only while this replica leads. Each stretch of leadership gets a context of its own: a client whose writes carry the term (the
- * state machine refuses them under any other) and a signal that ends everything that was started.
+ * Runs the loops that are active only while this master is leader. Each term of leadership gets its own context: a
+ * client whose writes are fenced by the term (the state machine refuses them in any other), and a signal that stops
+ * everything that was started.
  *
- * Clients come first: where another replica led before, they have waited for a new leader and come all at once, and the loops have a whole
- * cluster to read. So they begin a moment later, one after the other; what clients and pods wait for is `urgent`.
+ * After a failover, the waiting clients all arrive at once, and the loops must read the whole cluster. To serve clients
+ * first, the loops start after a short pause, one at a time. Loops that clients and pods depend on are `urgent` and
+ * start at once.
  */
 import { delay } from '../client/backoff.ts';
 import type { ApiClient, LeaderContext } from '../client/types.ts';
@@ -12,24 +14,26 @@ import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import type { Leadership, Proposer } from '../raft/types.ts';
 
-/** For what clients have waited with. */
+/** The pause after a failover, in which the requests that clients have queued are served. */
 export const takeoverPauseMs = 300;
-/** After the beginning of another replica's leadership, when there is enough else to do. */
+/** The delay before a follower prepares after a leader change, which is a busy time. */
 export const preparePauseMs = 3_000;
-/** After this replica's own start: whoever restarts masters one by one ends the leader next. */
+/** The shorter delay after this master's own start, because a rolling restart may stop the leader next. */
 export const firstPreparePauseMs = 200;
 
 export interface LeaderLoop {
   readonly name: string;
   readonly urgent?: boolean;
-  /** While another replica leads: makes the next start a short one. The signal is that of the leadership to come. */
+  /** Called on a follower to make the next `start` fast. `signal` belongs to the next term of leadership. */
   prepare?(signal: AbortSignal): void;
   start(context: LeaderContext): void | Promise<void>;
 }
 
 export interface LeaderLoopsOptions {
   readonly proposer: Pick<Proposer<unknown>, 'leadership' | 'onLeadership'>;
-  /** `controller`: under whose name it writes; absent: the leader's. */
+  /**
+   * Returns a client fenced by `term`. It writes under the name of `controller`, or of the leader if that is absent.
+   */
   readonly clientFor: (term: number, controller?: string) => ApiClient;
   readonly loops: readonly LeaderLoop[];
   readonly isBusy?: LeaderContext['isBusy'];
@@ -41,7 +45,7 @@ export function runLeaderLoops({ proposer, clientFor, loops, isBusy, clock, logg
   stop(): void;
 } {
   let current: { term: number; controller: AbortController } | undefined;
-  /** Of the leadership to come. */
+  /** The abort controller for the next term of leadership. */
   let next = new AbortController();
   let cancelPreparing: (() => void) | undefined;
   let lastLeaderId: number | undefined;
@@ -111,7 +115,7 @@ async function startLoops(
   }
 }
 
-/** A loop that fails to start while its context still holds is started again; one whose leadership has ended is not. */
+/** Starts a loop, and retries with backoff until it starts or leadership ends. */
 export async function startLoop(loop: LeaderLoop, context: LeaderContext, logger: Logger): Promise<void> {
   for (let pauseMs = 100; !context.signal.aborted; pauseMs = Math.min(5_000, pauseMs * 2)) {
     try {

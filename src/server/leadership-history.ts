@@ -1,27 +1,27 @@
 /**
- * Who has led since when, as this master has seen it: for the plot of the dashboard. It is in memory, so it begins with the process; together the
- * masters remember what one that was restarted has forgotten.
+ * Records the leaders that this master has observed, for the dashboard's chart. The history is in memory only. Merging
+ * the histories of all masters fills the gaps that restarts leave.
  */
 import type { Clock } from '../lib/clock.ts';
 import type { Proposer } from '../raft/types.ts';
 
-/** A term has one leader at most. Times are milliseconds since 1970. */
+/** One leader's period in office. A term has at most one leader. Times are Unix milliseconds. */
 export interface Reign {
   readonly term: number;
   readonly leaderId: number;
   readonly fromMs: number;
-  /** Undefined: it still leads. */
+  /** Undefined while it is still the leader. */
   readonly untilMs?: number | undefined;
 }
 
 export interface History {
-  /** Nothing is known of before. */
+  /** The start of the recorded period. */
   readonly sinceMs: number;
-  /** The oldest first. */
+  /** Ordered from oldest to newest. */
   readonly reigns: readonly Reign[];
 }
 
-/** The oldest are forgotten. */
+/** The limit of entries. The oldest are dropped first. */
 export const maxReigns = 200;
 
 export class LeadershipHistory {
@@ -48,7 +48,7 @@ export class LeadershipHistory {
     const isSame = last !== undefined && last.term === term && last.leaderId === leaderId;
     if (isSame && last.untilMs === undefined) return;
     if (isSame) {
-      // It was only lost from sight.
+      // The same leader is back after a loss of contact, so its entry is reopened.
       const { untilMs: _, ...again } = last;
       this.#reigns[this.#reigns.length - 1] = again;
       return;
@@ -63,7 +63,10 @@ export class LeadershipHistory {
   }
 }
 
-/** What several masters have seen, as one. A leader begins when the first hears of it, and ends when the last has lost it, or the next begins. Pure. */
+/**
+ * Merges the histories of several masters. An entry starts when the first master saw that leader. It ends when the last
+ * master lost it or the next leader starts. Pure.
+ */
 export function mergeHistories(histories: readonly History[]): History {
   const byTerm = new Map<number, Reign>();
   for (const reign of histories.flatMap(({ reigns }) => reigns)) {

@@ -1,7 +1,7 @@
 /**
- * Where a master's ports listen: at the address that `listen` names, else at the one by which others reach it, and at 127.0.0.1 beside it, for programs on
- * the same machine. Of a host name nobody knows which of the machine's addresses it means (on Debian it is 127.0.1.1 there), or whether it can be resolved
- * when the machine starts: then it is every address.
+ * Chooses the addresses that a master's ports bind to: `listen` if set, otherwise the advertised address, plus
+ * 127.0.0.1 for local programs. A host name binds to all addresses, because it may resolve to the wrong local address
+ * (127.0.1.1 on Debian), or not resolve at all during boot.
  */
 import { existsSync } from 'node:fs';
 import { createServer, isIP, type Socket } from 'node:net';
@@ -11,14 +11,14 @@ import { splitAddress } from './load-config.ts';
 export interface Listening {
   readonly host: string;
   readonly port: number;
-  /** Listened at, too, unless somebody else has the port there. */
+  /** Additional addresses to bind. Each is skipped if its port is in use. */
   readonly beside: readonly string[];
 }
 
 const loopback = '127.0.0.1';
 const everyAddress = ['::', '0.0.0.0'];
 
-/** `address`: as others reach this port. */
+/** `address` is the port's advertised host:port. */
 export function listeningAt(listen: string | undefined, address: string): Listening {
   const { host, port } = splitAddress(address);
   const chosen = listen ?? (isIP(host) !== 0 ? host : host === 'localhost' ? loopback : '::');
@@ -26,7 +26,7 @@ export function listeningAt(listen: string | undefined, address: string): Listen
   return { host: chosen, port, beside: isLoopback(chosen) ? [] : [loopback] };
 }
 
-/** Such a port has every other address of the machine, too, those that come later included. */
+/** Whether the port binds to all addresses of the host, including those added later. */
 export function isEverywhere({ host }: Pick<Listening, 'host'>): boolean {
   return everyAddress.includes(host);
 }
@@ -35,7 +35,7 @@ export function isLoopback(address: string): boolean {
   return address === '::1' || address.startsWith('127.');
 }
 
-/** The returned function ends it; connections that were accepted go on. */
+/** Listens on the additional addresses. The returned function stops listening, and leaves accepted connections open. */
 export async function listenBeside(
   { port, beside }: Pick<Listening, 'port' | 'beside'>,
   accept: (socket: Socket) => void,
@@ -58,7 +58,7 @@ export async function listenBeside(
   };
 }
 
-/** A kernel without it refuses `::`. */
+/** A kernel without IPv6 refuses to bind to `::`. */
 function hasIPv6(): boolean {
   return process.platform !== 'linux' || existsSync('/proc/net/if_inet6');
 }

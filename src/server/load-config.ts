@@ -1,4 +1,7 @@
-/** Reads `trimast master --config F` and says precisely what is wrong with it: types by its fields, then what they mean together. */
+/**
+ * Loads the file of `trimast master --config F` and reports precise errors. It validates each field's type first, then
+ * the combinations.
+ */
 
 import { isIP } from 'node:net';
 import { dirname, resolve } from 'node:path';
@@ -24,7 +27,7 @@ export function loadMasterConfig(file: string, onUnknown: (message: string) => v
   return epoch === (config.epoch ?? 1) ? config : { ...config, epoch };
 }
 
-/** Checks what is there and makes paths absolute. */
+/** Validates the configuration and makes its paths absolute. */
 export function resolveMasterConfig(config: MasterConfig, folder: string, file: string): MasterConfig {
   const fail = (field: string, problem: string): never => {
     throw new ConfigError(`${file}: ${field} ${problem}`);
@@ -173,7 +176,7 @@ function checkMember(
   }
 }
 
-/** `10.0.0.1:6443` or `[fd00::1]:6443`. */
+/** Splits an address such as `10.0.0.1:6443` or `[fd00::1]:6443` into host and port. */
 export function splitAddress(address: string): { host: string; port: number } {
   const match = /^(?:\[([^\]]+)\]|([^:]+)):(\d+)$/.exec(address ?? '');
   const port = Number(match?.[3]);

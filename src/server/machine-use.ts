@@ -1,12 +1,12 @@
-/** What a master takes of its machine, for pages that show whether there is room. */
+/** A master's memory and disk usage, for pages that show the remaining capacity. */
 import { statfs } from 'node:fs/promises';
 import { totalmem } from 'node:os';
 
 export interface MachineUse {
-  /** Of the master's process. */
+  /** The resident memory of the master's process. */
   readonly memoryBytes: number;
   readonly machineMemoryBytes: number;
-  /** Of the file system that its data folder is on. Absent: it could not be asked. */
+  /** The space on the data directory's file system. Absent if it could not be read. */
   readonly disk?: { readonly freeBytes: number; readonly bytes: number };
 }
 

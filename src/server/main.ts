@@ -1,9 +1,9 @@
 /**
- * `trimast master`: one replica of the control plane as a process, until SIGTERM.
+ * `trimast master`: runs one replica of the control plane until SIGTERM.
  *
- * A master sets its data aside and is rebuilt from the others only on proof of damage (`isCorrupt`, or a state hash that
- * a majority of voters contradicts), or after the cluster has replaced its disk or its epoch. Unreachable, behind and
- * an unknown format are none of these.
+ * A master sets its data aside and is rebuilt from the others only on proof of corruption (`isCorrupt`, or a state hash
+ * that a majority of voters contradicts), or after the cluster has replaced its disk or its epoch. Being unreachable,
+ * lagging or finding an unknown format never causes a rebuild.
  */
 
 import { closeFolder, closeTree } from '../lib/fs/private-directory.ts';
@@ -39,14 +39,16 @@ import { isCorrupt } from './repair/is-corrupt.ts';
 import { rejoin } from './repair/rejoin.ts';
 import { type StandIn, startStandIn } from './repair/stand-in.ts';
 
-/** A shutdown that takes longer than this is cut short: everything acknowledged is on disk already. */
+/** A shutdown is cut short after this long. That is safe, because everything acknowledged is already on disk. */
 const stopTimeoutMs = 10_000;
-/** Between two attempts of others to reach a master that was away, and their first word. */
+/**
+ * How long a master that bootstraps alone waits before serving. It covers the reconnect interval of any former peers.
+ */
 const aloneMs = 1_000;
-/** Whoever asked for a restart has the answer by then. */
+/** The delay before a requested restart, which lets the response reach the caller. */
 const answerMs = 100;
 
-/** What a master that does not serve says of itself. */
+/** The status that a master reports while it is not serving. */
 interface Aside {
   readonly role: string;
   readonly reason: string;
@@ -54,9 +56,9 @@ interface Aside {
 }
 
 /**
- * Resolves when the process has been told to stop and has stopped.
+ * Runs the master until it is signaled to stop.
  *
- * @param checkNextStart throws what would keep this master from starting again
+ * @param checkNextStart Throws if this master could not start again.
  */
 export async function runMaster(config: MasterConfig, checkNextStart: () => void): Promise<void> {
   const logger = createLogger(config.name);
@@ -91,21 +93,21 @@ export async function runMaster(config: MasterConfig, checkNextStart: () => void
   process.exit(0);
 }
 
-/** The data are this user's alone, from now on and what an earlier version has left open. */
+/** Restricts the data directory to this user, including files that an earlier version left readable by others. */
 function closeData({ dataDir }: MasterConfig, logger: Logger): void {
   process.umask(0o077);
   closeFolder(dataDir);
   for (const problem of closeTree(dataDir)) logger.warn({ problem }, 'other users of this machine can read data');
 }
 
-/** Undefined: told to stop before it was up. */
+/** Returns undefined if the master was stopped during startup, or is a copy that must not serve. */
 async function start(
   config: MasterConfig,
   checkNextStart: () => void,
   logger: Logger,
   signal: AbortSignal,
 ): Promise<Master | undefined> {
-  // The configuration says another epoch then.
+  // A new epoch changes the configuration, so the process restarts to load it.
   if (await beginNextEpoch(config, logger)) beginAnew();
   let rebuild = beginRebuild(config, logger);
   let standIn: StandIn | undefined;
@@ -136,7 +138,7 @@ async function start(
   if (!rebuild && !hasLog(config.dataDir) && !disk.founders) {
     const peer = { id: self.id, name: self.name, address: self.raftAddress, disk: disk.mark };
     let aside: Aside = { role: 'blank', reason: 'it has no data and asks the others for theirs', blank: peer };
-    // Nobody asks the only one.
+    // A sole master has no peers that would query its status.
     if (othersToAsk(config).length > 0) await standAside(() => ({ ...aside, ...withoutData() }));
     const epochs = followEpoch(config, logger, beginAgain);
     const founding = await awaitFounding(config, peer, logger, signal, (reason) => {
@@ -187,7 +189,8 @@ async function start(
     beginAnew();
   }
   if (rebuild?.phase === 'fill' && rebuild.address === undefined) {
-    // An operator has admitted it already. Asking again would undo a pending replacement, or promote a learner.
+    // An operator has already admitted this master. A rejoin request would undo a pending replacement, or promote a
+    // learner.
     rebuild = { ...rebuild, address: self.raftAddress };
     writeRebuild(config.dataDir, rebuild);
   }
@@ -206,7 +209,8 @@ async function start(
     founders: disk.founders,
     signal,
     async beforeServing() {
-      // Others that know this master call it now, and tell it that its disk was lost; nobody may see an empty cluster before.
+      // If this master only lost its disk, its former peers connect during this pause and report that. Clients must not
+      // see an empty cluster before then.
       if (beginsAlone) await new Promise((resolve) => setTimeout(resolve, aloneMs));
       await standIn?.close();
       standIn = undefined;
@@ -264,14 +268,14 @@ async function start(
     },
   });
   const stopAndBeginAnew = async () => {
-    // Everything acknowledged is on disk already.
+    // The stop may be cut short, because everything acknowledged is already on disk.
     await Promise.race([master?.stop(), new Promise((resolve) => setTimeout(resolve, stopTimeoutMs))]);
     beginAnew();
   };
   return master;
 }
 
-/** Brings the folder into the state in which a master can ask to be taken in again. Undefined: nothing is to be rebuilt. */
+/** Prepares the data directory so that the master can request to rejoin. Returns undefined if no rebuild is needed. */
 function beginRebuild(config: MasterConfig, logger: Logger): Rebuild | undefined {
   const { dataDir } = config;
   let rebuild = readRebuild(dataDir);
@@ -279,7 +283,7 @@ function beginRebuild(config: MasterConfig, logger: Logger): Rebuild | undefined
     rebuild = beginJoin(dataDir);
   }
   if (rebuild?.phase === 'outdated' && rebuild.address !== configured(config, config.memberId)?.raftAddress) {
-    // Back at its former address, the data may count again.
+    // The master is back at its former address, so its data may be valid again.
     endRebuild(dataDir);
     return undefined;
   }
@@ -293,7 +297,7 @@ function beginRebuild(config: MasterConfig, logger: Logger): Rebuild | undefined
   return rebuild;
 }
 
-/** It asks to be taken in. */
+/** Records that this master must request to join the cluster. */
 function beginJoin(dataDir: string): Rebuild {
   const rebuild: Rebuild = { phase: 'join', reason: 'its data folder is empty', since: new Date().toISOString() };
   writeRebuild(dataDir, rebuild);

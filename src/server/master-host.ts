@@ -7,7 +7,7 @@ import { type Host, nodeTargets, targetAt } from '../doctor/inspect-host.ts';
 import { knownMembers } from './cluster/member-directory.ts';
 import type { MasterConfig } from './config.ts';
 
-/** `current`: the configuration with the cluster's settings as of now. */
+/** `current` returns the configuration with the current cluster settings applied. */
 export function masterHost(config: MasterConfig, nodes: () => Promise<readonly Node[]>, current = () => config): Host {
   const { name, dataDir, tls, clusterId, memberId } = config;
   return {
@@ -16,7 +16,7 @@ export function masterHost(config: MasterConfig, nodes: () => Promise<readonly N
     address: targetAt(config.members.find(({ id }) => id === memberId)!.apiAddress).host,
     dataDir,
     certificateFiles: [tls.certFile, tls.caFile],
-    // The lifeline port is left out: it never accepts, so each probe would occupy its queue for good.
+    // The lifeline port is left out: it never accepts connections, so each probe would stay in its backlog forever.
     targets: async () => [
       ...knownMembers(config)
         .filter(({ id }) => id !== memberId)

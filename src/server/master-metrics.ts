@@ -1,4 +1,4 @@
-/** What a master tells of its store and its place in the cluster, when somebody asks. */
+/** Registers the metrics of a master's store and Raft state, which are sampled on each scrape. */
 import type { KindRegistry } from '../api/definition.ts';
 import { versionInfo } from '../apiserver/http/discovery-routes.ts';
 import { resourcePrefix } from '../apiserver/keys.ts';
@@ -52,7 +52,7 @@ export function addMasterMetrics(metrics: MetricsRegistry, options: MasterMetric
   metrics.sampled({ ...objects, labels: ['group', 'resource'] }, () =>
     counts().map(({ group, resource, count }) => [[group, resource], count] as const),
   );
-  // The older name of the same, which dashboards still read.
+  // The same metric under its older name, which dashboards still read.
   metrics.sampled({ ...objects, name: 'apiserver_storage_objects', labels: ['resource'] }, () =>
     counts().map(({ group, resource, count }) => [[group === '' ? resource : `${resource}.${group}`], count] as const),
   );

@@ -1,6 +1,6 @@
 /**
- * A master is a list of parts (`parts/`), the only place that knows all of them. From the bottom up: store and Raft, who the masters are, the generic
- * API path over the store, the ports over the API, and the loops that run while this replica leads.
+ * Assembles a master from its parts (`parts/`). Only this file knows all of them. From the bottom up: the store and
+ * Raft, the membership, the API over the store, the ports over the API, and the leader loops.
  */
 
 import { LoopLoad } from '../lib/async/loop-load.ts';
@@ -25,28 +25,34 @@ import { startServing } from './parts/serving.ts';
 import { LiveSettings } from './settings/live-settings.ts';
 
 export interface Master {
-  /** Gives leadership away if it has it, lets running requests end, closes the log. */
+  /** Transfers leadership if this master has it, lets running requests finish, and closes the log. */
   stop(): Promise<void>;
 }
 
 export interface StartOptions extends ConsensusOptions {
-  /** Right before the listeners open. */
+  /** Called right before the listeners open. */
   beforeServing(): Promise<void>;
-  /** Another machine is this member: this one is a copy of it and must not go on. */
+  /** Called if this member is running on another host. This master is then a copy and must not continue. */
   onCopy(reason: string): void;
-  /** It has moved, and its log may lack entries that it acknowledged: it must be admitted as a new member. */
+  /**
+   * Called if this master has moved and its log may lack entries that it acknowledged. It must be admitted as a new
+   * member.
+   */
   onOutdated(reason: string): void;
-  /** An administrator wants it to begin again. Returns at once. @throws Error that names why it would not start */
+  /**
+   * Called when an administrator requests a restart. Returns at once.
+   * @throws Error that says why the master could not start again
+   */
   onRestart(): void;
-  /** All others have lost their data: this master is to go on alone, in that epoch. */
+  /** Called if all other masters have lost their data. This master must continue alone in `epoch`. */
   onNextEpoch(epoch: number): void;
-  /** The cluster has gone on in that epoch, without this master's data. */
+  /** Called if the cluster has moved to `epoch` without this master's data. */
   onEpochBegun(epoch: number, reason: string): void;
-  /** It is no member of the cluster any more and has stopped. */
+  /** Called after this master was removed from the cluster and has stopped. */
   onRemoved(): Promise<void>;
 }
 
-/** Undefined: the signal aborted before it had caught up. */
+/** Returns undefined if the signal aborts before the master has caught up. */
 export async function startMaster(
   config: MasterConfig,
   logger: Logger,

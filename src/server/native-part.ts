@@ -1,7 +1,7 @@
-/** RocksDB is machine code: it must exist for this machine and find the system libraries that it needs. */
+/** Checks that RocksDB's native module exists for this platform and finds the system libraries that it needs. */
 import { createRequire } from 'node:module';
 
-/** Why no master runs on this machine; undefined when one does. */
+/** Returns why a master cannot run on this host, or undefined if it can. */
 export function nativePartProblem(
   machine = `${process.platform}-${process.arch}`,
   load: (name: string) => unknown = loadBuild,

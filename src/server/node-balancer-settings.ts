@@ -1,4 +1,4 @@
-/** What the controller of load balancers on the nodes' own addresses needs from a master's configuration. */
+/** Derives the settings of the node load balancer controller from a master's configuration. */
 import type { CloudOptions } from '../cloud/index.ts';
 import type { MasterConfig } from './config.ts';
 import { machinePorts } from './join/machine-ports.ts';

@@ -1,4 +1,4 @@
-/** A bearer token at a node's port: from the agent over gRPC to the API, and back. */
+/** Tests a bearer token on a node's port: the agent has it reviewed by the API over gRPC. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** Who outside of the cluster tells who somebody is and what they may do, as the configuration names them. */
+/** Builds the external authenticators and authorizers that the configuration names. */
 import { oidcTokens } from '../apiserver/authentication/oidc.ts';
 import { webhookTokens } from '../apiserver/authentication/webhook.ts';
 import { webhookAuthorizer } from '../apiserver/authorization/webhook.ts';
@@ -7,7 +7,10 @@ import type { ResourceApiOptions } from '../apiserver/resource-api.ts';
 import { systemClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 
-/** `issuer`: of service-account tokens, which is also this API's audience. @throws Error for what cannot be used */
+/**
+ * `issuer` is the issuer of service account tokens, which is also this API's audience.
+ * @throws Error for an unusable configuration
+ */
 export function outsideAuthorities(
   { authentication = {}, authorization = {} }: ApiServerConfig,
   issuer: string,

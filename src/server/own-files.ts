@@ -1,15 +1,15 @@
 /**
- * A master that runs as its own account starts only if it can use all of its files. Otherwise a log that it may not
- * read would look like a lost disk, and an unreadable epoch file like the first epoch.
+ * A master that runs under its own account starts only if it can access all of its files. Otherwise an unreadable log
+ * would look like a lost disk, and an unreadable epoch file like the first epoch.
  */
 import { accessSync, constants, readdirSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { MasterConfig } from './config.ts';
 
-/** Deeper than any directory of a master; it also ends a loop of links. */
+/** Deeper than any directory of a master. The limit also stops symlink loops. */
 const maxDepth = 6;
 
-/** @throws Error that names the first file that is out of reach */
+/** @throws Error that names the first inaccessible file */
 export function requireOwnFiles({ user, name, dataDir, tls }: MasterConfig): void {
   if (user === undefined || user === 'root') return;
   const keyDirectory = dirname(tls.certFile);

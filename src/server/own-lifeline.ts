@@ -1,8 +1,11 @@
-/** By which peers and load balancers notice at once that this master's process has ended; see src/lib/cluster-protocol/lifeline.ts. */
+/**
+ * Opens the lifeline, by which peers and load balancers detect this process's exit at once; see
+ * src/lib/cluster-protocol/lifeline.ts.
+ */
 import { holdLifeline, type Lifeline } from '../lib/cluster-protocol/lifeline.ts';
 import type { Logger } from '../lib/logger.ts';
 
-/** Undefined, with a warning, where it cannot be held: they notice it a little later. */
+/** Logs a warning and returns undefined on failure. Peers then detect an exit slightly later. */
 export async function ownLifeline(host: string, port: number, logger: Logger): Promise<Lifeline | undefined> {
   try {
     return await holdLifeline(host, port);

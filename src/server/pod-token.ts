@@ -1,4 +1,4 @@
-/** A token for a pod, asked for by its node through the same path as everybody's. */
+/** Issues a pod's service account token on behalf of its node, through the regular TokenRequest path. */
 
 import { resources } from '../api/types.ts';
 import type { ResourceApi } from '../apiserver/resource-api.ts';

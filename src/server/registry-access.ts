@@ -1,6 +1,7 @@
 /**
- * Who may do what in the image registry. Credentials are those of the API: a client certificate, or a token, also as the password of any user name, as
- * `docker login` sends it. Rights are those on `images.registry.trimast.io` in the namespace; accounts of a namespace may always pull from it.
+ * Authentication and authorization for the image registry. It accepts the API's credentials: a client certificate or a
+ * token, which may also be the password of any user name, as `docker login` sends it. Permissions are those on
+ * `images.registry.trimast.io` in the namespace. A namespace's service accounts may always pull from it.
  */
 import type { IncomingMessage } from 'node:http';
 import type { TLSSocket } from 'node:tls';
@@ -18,14 +19,14 @@ import type { Clock } from '../lib/clock.ts';
 import { type RegistryAccess, type RegistryActor, RegistryError, type RegistryVerb } from '../registry/index.ts';
 import { accountOf, pullPasswordsOf, type WritingApi, writerFor } from './registry-actor.ts';
 
-/** Tokens for the registry alone have this audience; those for the API are as good. */
+/** The audience of tokens that are valid only for the registry. API tokens are accepted too. */
 export const registryAudience = 'registry.trimast.io';
 
-/** What somebody gets for a token of theirs does not outlive it by more. */
+/** The longest lifetime of a registry token that is issued in exchange for an API token. */
 const shortLifeMs = 1_800_000;
 
 interface KnownUser extends UserInfo {
-  /** A token for this user ends by then. */
+  /** The latest expiry time for a token issued to this user. */
   readonly endsMs?: number;
 }
 
@@ -33,7 +34,7 @@ interface KnownUser extends UserInfo {
 interface Sealed {
   readonly user: UserInfo;
   readonly endsMs: number;
-  /** The API token for which it was issued. It is authenticated again at each use, so both end together. */
+  /** The API token for which this token was issued. It is authenticated again on each use, so both expire together. */
   readonly bearer?: string | undefined;
 }
 
@@ -48,9 +49,9 @@ export class ClusterRegistryAccess implements RegistryAccess<KnownUser> {
   readonly #seal: Seal;
   readonly #clock: Clock;
   readonly #acting: Acting | undefined;
-  /** Apart from the user, which webhooks get to see. */
+  /** Each user's API token. It is kept outside the user object, which webhooks can see. */
   readonly #bearers = new WeakMap<KnownUser, string>();
-  /** By the user of a connection. */
+  /** Caches certificate users, keyed by the connection's user object. */
   readonly #certified = new WeakMap<UserInfo, KnownUser>();
 
   constructor(api: Pick<ResourceApi, 'authenticator' | 'authorizer'>, seal: Seal, clock: Clock, acting?: Acting) {

@@ -1,4 +1,7 @@
-/** The registry acting for a user: its writes are admitted as that user, although the user's rights are only on images. */
+/**
+ * Lets the registry act for a user. Its writes pass admission as that user, although the user has permissions only on
+ * images.
+ */
 import type { Pod, Secret } from '../api/generated/types/core-v1.ts';
 import { isReason } from '../api/status.ts';
 import { type GroupVersionResource, resources, type TypedObject } from '../api/types.ts';
@@ -13,7 +16,7 @@ const write = { fieldManager: 'trimast' };
 
 export type WritingApi = Pick<ResourceApi, 'create' | 'update' | 'patch' | 'delete'>;
 
-/** Only for requests that the registry has authorized. */
+/** Returns a writer that skips authorization. Use it only for requests that the registry has authorized. */
 export function writerFor(api: WritingApi, user: UserInfo): CatalogWriter {
   const context = { user, isAuthorized: true };
   const decoded = <T>(record: ObjectRecord) => decodeShared(record) as T;

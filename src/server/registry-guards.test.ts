@@ -1,4 +1,7 @@
-/** The registry's guards between teams: admission, who holds an image, tokens, and objects written through the API. */
+/**
+ * Tests the registry's isolation between teams: admission, pods that keep an image in use, tokens, and direct API
+ * writes.
+ */
 import { createHash, createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { request } from 'node:https';
@@ -38,7 +41,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.stop());
 
-/** Forbids eve, and nobody else, an operation in or on the namespace `name`. */
+/** Forbids only the user eve to perform an operation in or on the namespace `name`. */
 async function forbid(name: string, resource: string, operation: string): Promise<void> {
   const resourceRules = [{ apiGroups: ['*'], apiVersions: ['*'], operations: [operation], resources: [resource] }];
   const where = resource === 'namespaces' ? 'request.name' : 'request.namespace';

@@ -1,4 +1,7 @@
-/** The registry's disks against its records, and pruning. A real restore is in e2e/node/registry-recovery.full.e2e.ts. */
+/**
+ * Tests reconciling the registry's disks with its records, and pruning. A real restore is in
+ * e2e/node/registry-recovery.full.e2e.ts.
+ */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import type { Node } from '../api/generated/types/core-v1.ts';
@@ -23,7 +26,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.stop());
 
-/** A pass with an audit, as a new leader makes it. */
+/** Runs an upkeep pass with an audit, as a new leader does. */
 async function lead(store: ConstructorParameters<typeof Upkeep>[0]['store'] = registry.store): Promise<void> {
   const { nodes, pods, holdings } = registry;
   const more = { clock: systemClock, logger: silentLogger, signal: AbortSignal.abort() };
@@ -33,7 +36,7 @@ async function lead(store: ConstructorParameters<typeof Upkeep>[0]['store'] = re
 
 const kinds = [registryResources.images, registryResources.tags, registryResources.blobs];
 
-/** Returns a function that takes the registry's objects back to now, in a new epoch. */
+/** Returns a function that restores the registry's objects to their current state, in a new epoch. */
 async function backUp(): Promise<() => Promise<void>> {
   const saved = await Promise.all(kinds.map((kind) => cluster.client.list(kind)));
   return async () => {

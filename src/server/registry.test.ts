@@ -1,4 +1,7 @@
-/** The image registry over real stores and real nodes' servers. What clients see is judged by e2e/node/cluster-registry.full.e2e.ts, too. */
+/**
+ * Tests the image registry with real stores and node servers. e2e/node/cluster-registry.full.e2e.ts also tests it with
+ * real clients.
+ */
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
@@ -53,7 +56,7 @@ function filesOf({ folder }: TestNode): string[] {
 const holders = (digest: string) =>
   cluster.nodes.filter((node) => filesOf(node).some((file) => file.endsWith(digest.slice(7)))).map(({ name }) => name);
 
-/** As if nobody had asked for any blob for an hour. */
+/** Backdates all blob files, as if they had been unused for an hour. */
 function age(): void {
   const past = new Date(Date.now() - 3_600_000);
   for (const node of cluster.nodes) for (const file of filesOf(node)) utimesSync(file, past, past);
@@ -67,7 +70,7 @@ test('a damaged copy is not served: the other one goes on in the middle, and the
   const bytes = readFileSync(file);
   bytes[2_500_000] = 0;
   writeFileSync(file, bytes);
-  // Either copy may be asked first.
+  // Either copy may be read first.
   await expect
     .poll(async () => {
       const answer = await cluster.call('GET', `/v2/team/damaged/blobs/${blob}`);
@@ -173,7 +176,7 @@ test('the leader sees by itself that an image is gone', async () => {
 
 test('a push that is under way keeps its layers, also when an image with the same ones is deleted', async () => {
   const { blob, manifest } = await pushImage('team/shared', '1', 'shared');
-  // A second push asks first.
+  // A second push starts by checking whether the layer exists.
   expect((await cluster.call('HEAD', `/v2/team/other/blobs/${blob}`)).status).toBe(200);
   await cluster.call('DELETE', `/v2/team/shared/manifests/${manifest}`);
   age();
@@ -207,7 +210,7 @@ test('how many copies there are is set while it runs', async () => {
   cluster.nodes.push(third);
   const set = async (copies: number) => {
     await cluster.client.patch(registryResources.registries, { name: registryName }, 'merge', { spec: { copies } });
-    // Another master may have heard of it a moment later.
+    // The new setting may take a moment to become visible.
     await expect.poll(async () => (await readSettings(cluster.client)).copies).toBe(copies);
     age();
     await upkeep.pass();

@@ -1,12 +1,15 @@
-/** What goes over the wire when a machine joins or leaves: JSON below `/trimast/` on the API's port. */
+/** The JSON messages for joining and leaving, served under `/trimast/` on the API port. */
 import type { TlsPolicy } from '../../lib/tls/server-policy.ts';
 import type { MasterMember } from '../config.ts';
 import type { JoinRole } from './join-token.ts';
 
-/** GET /trimast/join. For everybody: a machine compares the authority with its token before it sends anything. */
+/**
+ * The response of `GET /trimast/join`, which is public. A host checks the CA against its token before it sends any
+ * secret.
+ */
 export interface Introduction {
   readonly nowMs: number;
-  /** PEM; several while an authority is replaced. */
+  /** The CA certificates in PEM format. There are several during a rotation. */
   readonly authorities: string;
 }
 
@@ -14,19 +17,19 @@ interface WithToken {
   readonly token: string;
 }
 
-/** POST /trimast/join/reach: whether this master reaches the machine there. */
+/** The request of `POST /trimast/join/reach`, which checks that this master can reach the host's ports. */
 export interface ReachRequest extends WithToken {
   readonly address: string;
   readonly ports: readonly number[];
-  /** What the machine answers on each port, so that nobody else is taken for it. */
+  /** The text that the host sends on each port, so that no other listener is mistaken for it. */
   readonly greeting: string;
 }
 export interface ReachAnswer {
-  /** Who tried. */
+  /** The host of the master that ran the check. */
   readonly from: string;
-  /** By port; those that were reached are left out. */
+  /** The problem of each unreachable port. */
   readonly problems: Readonly<Record<string, string>>;
-  /** Of the cluster. Masters of an earlier version do not send them. */
+  /** The cluster's address ranges. Masters of earlier versions do not send them. */
   readonly ranges?: { readonly podCidr: string; readonly serviceCidr: string };
   /** The cluster's `network.encryption`. */
   readonly encryption?: string | undefined;
@@ -35,16 +38,16 @@ export interface ReachAnswer {
 export interface JoiningMachine {
   readonly name: string;
   readonly address: string;
-  /** Of /etc/machine-id; empty where there is none. */
+  /** The content of /etc/machine-id, or empty if the host has none. */
   readonly machineId: string;
 }
 
-/** POST /trimast/join/worker. */
+/** The request of `POST /trimast/join/worker`. */
 export interface WorkerRequest extends WithToken, JoiningMachine {
-  /** Addresses of the other family. */
+  /** The host's addresses of the other IP family. */
   readonly moreAddresses: readonly string[];
   readonly publicKey: string;
-  /** Base64, for the purpose {@link keyPurpose}. */
+  /** The base64 proof that the host holds the private key, bound to {@link keyPurpose}. */
   readonly proof: string;
 }
 export interface WorkerAnswer {
@@ -53,49 +56,52 @@ export interface WorkerAnswer {
   readonly certificate: string;
   /** host:port of the masters' gRPC listeners. */
   readonly masters: readonly string[];
-  /** host:port of their APIs. */
+  /** host:port of the masters' API listeners. */
   readonly apiServers: readonly string[];
   readonly clusterDomain: string;
   readonly clusterDns: readonly string[];
-  /** As in the configuration of the master that answers. */
+  /** Copied from the configuration of the responding master. */
   readonly tlsPolicy?: TlsPolicy | undefined;
   readonly hardened?: boolean | undefined;
 }
 
-/** POST /trimast/join/master. */
+/** The request of `POST /trimast/join/master`. */
 export interface MasterRequest extends WithToken, JoiningMachine {}
 export interface MasterAnswer {
-  /** As the cluster expects it from now on: it takes the master in when that asks. */
+  /** The new master's registered entry. The cluster admits the master when it requests that. */
   readonly member: MasterMember;
-  /** Of the master's configuration: what all masters have in common. Paths of `files` are relative. */
+  /** The configuration that all masters share. Paths of `files` are relative. */
   readonly config: Readonly<Record<string, unknown>>;
   readonly files: readonly SharedFile[];
-  /** Files that the configuration names and that lie elsewhere: somebody has to copy them. */
+  /** Files that the configuration names outside its directory. The operator must copy them. */
   readonly elsewhere: readonly string[];
 }
 export interface SharedFile {
-  /** Relative to the folder of the configuration. */
+  /** Relative to the configuration directory. */
   readonly path: string;
   /** Base64. */
   readonly content: string;
 }
 
-/** POST /trimast/leave, by the node itself or an administrator; asked again until nothing is left. */
+/**
+ * The request of `POST /trimast/leave`, from the node itself or an administrator. It is repeated until the node is
+ * empty.
+ */
 export interface LeaveRequest {
   readonly node: string;
-  /** Also ends pods that nobody makes again, and those that a disruption budget protects. */
+  /** Also deletes pods without a controller, and pods that a disruption budget protects. */
   readonly force: boolean;
 }
 export interface LeaveAnswer {
   /** The node is empty and deleted. */
   readonly done: boolean;
-  /** `namespace/name: why it is still there`. */
+  /** The remaining pods, each as `namespace/name: reason`. */
   readonly pods: readonly string[];
-  /** `namespace/name`: nobody would make them again. Nothing was evicted. */
+  /** The pods without a controller, as `namespace/name`. If there are any, nothing was evicted. */
   readonly unmanaged: readonly string[];
 }
 
-/** GET /trimast/tokens; POST {@link TokenOrder}; DELETE /trimast/tokens/ID. Administrators. */
+/** The request of `POST /trimast/tokens`. Like the other token routes, it is for administrators only. */
 export interface TokenOrder {
   readonly role: JoinRole;
   readonly lifeMs: number;

@@ -1,4 +1,7 @@
-/** This master's audit log for LogPipelines: read from its file, through rotations, and handed to a node. What has been handed over is noted on disk. */
+/**
+ * Ships this master's audit log to LogPipelines. It follows the file through rotations, sends the records to a node,
+ * and stores its position on disk.
+ */
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Clock } from '../../lib/clock.ts';
@@ -16,7 +19,7 @@ export interface AuditLogOptions extends WantedSourceOptions {
   readonly logger: Logger;
 }
 
-/** Ends with the signal. */
+/** Runs until the signal aborts. */
 export function sendAuditLog(options: AuditLogOptions): void {
   const { master, file, dataDir, handOver, clock, logger, signal } = options;
   const folder = join(dataDir, 'log-events');
@@ -43,14 +46,14 @@ export function sendAuditLog(options: AuditLogOptions): void {
       if (signal.aborted) return;
       if (isWanted) return begin();
       await end();
-      // Who wants it next gets what is written from then on.
+      // Drops the stored position, so that a later pipeline gets only new records.
       rmSync(folder, { recursive: true, force: true });
     }),
   );
   signal.addEventListener('abort', () => inTurn(end), { once: true });
 }
 
-/** Undefined: it is no event. Pure. */
+/** Parses one line of the audit log. Returns undefined if it is not an audit event. Pure. */
 export function auditRecord(line: string, node: string): LogRecord | undefined {
   try {
     const event = JSON.parse(line) as Record<string, string>;

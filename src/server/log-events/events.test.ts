@@ -46,7 +46,7 @@ test('Events are handed over from when a pipeline wants them, and a new leader g
   const texts = () => taken.map(({ text }) => text);
   await happen(client, 'before-the-pipeline');
   await client.create<LogPipeline & TypedObject>(logPipelines, pipeline);
-  // The reporter's clock is behind, and the leader hears of the pipeline only afterwards.
+  // The reporter's clock is behind, and the leader learns of the pipeline only after the Event.
   const first = await happen(client, 'first', new Date(Date.now() - 60_000));
   lead();
   isAway = false;
@@ -83,7 +83,7 @@ test('Events that come while others are handed over push out only what waits', a
   await happen(client, 'first');
   await expect.poll(() => batches, { timeout: waitMs }).toEqual([['first']]);
   for (const name of ['second', 'third', 'fourth']) await happen(client, name);
-  // It hears of them as this one does.
+  // The sender's informer receives the Events at the same time as this one.
   await expect.poll(() => informer.get('default/fourth'), { timeout: waitMs }).toBeDefined();
   arrived.resolve();
   await expect.poll(() => batches, { timeout: waitMs }).toEqual([['first'], ['third', 'fourth']]);

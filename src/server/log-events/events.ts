@@ -1,6 +1,6 @@
 /**
- * Kubernetes Events for LogPipelines, from whichever master leads. What has been handed over is noted in a Lease, so that the next leader goes on there; what the
- * last one did not get to note comes twice, with the same ids.
+ * Ships Kubernetes Events to LogPipelines from the leader. The last sent revision is stored in a Lease, where the next
+ * leader resumes. Events that were sent but not yet recorded there are sent twice, with the same IDs.
  */
 import type { Event } from '../../api/generated/types/core-v1.ts';
 import { withoutManagedFields } from '../../api/meta/without-managed-fields.ts';
@@ -21,7 +21,7 @@ const revisionAnnotation = 'logs.trimast.io/sent-up-to';
 const gatherMs = 1_000;
 const retryMs = 5_000;
 const maxBatch = 1_000;
-/** While no node takes them. The oldest go. */
+/** The limit of queued Events while no node accepts them. The oldest are dropped. */
 const usualMaxWaiting = 50_000;
 const everything = 'events';
 
@@ -29,7 +29,7 @@ export interface LogEventsOptions {
   readonly handOver: HandOver;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Tests. */
+  /** Overrides the queue limit, for tests. */
   readonly maxWaiting?: number;
 }
 
@@ -44,7 +44,7 @@ export function sendEvents(
     const until = AbortSignal.any([signal, ended.signal]);
     const onFailure = (error: unknown) => options.logger.warn({ err: error }, 'Events are not sent to log pipelines');
     if (isWanted) void follow(client, revision, until, options).catch(onFailure);
-    // Who wants them next gets those from then on.
+    // Drops the stored position, so that a later pipeline gets only new Events.
     else void client.delete(leases, noteKey).catch(() => undefined);
   });
 }
@@ -55,7 +55,8 @@ async function follow(
   signal: AbortSignal,
   { handOver, clock, logger, maxWaiting = usualMaxWaiting }: LogEventsOptions,
 ): Promise<void> {
-  // Revisions decide, not times: this leader may hear of the pipeline late, and an Event has its reporter's clock.
+  // The start is a revision, not a time: this leader may learn of the pipeline late, and an Event's time comes from its
+  // reporter's clock.
   const began = (await sentUpTo(client)) ?? pipelineRevision;
   const waiting: Event[] = [];
   const queue = new WorkQueue({ clock, baseDelayMs: retryMs, maxDelayMs: retryMs });
@@ -73,7 +74,7 @@ async function follow(
   await informer.synced;
   waiting.sort((a, b) => revisionOf(a) - revisionOf(b));
   const handOverNext = async (): Promise<ReconcileResult | undefined> => {
-    // Not among those that wait: newer ones may push out the oldest meanwhile.
+    // The batch leaves the queue, so that an overflow during the send cannot drop its Events.
     const batch = waiting.splice(0, maxBatch);
     if (batch.length === 0) return undefined;
     try {
@@ -97,7 +98,7 @@ function timeOf({ series, lastTimestamp, eventTime, firstTimestamp, metadata }: 
   return Date.parse(time ?? '') || 0;
 }
 
-/** Undefined: none was sent yet. */
+/** Returns the revision of the last sent Event, or undefined if none was sent yet. */
 async function sentUpTo(client: ApiClient): Promise<number | undefined> {
   try {
     const { metadata } = await client.get(leases, noteKey);
@@ -120,7 +121,9 @@ async function note(client: ApiClient, revision: number): Promise<void> {
   }
 }
 
-/** An event that happens again is changed: each state is one record. Pure. */
+/**
+ * Converts an Event to a log record. A repeated Event is updated in place, and each version becomes one record. Pure.
+ */
 export function eventRecord(event: Event): LogRecord {
   const { involvedObject, reason, type, count, source, reportingComponent, message = '', metadata } = event;
   const { kind, namespace, name, uid } = involvedObject ?? {};

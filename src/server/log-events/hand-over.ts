@@ -1,6 +1,7 @@
 /**
- * Masters have no way to receivers in the cluster, and no disk for others' outages: what they have for LogPipelines goes to the agent of some node that is
- * ready, whose disk keeps it until every pipeline has sent it. The same node gets everything until it fails.
+ * Sends a master's log records to the agent of a Ready node, which keeps them on disk until every pipeline has sent
+ * them. Masters cannot reach in-cluster receivers, and have no disk space to buffer their outages. The same node is
+ * used until it fails.
  */
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
@@ -18,7 +19,7 @@ export interface HandOverOptions {
   readonly agents: Pick<AgentClient, 'get'>;
 }
 
-/** Resolves when a node's disk has them. @throws Error when none takes them */
+/** The returned function resolves when a node has stored the records, and throws if no node accepts them. */
 export function handOverToNodes({ client, agents }: HandOverOptions): HandOver {
   let chosen: string | undefined;
   return async (kind, records, signal) => {

@@ -1,4 +1,4 @@
-/** Whether some LogPipeline wants what only masters have. */
+/** Tracks whether any LogPipeline selects a source that only masters have. */
 import { type LogPipeline, type LogSourceName, logPipelines } from '../../api/log-pipelines/types.ts';
 import type { TypedObject } from '../../api/types.ts';
 import { Informer } from '../../client/informer.ts';

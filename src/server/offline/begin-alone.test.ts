@@ -40,7 +40,7 @@ test('one of three begins alone: from a backup, then from its own disk; old data
   const first = await beginAlone({ configFile, config, state: sampleState(), epoch: 2 });
   expect(first.aside).toBeUndefined();
   const now = JSON.parse(readFileSync(configFile, 'utf8'));
-  // Relative paths stay as they were, and an empty disk never founds a cluster again.
+  // Relative paths are preserved, and the master can no longer bootstrap a cluster from an empty disk.
   expect(now).toEqual({ ...written, found: undefined, epoch: 2, join: true, members: [member(2)] });
 
   writeFileSync(join(dataDir, 'identity.key'), 'own');

@@ -1,7 +1,7 @@
 /**
- * A master begins a new epoch as the only member of its cluster, with a state from its own disk or from a backup; others then join it. Its folder may be the
- * mount point of a disk, so the old data is moved within it. The configuration file comes last: a crash before leaves a master that is refused, with the old
- * data beside the new.
+ * Starts a new epoch with this master as the only member, from the state on its disk or in a backup. Other masters join
+ * later. The data directory may be a mount point, so the old data is moved within it. The configuration file is written
+ * last: a crash before that leaves a master that refuses to start, with the old data kept beside the new.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,13 +15,13 @@ import { type OfflineState, seedFolders } from './state-folder.ts';
 export interface Begun {
   readonly epoch: number;
   readonly revision: number;
-  /** Where the old data is; undefined where there was none. */
+  /** The directory that holds the old data, or undefined if there was none. */
   readonly aside: string | undefined;
 }
 
 export interface BeginRequest {
   readonly configFile: string;
-  /** What the file says, with absolute paths. */
+  /** The content of `configFile`, with absolute paths. */
   readonly config: MasterConfig;
   readonly state: OfflineState;
   readonly epoch: number;
@@ -46,7 +46,7 @@ export async function beginAlone({ configFile, config, state, epoch }: BeginRequ
   return { epoch, revision, aside };
 }
 
-/** Moves the current data into a subdirectory, and returns that; undefined: there was none. */
+/** Moves the current data into a subdirectory and returns its path, or undefined if there was no data. */
 export function moveAside(dataDir: string, epoch: number): string | undefined {
   const names = dataIn(dataDir);
   if (names.length === 0) return undefined;
@@ -57,7 +57,7 @@ export function moveAside(dataDir: string, epoch: number): string | undefined {
   return aside;
 }
 
-/** The others come back by joining: until then nobody waits for them, and this master never founds a cluster again. */
+/** Removes the other members, which must join again, and prevents this master from ever bootstrapping a new cluster. */
 function writeConfig(file: string, memberId: number, epoch: number): void {
   const { found: _, ...config } = JSON.parse(readFileSync(file, 'utf8')) as MasterConfig;
   const members = config.members.filter(({ id }) => id === memberId);
@@ -65,7 +65,7 @@ function writeConfig(file: string, memberId: number, epoch: number): void {
   writeAtomically(file, `${JSON.stringify(next, undefined, 2)}\n`, statSync(file).mode & 0o777);
 }
 
-/** Whether there is anything of a cluster in the folder. */
+/** Whether the directory holds any cluster data. */
 export function holdsData(dataDir: string): boolean {
   return existsSync(dataDir) && dataIn(dataDir).length > 0;
 }

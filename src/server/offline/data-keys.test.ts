@@ -30,7 +30,7 @@ function encryption(store: CompactableStore, serviceAccountKeyFile: string): Enc
   return new Encryption({ store, keyFiles: { serviceAccountKeyFile }, ...rest });
 }
 
-/** The state of a cluster with the key `old`, with one Secret. */
+/** Returns the state of a cluster that has one Secret, encrypted under the key `old`. */
 async function backup() {
   const { store } = createMemoryStore();
   const put = { type: 'put' as const, key, value: Buffer.from('{"secret":1}') };
@@ -38,7 +38,7 @@ async function backup() {
   return stateOfBackup(store.snapshotStream(), 7);
 }
 
-/** What masters with this key see after they have begun with the state. */
+/** Returns the Secret as masters with this key would read it from the state. */
 function readBy(state: Awaited<ReturnType<typeof backup>>, keyFile: string): string {
   const { state: content } = state.machine;
   const raw = { get: (name: string) => content.get(name) } as unknown as CompactableStore;

@@ -1,6 +1,6 @@
 /**
- * A state that comes from another cluster brings data keys that are closed with that cluster's key. They are closed with the key of the masters that will
- * begin with the state, so that those can read what is encrypted.
+ * A state from another cluster has data keys that are wrapped with that cluster's key. This file rewraps them with the
+ * key of the masters that will start from the state, so that they can decrypt its values.
  */
 import { readFileSync } from 'node:fs';
 import {
@@ -25,8 +25,8 @@ export class MissingKeyError extends Error {
 }
 
 /**
- * `masters`: the files of those that begin with the state. `candidates`: where the key may be that it was written with; what is not there is passed over.
- * Returns the file that had it; undefined when nothing was to be done.
+ * Rewraps the data keys for `masters`, the key files of the new masters. `candidates` are files that may hold the old
+ * key; missing ones are skipped. Returns the file that held it, or undefined if the masters' own keys sufficed.
  * @throws MissingKeyError that says what is missing
  */
 export function adoptDataKeys(
@@ -50,7 +50,8 @@ export function adoptDataKeys(
 }
 
 /**
- * Changes nothing, for a look before masters have any files. `known`: contents of key files that they will have.
+ * Checks that the data keys can be unwrapped, before the masters have any files. Changes nothing. `known` holds the
+ * contents of the key files that they will have.
  * @throws MissingKeyError that says what is missing
  */
 export function requireDataKeys(state: OfflineState, known: readonly string[], candidates: readonly string[]): void {
@@ -69,7 +70,10 @@ function recordIn({ machine }: OfflineState): DataKeysRecord | undefined {
   return item && decodeDataKeys(item.value);
 }
 
-/** Undefined: `opening` is enough. `own`: where that was read. */
+/**
+ * Returns the file whose key unwraps all data keys, or undefined if `opening` suffices. `own` names the files of
+ * `opening`, for the error.
+ */
 function findDataKeys(
   record: DataKeysRecord,
   opening: readonly WrappingKey[],
@@ -77,7 +81,7 @@ function findDataKeys(
   own: readonly string[],
 ): string | undefined {
   if (opensAll(record, opening)) return undefined;
-  // Where it was when the state was written comes last: on another machine that is somebody else's file.
+  // The paths recorded in the state come last, because on another host they may hold an unrelated key.
   const places = [...candidates, ...Object.values(record.files)];
   const found = places.find((file) => opensAll(record, keysIn(file)));
   if (found === undefined) throw new MissingKeyError(whatIsMissing(record, [...own, ...places]));
@@ -93,7 +97,7 @@ function opensAll({ keys }: DataKeysRecord, opening: readonly WrappingKey[]): bo
   }
 }
 
-/** None for a file that is not there or no key. */
+/** Returns no keys for a missing or invalid file. */
 function keysIn(file: string): readonly WrappingKey[] {
   try {
     return wrappingKeysOf(readFileSync(file, 'utf8'), file);

@@ -1,4 +1,4 @@
-/** The stored settings in the state of a stopped cluster. */
+/** Reads and edits the stored settings in the state of a stopped cluster. */
 import { encodeCommand } from '../../store/command-codec.ts';
 import { decodeRecord, encodeRecord, settingsKey } from '../settings/record.ts';
 import type { SettingValues } from '../settings/types.ts';
@@ -8,7 +8,7 @@ export function storedSettingsOf({ machine }: Pick<OfflineState, 'machine'>): Se
   return decodeRecord(machine.state.get(settingsKey)).values;
 }
 
-/** The masters' files decide these keys again. */
+/** Removes stored settings, so that the masters' configuration files apply again for these keys. */
 export function unsetStoredSettings({ machine, index, term }: OfflineState, keys: readonly string[]): void {
   if (keys.length === 0) return;
   const record = decodeRecord(machine.state.get(settingsKey));

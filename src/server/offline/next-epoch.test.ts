@@ -63,7 +63,7 @@ test('after a crash between any two steps the next start goes on', async () => {
   const decided = JSON.parse(readFileSync(marker, 'utf8'));
   const old = join(dir, 'old');
   cpSync(dataDir, old, { recursive: true });
-  // What is left of an attempt that was cut short.
+  // Leftovers of an interrupted attempt.
   mkdirSync(join(dataDir, 'next-epoch/log'), { recursive: true });
   await beginNextEpoch(config, silentLogger);
   await expectBegun(7);
@@ -72,7 +72,7 @@ test('after a crash between any two steps the next start goes on', async () => {
 
   const fresh = readdirSync(made).filter((name) => name === 'log' || name.startsWith('snapshot-'));
   const before = readdirSync(old).filter((name) => name === 'log' || name.startsWith('snapshot-'));
-  // Of the old data so much has moved aside, and of the new so much has come.
+  // Each crash point says how many old files were moved aside, and how many new ones were put in place.
   const crashes = [
     ...before.map((_, moved) => ({ phase: 'clear', moved, placed: 0 })),
     ...[...fresh, ''].map((_, placed) => ({ phase: 'place', moved: before.length, placed })),

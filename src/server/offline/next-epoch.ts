@@ -1,10 +1,11 @@
 /**
- * A master goes on alone with its data in a new epoch, by itself. It was decided while consensus ran (../repair/next-epoch-watch.ts) and is done by the next
- * start, before consensus begins. `NEXT-EPOCH` in the data folder says how far that is, so that a crash in between goes on where it was:
+ * Automatic recovery: a master continues alone with its data in a new epoch. The decision is made while Raft runs
+ * (../repair/next-epoch-watch.ts), and the next start carries it out before Raft starts. The file `NEXT-EPOCH` in the
+ * data directory records the phase, so that the recovery resumes after a crash:
  *
- *   "make"   the new data is made in next-epoch/
- *   "clear"  it is whole; the old data moves aside
- *   "place"  it has moved; the new data takes its place
+ * - `make`: the new data is being built in next-epoch/.
+ * - `clear`: the new data is complete, and the old data is being moved aside.
+ * - `place`: the old data has moved, and the new data is being put in its place.
  */
 import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -22,16 +23,20 @@ const markerName = 'NEXT-EPOCH';
 interface Progress {
   readonly epoch: number;
   readonly phase: 'make' | 'clear' | 'place';
-  /** Folder for the old data. */
+  /** The directory for the old data. */
   readonly aside: string;
 }
 
-/** From the next start on it is so. */
+/** Durably records the decision, which the next start carries out. */
 export function decideNextEpoch({ dataDir }: Pick<MasterConfig, 'dataDir'>, epoch: number): void {
   write(dataDir, { epoch, phase: 'make', aside: asideName(epoch) });
 }
 
-/** True: it was decided, and is done now; the configuration has to be read anew. @throws Error when the data cannot be read: it is left as it is */
+/**
+ * Carries out a recorded decision and returns true; the caller must then reload the configuration. Returns false if
+ * there is none.
+ * @throws Error if the data cannot be read, which is then left untouched
+ */
 export async function beginNextEpoch(config: MasterConfig, logger: Logger): Promise<boolean> {
   const { dataDir } = config;
   let progress = read(dataDir);
@@ -67,7 +72,7 @@ async function make({ clusterId, memberId, members, dataDir }: MasterConfig, epo
   const member = { id: memberId, name: self.name, address: self.raftAddress };
   const work: SeedWork = { identity: { clusterId, epoch }, member, from: dataDir, to: fresh };
   const thread = new Worker(new URL('./seed-thread.ts', import.meta.url), { workerData: work });
-  // Rejects with what the thread threw.
+  // Rejects if the thread throws.
   const [code] = await once(thread, 'exit');
   if (code !== 0) throw new Error(`the thread that makes the data of epoch ${epoch} ended with ${code}`);
 }

@@ -1,4 +1,4 @@
-/** Tells a cluster that was restored from a state backup from the original, which may still run. */
+/** Distinguishes a cluster that was restored from a state backup from the original, which may still be running. */
 import { randomBytes } from 'node:crypto';
 import { encodeCommand } from '../../store/command-codec.ts';
 import type { OfflineState } from './state-folder.ts';

@@ -1,4 +1,7 @@
-/** A thread that makes the beginning of an epoch from a master's data. The master itself never loads the database, and has its memory back afterwards. */
+/**
+ * A worker thread that builds the initial data of an epoch from a master's data. The master's main thread never loads
+ * the database, so the memory is freed afterwards.
+ */
 import { workerData } from 'node:worker_threads';
 import type { RaftPeer } from '../../raft/types.ts';
 import type { ClusterIdentity } from '../cluster/cluster-identity.ts';
@@ -7,7 +10,7 @@ import { seedFolders, stateOfFolder } from './state-folder.ts';
 
 export interface SeedWork {
   readonly identity: ClusterIdentity;
-  /** Alone in it. */
+  /** The only member of the new epoch. */
   readonly member: RaftPeer;
   readonly from: string;
   readonly to: string;

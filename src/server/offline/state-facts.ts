@@ -1,11 +1,11 @@
-/** What the state of a stopped cluster says about the cluster. */
+/** Reads facts about a stopped cluster from its state. */
 import type { ServiceCIDR } from '../../api/generated/types/networking-v1.ts';
 import { objectKey } from '../../apiserver/keys.ts';
 import type { OfflineState } from './state-folder.ts';
 
 const serviceCidrs = { group: 'networking.k8s.io', resource: 'servicecidrs' };
 
-/** As `network.serviceCidr` has it; undefined in a state that never served. */
+/** Returns the service ranges in the format of `network.serviceCidr`, or undefined if the cluster has never served. */
 export function serviceCidrOf({ machine }: Pick<OfflineState, 'machine'>): string | undefined {
   const item = machine.state.get(objectKey(serviceCidrs, undefined, 'kubernetes'));
   if (!item) return undefined;

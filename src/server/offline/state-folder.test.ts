@@ -58,7 +58,7 @@ test('a state goes into folders, from where it is read again with what the log a
   expect(replayed).toMatchObject({ index: 3, revision: revision + 1 });
   const read = (key: string) => Buffer.from(replayed.machine.state.get(key)!.value).toString();
   expect(['a', 'b', 'c'].map(read)).toEqual(['one', 'two', 'three']);
-  // Whoever watched before must list again.
+  // Clients that watched before the restore must relist.
   expect(() => replayed.machine.state.get('a', 3)).toThrow('compacted');
   expect((await inspectFolder(join(dir, 'm2'))).lastIndex).toBe(2);
 });

@@ -1,4 +1,4 @@
-/** Members' folders while nobody runs: made from a backup or from a survivor's folder. */
+/** Builds the data directories of stopped members, from a backup or from a surviving member's directory. */
 import { initialConfiguration } from '../../raft/core/configuration.ts';
 import { inspectFolder, replayFolder, seedFolder } from '../../raft/offline.ts';
 import type { RaftPeer } from '../../raft/types.ts';
@@ -10,7 +10,7 @@ import { membersPrefix } from '../cluster/member-registry.ts';
 
 export { downgradeLog, type FolderReport, inspectFolder } from '../../raft/offline.ts';
 
-/** As far ahead as no lost master can have been: at 10,000 writes a second more than a day. */
+/** Added to the revision, to exceed any that a lost master can have reached: over a day at 10,000 writes per second. */
 export const revisionBump = 1_000_000_000;
 
 export interface OfflineState {
@@ -20,14 +20,17 @@ export interface OfflineState {
   readonly revision: number;
 }
 
-/** @throws StoreError invalid: the content is damaged */
+/** @throws StoreError `invalid` if the content is damaged */
 export async function stateOfBackup(chunks: AsyncIterable<Uint8Array>, index: number): Promise<OfflineState> {
   const machine = new StoreStateMachine();
   await machine.restore(chunks, index);
   return { machine, index: Math.max(1, index), term: 1, revision: machine.state.revision };
 }
 
-/** Everything in a survivor's log counts: what it did not know to be committed may have been acknowledged elsewhere. */
+/**
+ * Replays the survivor's whole log, because entries that it did not know to be committed may have been acknowledged
+ * elsewhere.
+ */
 export async function stateOfFolder(dataDir: string): Promise<OfflineState> {
   const { identity, problem } = await inspectFolder(dataDir);
   if (!identity || problem) throw new Error(`the data in ${dataDir} cannot be used: ${problem ?? 'there is none'}`);
@@ -36,7 +39,7 @@ export async function stateOfFolder(dataDir: string): Promise<OfflineState> {
   return { machine, index: Math.max(1, index), term: Math.max(1, term), revision: machine.state.revision };
 }
 
-/** The masters of the new epoch say for themselves where they are, and who. */
+/** Deletes the member records. The masters of the new epoch announce their own addresses and keys. */
 function forgetMembers({ machine, index, term }: OfflineState): void {
   const range = { key: membersPrefix, end: prefixEnd(membersPrefix) };
   const transaction = { compare: [], success: [{ type: 'delete' as const, ...range }] };
@@ -46,18 +49,21 @@ function forgetMembers({ machine, index, term }: OfflineState): void {
 
 export interface SeedRequest {
   readonly identity: ClusterIdentity;
-  /** Who votes in the new epoch. */
+  /** The voters of the new epoch. */
   readonly members: readonly RaftPeer[];
-  /** A folder for each of them that is to begin with the state. */
+  /** The data directory of each member that starts with the state. */
   readonly folders: readonly { readonly memberId: number; readonly dataDir: string }[];
   readonly bump?: number | undefined;
-  /** The revision is at least this one. */
+  /** The minimum for the new revision. */
   readonly atLeast?: number | undefined;
-  /** Others that were masters are known, and may come back without being asked for. */
+  /** Keeps the member records, so that former masters can rejoin without being added again. */
   readonly keepsMembers?: boolean;
 }
 
-/** Writes the same beginning into every folder; its revision is `bump` above that of the state, or more. Returns that revision. */
+/**
+ * Writes the same initial snapshot into every directory. Returns its revision, which is at least `bump` above the
+ * state's.
+ */
 export async function seedFolders(state: OfflineState, request: SeedRequest): Promise<number> {
   const { machine, index, term } = state;
   if (!request.keepsMembers) forgetMembers(state);

@@ -1,4 +1,4 @@
-/** The generic path of every object over the store, and clients of it for what runs inside this master. */
+/** The resource API over the store, and in-process clients for the components of this master. */
 
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { logPipelineDefinition } from '../../api/log-pipelines/definition.ts';
@@ -30,18 +30,18 @@ import type { MasterContext, Part } from './part.ts';
 export interface Api extends Part {
   readonly api: ResourceApi;
   readonly tokens: ServiceAccountTokens;
-  /** As that user; with a term, its writes count only while that term lasts. */
+  /** Returns a client that acts as `user`. With `fenceTerm`, its writes succeed only during that term. */
   readonly clientFor: (user: UserInfo, fenceTerm?: number) => ApiClient;
-  /** For a caller at that IP address, within the limits of REST. */
+  /** Returns a client for a remote caller at the IP address `source`, subject to the same limits as REST. */
   readonly remoteClientFor: (user: UserInfo, source: string) => ApiClient;
   readonly gate: Gate;
-  /** As this master itself. */
+  /** A client with this master's own identity. */
   readonly client: ApiClient;
   readonly agents: AgentClient;
   readonly findNode: (name: string) => Promise<Node>;
   readonly dial: ReturnType<typeof podDialer>;
   readonly connectService: ConnectService;
-  /** A warning event about a master. */
+  /** Records a Warning event about a master. */
   warnOf(master: string, reason: string, message: string): void;
   warnOfNode(node: string, reason: string, message: string): void;
 }
@@ -101,23 +101,23 @@ export function createApi(
   };
 }
 
-/** What acts inside a master: trusted like the admin, by a name of its own. */
+/** Returns the identity of a component inside a master: administrator rights under its own name. */
 export function systemUser(name: string): UserInfo {
   return { name, groups: [identities.mastersGroup, identities.authenticatedGroup] };
 }
 
-/** A controller has the groups of the service account that it is in a stock cluster, for policies that name them. */
+/** A controller also gets the groups that its service account has in a stock cluster, for policies that name them. */
 export function controllerUser(name: string): UserInfo {
   const user = systemUser(identities.controllerUserPrefix + name);
   return { ...user, groups: [...user.groups, 'system:serviceaccounts', 'system:serviceaccounts:kube-system'] };
 }
 
-/** Masters are no API objects; events about them need something to be about. */
+/** Masters are not API objects, so events about them refer to this placeholder. */
 function masterObject(name: string): TypedObject {
   return { apiVersion: 'trimast.io/v1', kind: 'Master', metadata: { name, namespace: 'default' } };
 }
 
-/** As kubelets name it, and `kubectl describe node` looks for it: the name is the uid, too. */
+/** Uses the node name as the UID, as kubelets do and as `kubectl describe node` expects. */
 function nodeObject(name: string): TypedObject {
   return { apiVersion: 'v1', kind: 'Node', metadata: { name, uid: name } };
 }

@@ -1,4 +1,4 @@
-/** Where this master keeps an audit log, LogPipelines can have it. Ends with the master. */
+/** Makes this master's audit log, if it has one, available to LogPipelines until the master stops. */
 import { systemClock } from '../../lib/clock.ts';
 import { sendAuditLog } from '../log-events/audit.ts';
 import { handOverToNodes } from '../log-events/hand-over.ts';

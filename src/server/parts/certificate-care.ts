@@ -1,4 +1,7 @@
-/** Certificates that nobody thinks about: this master's own are renewed, members get theirs, and the authority can be replaced while all runs. */
+/**
+ * Automatic certificate management: renews this master's certificates, issues those of members, and runs online CA
+ * rotations.
+ */
 import { resources } from '../../api/types.ts';
 import { objectKey } from '../../apiserver/keys.ts';
 import { identities } from '../../apiserver/types.ts';
@@ -25,12 +28,12 @@ import type { MasterContext, Part } from './part.ts';
 const dayMs = 86_400_000;
 const busyPauseMs = 1_000;
 const quietPauseMs = 30_000;
-/** Looks in the life of a certificate, at least. */
+/** The minimum number of checks during a certificate's lifetime. */
 const looks = 40;
 
 export interface CertificateCare extends Part {
   readonly office: CertificateApi;
-  /** Begins to look after this master's own files. */
+  /** Starts renewing this master's own certificates. */
   start(): void;
   readonly loop: LeaderLoop;
 }

@@ -1,4 +1,6 @@
-/** What this master shows to others, followed on disk: a changed file counts for new connections, as server and as client. */
+/**
+ * This master's certificates, reloaded from disk. A changed file applies to new connections, as server and as client.
+ */
 import type * as grpc from '@grpc/grpc-js';
 import { checkMasterIdentity, type TlsFiles } from '../../lib/grpc/service.ts';
 import { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
@@ -7,9 +9,9 @@ import type { MasterContext, Part } from './part.ts';
 
 export interface Certificates extends Part {
   readonly own: ReloadingCertificates;
-  /** Towards aggregated API servers. Absent: there is no aggregation. */
+  /** The client certificate for aggregated API servers. Undefined if aggregation is off. */
   readonly front: ReloadingCertificates | undefined;
-  /** Towards other masters. */
+  /** The credentials for connections to other masters. */
   readonly peerCredentials: grpc.ChannelCredentials;
 }
 

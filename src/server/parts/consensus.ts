@@ -1,4 +1,4 @@
-/** Store and Raft: the state of this replica, and how it is agreed upon. Everything else lies on top. */
+/** Starts the store and Raft, on which all other parts are built. */
 
 import { getHeapStatistics } from 'node:v8';
 import { identities } from '../../apiserver/types.ts';
@@ -21,9 +21,9 @@ import { SpaceLimit } from '../space/space-limit.ts';
 import { memoryLimits, storeQuota } from '../store-quota.ts';
 import type { MasterContext, Part } from './part.ts';
 
-/** Of what the store holds. The others are read from disk, which mostly means from the system's page cache. */
+/** The memory for stored values. Other values are read from disk, usually from the page cache. */
 const valueMemoryBytes = 8 * 2 ** 20;
-/** Of the disk: values do not take the room that the log needs. */
+/** The disk space that spilled values leave free for the Raft log. */
 const keptFreeBytes = 2 ** 30;
 const catchUpTimeoutMs = 5_000;
 const catchUpWarningMs = 30_000;
@@ -34,35 +34,38 @@ export interface Consensus extends Part {
   readonly raft: RaftNode<ApplyResult>;
   readonly startLeaseKeeper: CreatedStore['startLeaseKeeper'];
   readonly lifelinePort: number | undefined;
-  /** Says what fills the store, once it is nearly full. */
+  /** Once the store is nearly full, returns a warning that says what fills it. */
   spaceWarning?(): string | undefined;
-  /** Voters beside this master. */
+  /** Whether the cluster has voters other than this master. */
   hasOtherVoters(): boolean;
 }
 
 export interface ConsensusOptions {
-  /** It comes to a cluster that exists, empty, and serves nobody before it has caught up. */
+  /** The master joins an existing cluster without data, and does not serve until it has caught up. */
   readonly join: boolean;
-  /** Marks the data folder; see {@link RaftNodeOptions.disk}. */
+  /** Identifies the data directory; see {@link RaftNodeOptions.disk}. */
   readonly disk: string;
-  /** With whom it began the cluster; absent: with all masters of its configuration. */
+  /** The members with which this master bootstrapped the cluster. Defaults to all masters in its configuration. */
   readonly founders?: readonly RaftPeer[] | undefined;
-  /** Ends the waiting for that. */
+  /** Aborts the wait for catching up. */
   readonly signal: AbortSignal;
-  /** Its data must not be used any more. Called at most once. */
+  /** Called at most once, when this master's data is corrupt and must no longer be used. */
   onBroken(reason: string): void;
-  /** The member was taken in anew since, with another disk: what is here must not be used any more. */
+  /** Called if this member has since been readmitted with another disk. The local data must no longer be used. */
   onReplaced(reason: string): void;
-  /** What it holds cannot be read any more; its log and snapshots are as good as before. Called once or more. */
+  /** Called, possibly repeatedly, if the store's values can no longer be read. The log and snapshots are unaffected. */
   onStateLost(reason: string): void;
 }
 
-/** Undefined: the signal aborted before it had caught up. @throws ConfigError for a folder of another cluster */
+/**
+ * Returns undefined if the signal aborts before the master has caught up.
+ * @throws ConfigError for a data directory of another cluster or epoch
+ */
 export async function startConsensus(
   { config, self, logger }: MasterContext,
   options: ConsensusOptions,
 ): Promise<Consensus | undefined> {
-  // Once reached it stays, and every write asks.
+  // Cached, because a level is permanent and every write checks it.
   let reached = 0;
   const hasReached = (level: number) => {
     if (reached < level) reached = new ClusterLevel(store).current;
@@ -132,12 +135,15 @@ export async function startConsensus(
     lifelinePort: lifeline?.port,
     spaceWarning: () => space.warning(store.usage()),
     hasOtherVoters: () => raft.members().some(({ learner, id }) => !learner && id !== config.memberId),
-    // Until every master is upgraded, the next start may be one of the earlier version.
+    // Until every master is upgraded, the next start may run the earlier version.
     stop: () => raft.stop({ downgradeLog: !hasReached(levels.logLayout2) }),
   };
 }
 
-/** Where this master is, its configuration says, also when it has moved since. */
+/**
+ * Returns the initial members. This master's address comes from its configuration, because it may have moved since the
+ * bootstrap.
+ */
 function firstMembers({ members, memberId }: MasterConfig, founders: readonly RaftPeer[] = []): RaftPeer[] {
   const configured = members.map(({ id, name, raftAddress }) => ({ id, name, address: raftAddress }));
   if (founders.length === 0) return configured;
@@ -147,7 +153,9 @@ function firstMembers({ members, memberId }: MasterConfig, founders: readonly Ra
   }));
 }
 
-/** True once this replica has everything that was acknowledged before; false when the signal aborted first. */
+/**
+ * Resolves to true once this replica has every previously acknowledged write, or to false if the signal aborts first.
+ */
 async function catchUp(
   raft: Pick<RaftNode<unknown>, 'readBarrier'>,
   signal: AbortSignal,
@@ -169,7 +177,7 @@ async function catchUp(
   return false;
 }
 
-/** Consensus refuses it, but does not know of epochs. */
+/** Explains why Raft refused the data directory. Raft itself does not know about epochs. */
 function explainForeignData(config: MasterConfig, cause: unknown): ConfigError | undefined {
   const found = findStorageError(cause)?.found;
   const problem = found && explainMismatch(config.dataDir, found.clusterId, config);

@@ -1,4 +1,4 @@
-/** The store as the parts above see it: what is encrypted in it is readable for them. */
+/** Wraps the store so that higher parts read and write plaintext, while values are encrypted at rest. */
 import { Encryption } from '../../apiserver/encryption/index.ts';
 import { delay } from '../../client/backoff.ts';
 import { systemClock } from '../../lib/clock.ts';
@@ -13,7 +13,7 @@ import type { MasterContext, Part } from './part.ts';
 const forgetPauseMs = 3_000;
 
 export interface ReadableStore extends Part {
-  /** The store as users of objects see it. */
+  /** The store with transparent encryption. */
   readonly objects: ObjectStore;
   readonly encryption: Encryption;
   readonly loop: LeaderLoop;
@@ -26,13 +26,13 @@ export async function startEncryption(
   { level, directory }: Members,
 ): Promise<ReadableStore> {
   const { keyFile, configurationFile } = config.apiServer?.encryption ?? {};
-  // Once reached it stays, and every write asks.
+  // Cached, because a level is permanent and every write checks it.
   let isKnown = false;
   const mayWrite = () => {
     isKnown ||= level.current >= levels.encryptedValues;
     return isKnown;
   };
-  // A member writes nothing for a moment meanwhile: the others go on, so not all of them at a time.
+  // Discarding the log briefly blocks a member's writes, so members do it at staggered times.
   const forgetLog = async (index: number) => {
     const place = raft.members().filter(({ id }) => id < config.memberId).length;
     await delay(systemClock, place * forgetPauseMs, ending);

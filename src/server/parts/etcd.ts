@@ -1,4 +1,4 @@
-/** The port for etcd's clients, where the configuration names one. */
+/** Serves the etcd API, if the configuration gives this master an etcd address. */
 import { Gate } from '../../apiserver/gate/index.ts';
 import { createEtcdServer } from '../../grpc-api/etcd/index.ts';
 import { etcdEntrance } from '../access/etcd-entrance.ts';
@@ -25,7 +25,7 @@ export async function startEtcd(
     directory: {
       etcdAddress: ({ id }) => directory.list().find((member) => member.id === id)?.etcdAddress || undefined,
       beforeRemoval: ({ id }) => revokeMaster(id),
-      // Small, because it goes into the new master's configuration.
+      // Allocates a small ID, because the operator must put it into the new master's configuration.
       newMemberId: () => nextMemberId(store, () => directory.list().map(({ id }) => id)),
     },
     tls: config.tls,

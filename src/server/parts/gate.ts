@@ -1,4 +1,7 @@
-/** The gate that all entrances of this master pass. It ends after them, so that the audit log has their last calls. */
+/**
+ * The gate that requests on all ports of this master pass through. It stops after the ports, so that the audit log
+ * includes their last calls.
+ */
 import { createAuditor } from '../../apiserver/audit/index.ts';
 import { Fairness } from '../../apiserver/fairness/index.ts';
 import { Gate } from '../../apiserver/gate/index.ts';

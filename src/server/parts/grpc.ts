@@ -1,4 +1,4 @@
-/** The gRPC port: agents, other services, and the masters among each other. */
+/** Serves the gRPC port, for agents, other masters and other gRPC clients. */
 
 import type * as grpc from '@grpc/grpc-js';
 import { resources } from '../../api/types.ts';
@@ -40,7 +40,7 @@ const drainMs = 1_000;
 
 export interface GrpcPort extends Part {
   readonly dispatcher: Dispatcher;
-  /** Answers for this port's health; the first to say that this master ends. */
+  /** The port's health service, which is the first to report that this master is shutting down. */
   readonly health: Part;
 }
 
@@ -97,7 +97,8 @@ export async function startGrpc(
     ending,
     dispatcher.renewNetworkStreams,
   );
-  // The nodes must hear from another master that this one is no longer an endpoint of the Service `kubernetes`.
+  // Closes the network streams, so that nodes learn from another master that this one is no longer an endpoint of the
+  // Service `kubernetes`.
   gate.serving?.onChange(() => {
     if (gate.serving?.staleReason() !== undefined) dispatcher.renewNetworkStreams();
   });
@@ -144,7 +145,7 @@ export async function startGrpc(
   const listener = await listenForGrpc(server, {
     ...listening,
     certificates: certificates.own,
-    // Agents know this port only.
+    // Certificate renewal is served here too, because agents know only this port.
     http: createCertificateServer(office, (request) => enterMachineRoute(gate, request)),
     onConnection: entrance.onConnection,
     logger: grpcLogger,
@@ -164,7 +165,7 @@ export async function startGrpc(
   };
 }
 
-/** Streams that a client keeps open do not hold the shutdown up. */
+/** Shuts down gracefully, then forcibly after `drainMs`, so that open streams cannot block the shutdown. */
 async function close(server: grpc.Server): Promise<void> {
   const forced = setTimeout(() => server.forceShutdown(), drainMs);
   await new Promise<void>((resolve) => server.tryShutdown(() => resolve()));

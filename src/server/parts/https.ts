@@ -1,4 +1,4 @@
-/** The API server's port: REST, watches, streams to pods, and what is carried to other API servers. */
+/** Serves the API port: REST, watches, streams to pods, and requests to aggregated API servers. */
 
 import { readFileSync } from 'node:fs';
 import { create } from '@bufbuild/protobuf';
@@ -68,11 +68,11 @@ export interface Https extends Part {
   readonly fairness: Fairness;
   readonly aggregator: Aggregator | undefined;
   readonly images: Registry;
-  /** What nodes and pods use now. */
+  /** The current resource usage of nodes and pods. */
   readonly usage: MetricsSource;
-  /** While this master leads and makes them: what it tells of the cluster's backups. */
+  /** The status of scheduled backups, set while this master is the leader and takes them. */
   readonly backups: { status: BackupLoopStatus | undefined };
-  /** Once agents can connect: all pods, as this master has them in memory. */
+  /** Returns all pods from this master's memory. Empty until the dispatcher has started. */
   readonly known: { pods: () => readonly Pod[] };
 }
 
@@ -93,7 +93,7 @@ export async function startHttps(
     front && new Aggregator({ services: new RemoteServices(objects), connectService, frontCertificates: front });
   if (aggregator) observeApiServices(aggregator.services);
   addMasterMetrics(metrics, { raft, store, registry: api.registry, version: kubernetesVersion });
-  // Whoever has the authority's key can let machines in.
+  // Only a master with the CA key can admit new hosts.
   const join =
     config.signing &&
     createJoinService({

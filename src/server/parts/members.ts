@@ -1,4 +1,6 @@
-/** The masters among each other: who they are and where, changes of that, and whether their replicas agree. */
+/**
+ * Manages the set of masters: their identities and addresses, membership changes, and checks that their replicas agree.
+ */
 
 import { join } from 'node:path';
 import { Revocations } from '../../apiserver/authentication/revocations.ts';
@@ -32,18 +34,18 @@ export interface Members extends Part {
   readonly membership: Membership;
   readonly revocations: Revocations;
   readonly revoked: RevokedIdentities;
-  /** Before a removal that does not go through `membership`. */
+  /** Revokes a master's certificate. Call it before a removal that bypasses `membership`. */
   readonly revokeMaster: (id: number) => Promise<void>;
   readonly hashWatch: HashWatch;
   readonly progress: ProgressWatch;
   readonly leader: LeaderWatch;
-  /** Absent: nobody has allowed this master to go on alone. */
+  /** Undefined unless `recoverAfterMs` enables automatic recovery. */
   readonly nextEpoch: NextEpochWatch | undefined;
-  /** Which forms of data and messages the cluster uses. */
+  /** The set of storage and message formats that the cluster uses. */
   readonly level: ClusterLevel;
-  /** The highest level that each other master knows; undefined for one that does not answer. */
+  /** Returns the highest level that each other master supports, or undefined for one that does not respond. */
   askLevels(): Promise<(number | undefined)[]>;
-  /** Tells the cluster where this master is, now and whenever it thinks otherwise. */
+  /** Starts announcing this master's addresses whenever the cluster's record differs. */
   announce(): void;
 }
 
@@ -53,15 +55,15 @@ export interface MembersOptions {
   onStateLost(reason: string): void;
   onCopy(reason: string): void;
   onOutdated(reason: string): void;
-  /** A master comes back empty. */
+  /** Called when a master rejoins without its data. */
   onRebuilding(name: string, reason: string): void;
-  /** All others have lost their data: this master is to go on alone. */
+  /** Called if all other masters have lost their data. This master must continue alone in `epoch`. */
   onNextEpoch(epoch: number): void;
-  /** The cluster has gone on in that epoch without this master's data. */
+  /** Called if the cluster has moved to `epoch` without this master's data. */
   onEpochBegun(epoch: number, reason: string): void;
 }
 
-/** @throws ConfigError when the cluster is at a level that this program does not know */
+/** @throws ConfigError if the cluster is at a level that this version does not support */
 export function followMembers(
   { config, clusterLogger: logger, ending }: MasterContext,
   { raft, store }: Consensus,

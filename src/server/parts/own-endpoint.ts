@@ -18,10 +18,13 @@ import type { MasterContext } from './part.ts';
 const drainNoticeMs = 500;
 const resolveTimeoutMs = 500;
 const ownWithdrawalTimeoutMs = 1_000;
-/** Another master's stop or an election may leave this one without a leader for a moment. */
+/** Another master's shutdown or an election may briefly leave this master without a leader. */
 const leaderlessPatienceMs = 500;
 
-/** Never rejects, and waits only briefly: if it fails, the next leader withdraws the endpoint. */
+/**
+ * Withdraws the leader's own endpoint. Never rejects and waits only briefly, because the next leader withdraws it
+ * otherwise.
+ */
 export async function withdrawAsLeader(context: MasterContext, members: Members, client: ApiClient): Promise<void> {
   const withdrawn = ownAddress(context, members)
     .then((address) => withdrawEndpoint(client, address))

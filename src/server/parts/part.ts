@@ -1,6 +1,6 @@
 /**
- * A master is made of parts. Each starts on top of those before it, and they end in reverse order: first all are drained, so that clients go elsewhere
- * while this master still answers, then all are stopped.
+ * A master consists of parts, each of which builds on those started before it. They shut down in reverse order: first
+ * all are drained, so that clients move while this master still responds, and then all are stopped.
  */
 
 import type { LoopLoad } from '../../lib/async/loop-load.ts';
@@ -10,30 +10,30 @@ import type { LiveSettings } from '../settings/live-settings.ts';
 
 export interface Part {
   readonly name: string;
-  /** Goes on with what has begun, and tells whoever could go elsewhere. */
+  /** Signals clients to move to another master, while work in progress continues. */
   drain?(): void | Promise<void>;
-  /** Ends what it has started. Called once. */
+  /** Stops everything that the part has started. Called once. */
   stop?(): void | Promise<void>;
 }
 
-/** What every part knows. */
+/** The context that every part receives. */
 export interface MasterContext {
-  /** The file alone. Read what `trimast config` can change from `settings`. */
+  /** The configuration file only. Read anything that `trimast config` can change from `settings`. */
   readonly config: MasterConfig;
   readonly settings: LiveSettings;
-  /** This master in the list of the configuration. */
+  /** This master's entry in `config.members`. */
   readonly self: MasterMember;
   readonly logger: Logger;
-  /** For what concerns the masters among each other. */
+  /** The logger for membership and other matters between masters. */
   readonly clusterLogger: Logger;
-  /** Of the API thread. */
+  /** The load of the API thread. */
   readonly load: LoopLoad;
-  /** Aborts when the master begins to end, before anything is drained. */
+  /** Aborts when the shutdown begins, before anything is drained. */
   readonly ending: AbortSignal;
 }
 
 export class RunningParts {
-  /** In the order of their start; the parts of one row know nothing of each other. */
+  /** The parts in start order. Parts in one row are independent of each other. */
   readonly #rows: (readonly Part[])[] = [];
   readonly #logger: Pick<Logger, 'warn'>;
 
@@ -53,7 +53,7 @@ export class RunningParts {
     await this.#inReverse('stop');
   }
 
-  /** A part that fails to end keeps no other from ending. */
+  /** A part that fails to shut down does not prevent the others from doing so. */
   async #inReverse(step: 'drain' | 'stop'): Promise<void> {
     for (const row of this.#rows.toReversed()) {
       await Promise.all(

@@ -1,4 +1,4 @@
-/** The cluster's image registry, as this master answers for it. */
+/** Sets up this master's server for the cluster's image registry. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
@@ -24,7 +24,7 @@ import { ClusterRegistryAccess } from '../registry-access.ts';
 import type { Api } from './api.ts';
 import type { Certificates } from './certificates.ts';
 
-/** How long the list of ready nodes is good for. */
+/** How long the list of ready nodes is cached. */
 const nodesLifeMs = 1_000;
 
 export interface Registry extends ImageRegistry {
@@ -35,7 +35,7 @@ export interface Registry extends ImageRegistry {
   stop(): Promise<void>;
 }
 
-/** `folder`: for what comes from other registries, until it is on nodes. */
+/** `folder` is the directory that buffers downloads from other registries until they are stored on nodes. */
 export function createRegistry(
   { api, client }: Pick<Api, 'api' | 'client'>,
   certificates: Pick<Certificates, 'own'>,
@@ -67,7 +67,7 @@ export function createRegistry(
       store.close();
     },
     owns: RegistryServer.owns,
-    // What the responses of HTTP/1.1 and HTTP/2 have in common is all that is used.
+    // The casts are safe, because the server uses only the API that HTTP/1.1 and HTTP/2 share.
     answer: (request, response) => server.answer(request as IncomingMessage, response as ServerResponse),
   };
 }
@@ -95,7 +95,7 @@ function addressOf(node: Node): NodeAddress[] {
     const { host, port } = nodeEndpoint(node, name);
     return [{ name, host, port }];
   } catch {
-    // It has not said where it is.
+    // The node has not reported an address.
     return [];
   }
 }

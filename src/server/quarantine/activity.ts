@@ -14,7 +14,7 @@ const textBytes = 2_048;
 /** The global function through which the watchdog interrupts the API thread. */
 export const interruptName = 'trimast.watchdog.interrupt';
 
-/** `objectUid` tells apart the pods of one workload, whose work must not add up. */
+/** `objectUid` distinguishes the pods of one workload, so that their work is not summed. */
 export function encodeSubject(subject: Subject, objectUid: string): string {
   const { loop, group, version, resource, namespace, name, uid, generation } = subject;
   return `${loop}/${group}/${version}/${resource}/${namespace}/${name}/${uid}/${generation}/${objectUid}`;
@@ -47,7 +47,7 @@ export class Activity {
     Atomics.add(this.#words, word.turn, 1);
   }
 
-  /** Of the API thread, shortly before this turn. */
+  /** The API thread's heap usage, sampled shortly before this turn. */
   get heapUsedBytes(): number {
     return Atomics.load(this.#words, word.heapUsedMiB) * 2 ** 20;
   }
@@ -67,7 +67,7 @@ export class Activity {
     Atomics.store(this.#words, word.isActive, text === undefined ? 0 : 1);
   }
 
-  /** Undefined: no object is being worked on, or it has just changed. */
+  /** Returns the current subject, or undefined if there is none or it changed during the read. */
   read(): string | undefined {
     const version = Atomics.load(this.#words, word.version);
     if (version % 2 !== 0 || Atomics.load(this.#words, word.isActive) === 0) return undefined;

@@ -1,4 +1,4 @@
-/** The guard that a master gives its loops: it tracks their work and keeps quarantined objects from them. */
+/** The guard for a master's loops. It tracks their work and makes them skip quarantined objects. */
 import { type GroupVersionResource, resources } from '../../api/types.ts';
 import { handlersLoop, type ObjectGuard, schedulerLoop, type Work } from '../../client/object-guard.ts';
 import { controllerOf } from '../../controllers/shared/owners.ts';
@@ -17,7 +17,10 @@ const workloads = new Map<string, readonly [apiVersion: string, resource: GroupV
   ['ReplicationController', ['v1', resources.replicationControllers]],
 ]);
 
-/** A pod's workload stands in for it where each of its other pods would stop a master in turn. */
+/**
+ * For loops that treat all pods of a template alike, the subject is the pod's workload, because each of its pods would
+ * otherwise stop a master in turn.
+ */
 function subjectOf({ loop, resource: own, object }: Work): Subject {
   const { namespace = '', name = '', uid = '', generation = 0 } = object.metadata ?? {};
   const isByTemplate = own.resource === 'pods' && (loop === schedulerLoop || loop === handlersLoop);

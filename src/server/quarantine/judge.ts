@@ -1,36 +1,38 @@
 /**
- * Decides from samples of the API thread whether one object is stopping it. Pure.
+ * Decides from samples of the API thread whether one object is blocking it. Pure.
  *
- * Only what is spent on one object within one turn of the event loop counts, and only user CPU time and memory convict.
- * A starved CPU, a slow disk and swapping add neither. A paused VM may book its pause as CPU time, so one sample counts
- * for no more than two intervals.
+ * Only resources spent on one object within one event loop turn count, and only user CPU time and memory growth lead to
+ * a verdict. A starved CPU, a slow disk and swapping add to neither. A paused VM may report its pause as CPU time, so
+ * one sample counts for at most two intervals.
  */
 
 export const sampleMs = 50;
 const maxCpuPerSampleMs = 2 * sampleMs;
-/** Well before Raft transfers leadership away from a stalled API thread. */
+/**
+ * An object is suspected after this many samples, well before Raft transfers leadership away from a stalled API thread.
+ */
 const suspectSamples = 10;
 /** On a starved CPU a verdict takes minutes. The suspicion is renewed this often while the thread keeps computing. */
 const renewSamples = 100;
 const blockedCpuMs = 4_000;
-/** A full garbage collection may fall into any object's pass. */
+/** Extra allowance per GiB of heap, because a full garbage collection may occur during any object's pass. */
 const collectionMsPerGiB = 2_000;
-/** Of the free memory. The rest must last until the thread is interrupted. */
+/** The share of free memory that one pass may allocate. The rest must last until the thread is interrupted. */
 const growthShare = 1 / 3;
 const minGrowthBytes = 128 << 20;
 const suspectGrowthBytes = 48 << 20;
-/** With a fuller heap any pass is slow, through no fault of its object. */
+/** Above this share of the heap limit every pass is slow, so no object is blamed. */
 const fullHeapShare = 0.85;
 
 export interface Sample {
   readonly turn: number;
   /** Identifies the object and the loop. */
   readonly work: string;
-  /** Of the API thread, since it started. */
+  /** The user CPU time of the API thread since its start. */
   readonly userCpuMs: number;
-  /** Of the process, resident or swapped out. */
+  /** The memory of the process, resident or swapped out. */
   readonly memoryBytes: number;
-  /** What the machine or cgroup has left. */
+  /** The memory that is still available on the host or in the cgroup. */
   readonly availableBytes: number;
   readonly heapUsedBytes: number;
 }
@@ -56,7 +58,7 @@ export class Judge {
     this.#heapLimitBytes = heapLimitBytes;
   }
 
-  /** Returns what is to be reported now. */
+  /** Processes a sample, and returns a finding if one must be reported now. */
   observe(sample: Sample): Finding | undefined {
     const run = this.#run;
     if (run?.first.turn !== sample.turn || run.first.work !== sample.work) {
@@ -79,7 +81,7 @@ export class Judge {
     const { heapUsedBytes, availableBytes } = first;
     if (heapUsedBytes > this.#heapLimitBytes * fullHeapShare) return undefined;
     const freeBytes = Math.min(this.#heapLimitBytes - heapUsedBytes, availableBytes);
-    // Memory that grows while this thread does not run belongs to another.
+    // Requires CPU time, because memory that grows while this thread is not running belongs to another thread.
     if (cpuMs > 0 && grownBytes >= Math.max(minGrowthBytes, freeBytes * growthShare))
       return { state: 'fatal', reason: `allocated ${Math.round(grownBytes / 2 ** 20)} MiB without yielding` };
     if (cpuMs >= blockedCpuMs + (collectionMsPerGiB * heapUsedBytes) / 2 ** 30)

@@ -1,4 +1,7 @@
-/** Records that are not in the store yet, one file each. They carry a verdict across the restart of an only master. */
+/**
+ * Stores quarantine records that are not in the store yet, one file each. They preserve a verdict across the restart of
+ * a sole master.
+ */
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ConfigMap } from '../../api/generated/types/core-v1.ts';

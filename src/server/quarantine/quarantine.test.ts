@@ -1,4 +1,7 @@
-/** Records, guard and loops together. The watchdog needs real processes: e2e/ha/quarantine.full.e2e.ts. */
+/**
+ * Tests the records, the guard and the loops together. The watchdog needs real processes; see
+ * e2e/ha/quarantine.full.e2e.ts.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

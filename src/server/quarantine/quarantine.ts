@@ -1,6 +1,6 @@
 /**
- * The objects that loops must skip. Every master watches the records, so a new leader knows them before its loops
- * start. Every master also reviews them; preconditions let one of them win each change.
+ * Tracks the objects that loops must skip. Every master watches the records, so a new leader knows them before its
+ * loops start. Every master also reviews them, and preconditions ensure that only one applies each change.
  */
 import { randomUUID } from 'node:crypto';
 import type { ConfigMap } from '../../api/generated/types/core-v1.ts';
@@ -27,11 +27,11 @@ import {
 import { failingMs, review } from './review.ts';
 
 const reviewMs = 1_000;
-/** Between two attempts to write a record, after a failure. */
+/** The delay before a failed write of a record is retried. */
 const retryMs = 5_000;
-/** Events expire after an hour. */
+/** The interval at which the warning Event is repeated, because Events expire after an hour. */
 const remindMs = 30 * 60_000;
-/** Beyond this, objects whose passes throw are only retried with backoff. */
+/** Beyond this many records, objects whose passes throw are only retried with backoff. */
 const maxRecords = 200;
 
 export interface QuarantineOptions {
@@ -43,7 +43,7 @@ export interface QuarantineOptions {
 
 interface Entry {
   record: QuarantineRecord;
-  /** Undefined: only this master knows of it so far. */
+  /** Undefined while the record is known only to this master. */
   stored: ConfigMap | undefined;
   readonly sinceMs: number;
   objectSeenMs: number;
@@ -56,7 +56,7 @@ export class Quarantine {
   readonly #options: QuarantineOptions;
   readonly #informer: Informer<ConfigMap>;
   readonly #recorder: EventRecorder;
-  /** By record name. */
+  /** Keyed by record name. */
   readonly #entries = new Map<string, Entry>();
   readonly #listeners = new Set<() => void>();
   #held = new Set<string>();
@@ -76,7 +76,9 @@ export class Quarantine {
     for (const record of readNotes(notesDir)) this.#set(record, undefined);
   }
 
-  /** No loop may start before this. False: the signal aborted first. */
+  /**
+   * Resolves to true when the records are loaded, or to false if the signal aborts first. No loop may start earlier.
+   */
   get synced(): Promise<boolean> {
     return this.#informer.synced;
   }
@@ -104,7 +106,7 @@ export class Quarantine {
     this.#set(record, undefined);
   }
 
-  /** Until the signal aborts. Never rejects. */
+  /** Reviews the records until the signal aborts. Never rejects. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, logger } = this.#options;
     void this.#informer.run(signal);
@@ -114,7 +116,7 @@ export class Quarantine {
       await Promise.all(
         due.map(([name, entry]) =>
           this.#review(name, entry).catch((error: unknown) => {
-            // Another master was faster.
+            // Another master made the change first.
             if (isReason(error, 'Conflict') || isReason(error, 'NotFound') || isReason(error, 'AlreadyExists')) return;
             entry.retryAtMs = clock.monotonicMs() + retryMs;
             logger.warn({ record: name, error: String(error) }, 'a quarantine record was not updated, will retry');
@@ -141,7 +143,7 @@ export class Quarantine {
       has: (state) => this.#entries.has(recordName({ ...record, state })),
     });
     if (next?.state !== record.state) {
-      // Removal comes first and has one winner. Otherwise another master could count one suspicion twice.
+      // The record is deleted first, which only one master can do. Otherwise one suspicion could be counted twice.
       const preconditions = { uid: stored?.metadata?.uid };
       if (stored) await client.delete(resources.configMaps, { namespace: recordNamespace, name }, { preconditions });
       if (next) this.#set(next, undefined);

@@ -17,30 +17,30 @@ export interface Subject extends GroupVersionResource {
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;
-  /** When the fault happened; 0 if unknown. */
+  /** The object's generation at the time of the fault, or 0 if unknown. */
   readonly generation: number;
 }
 
 /**
- * - `suspected`: a master is stuck on the object right now, or died while it was. Other masters skip it briefly.
- * - `lapsed`: a suspicion that was neither withdrawn nor confirmed. Nobody skips the object.
- * - `failing`: its passes keep throwing. It is skipped for a while.
- * - `fatal`: it stopped a master. It is skipped until its spec changes.
+ * - `suspected`: a master is stuck on the object, or died while it was. Other masters skip the object briefly.
+ * - `lapsed`: a suspicion that was neither withdrawn nor confirmed. The object is not skipped.
+ * - `failing`: the object's passes keep throwing. It is skipped for a limited time.
+ * - `fatal`: the object stopped a master. It is skipped until its spec changes.
  */
 const states = ['suspected', 'lapsed', 'failing', 'fatal'] as const;
 
 export interface QuarantineRecord {
   readonly subject: Subject;
   readonly state: (typeof states)[number];
-  /** Completes "The loop …". */
+  /** The text that completes the sentence "The loop …". */
   readonly reason: string;
-  /** Identifies one run of the master's process that reported it. */
+  /** Identifies the run of the master process that reported the record. */
   readonly reporter: string;
-  /** Of the object's spec. The watchdog cannot read the object, so the first review adds it. */
+  /** The fingerprint of the object's spec. The watchdog cannot read the object, so the first review adds it. */
   readonly fingerprint?: string;
 }
 
-/** With the namespace, because a pod can name any uid as its owner. */
+/** The key includes the namespace, because a pod can name any UID as its owner. */
 export function subjectKey({ loop, namespace, uid }: Subject): string {
   return `${loop} ${namespace} ${uid}`;
 }
@@ -62,7 +62,7 @@ export function toConfigMap(record: QuarantineRecord): ConfigMap {
   };
 }
 
-/** Undefined for anything else, such as a record of a later version or one that was edited by hand. */
+/** Returns undefined for an invalid record, such as one from a later version or one that was edited by hand. */
 export function fromConfigMap(map: ConfigMap | undefined): QuarantineRecord | undefined {
   try {
     const record = JSON.parse(map?.data?.record ?? '') as QuarantineRecord;

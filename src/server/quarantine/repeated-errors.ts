@@ -2,7 +2,9 @@
 import { AssertionError } from '../../lib/assert.ts';
 import { evictOldest } from '../../lib/cache/evict-oldest.ts';
 
-/** In a row, and over this long: a cache that is briefly behind must not be enough. */
+/**
+ * A series needs this many consecutive errors over at least `minSpanMs`, so that a briefly stale cache is not enough.
+ */
 const maxErrors = 5;
 const minSpanMs = 5_000;
 const maxTracked = 10_000;
@@ -10,7 +12,7 @@ const maxErrorLength = 300;
 
 const bugs = [TypeError, RangeError, ReferenceError, SyntaxError, AssertionError];
 
-/** `fetch` reports network failures as a TypeError with a cause. */
+/** An error with a cause is not a bug, because `fetch` reports network failures as a TypeError with a cause. */
 export function isBug(error: unknown): boolean {
   return bugs.some((type) => error instanceof type && error.cause === undefined);
 }
@@ -26,7 +28,7 @@ export class RepeatedErrors {
     return this.#series.size === 0;
   }
 
-  /** True when the series is long enough; then it starts again. */
+  /** Records an error. Returns true, and resets the series, when the series is long enough. */
   add(key: string, nowMs: number): boolean {
     const series = this.#series.get(key) ?? { sinceMs: nowMs, count: 0 };
     this.#series.set(key, series);

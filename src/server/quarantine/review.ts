@@ -1,9 +1,9 @@
-/** What becomes of a quarantine record. Pure. */
+/** Decides the next state of a quarantine record. Pure. */
 import type { KubernetesObject } from '../../api/types.ts';
 import { handlersLoop, schedulerLoop } from '../../client/object-guard.ts';
 import { digest, type QuarantineRecord } from './record.ts';
 
-/** Since the last renewal. */
+/** A suspicion lasts this long after its last renewal. */
 const suspectedMs = 30_000;
 const lapsedMs = 60 * 60_000;
 export const failingMs = 10 * 60_000;
@@ -14,18 +14,18 @@ const collectorFinalizers = ['foregroundDeletion', 'orphan'];
 
 export interface Observation {
   readonly record: QuarantineRecord;
-  /** Since this master first saw the record, or its last renewal. Wall clocks play no part. */
+  /** The monotonic time since this master first saw the record or its last renewal. */
   readonly ageMs: number;
-  /** This process reported it. */
+  /** Whether this process reported the record. */
   readonly isOwn: boolean;
   /** Whether the same subject has a record in that state. */
   readonly has: (state: QuarantineRecord['state']) => boolean;
-  /** Undefined: it is gone. */
+  /** Undefined if the object no longer exists. */
   readonly object: KubernetesObject | undefined;
   readonly goneForMs: number;
 }
 
-/** The same record, its replacement, or undefined to remove it. */
+/** Returns the same record, its replacement, or undefined to remove it. */
 export function review({ record, ageMs, isOwn, has, object, goneForMs }: Observation): QuarantineRecord | undefined {
   const { subject, state, fingerprint } = record;
   if (state !== 'fatal' && has('fatal')) return undefined;
@@ -34,7 +34,7 @@ export function review({ record, ageMs, isOwn, has, object, goneForMs }: Observa
     // A process that can review its own suspicion has survived it.
     if (isOwn) return undefined;
     if (ageMs < suspectedMs) return record;
-    // One death may be a kill or a power loss.
+    // A single death may be a kill or a power loss, so only the second one is fatal.
     return has('lapsed')
       ? { ...record, state: 'fatal', reason: 'was stuck on two occasions when a master died' }
       : { ...record, state: 'lapsed' };
@@ -55,7 +55,7 @@ function fingerprintOf({ metadata, status: _, ...content }: KubernetesObject): s
   return digest([sorted(content), Boolean(metadata?.deletionTimestamp && hasFinalizer)]);
 }
 
-/** Writes may reorder fields. */
+/** Sorts keys recursively, because writes may reorder fields. */
 function sorted(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;
   return Object.keys(value)

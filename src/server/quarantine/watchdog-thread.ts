@@ -1,6 +1,6 @@
 /**
- * The watchdog's thread. It samples the API thread and reports the object that stops it: to a note on disk, and to the
- * other masters' APIs, whose writes this master's Raft thread still commits. Then it has the master restart.
+ * The watchdog thread. It samples the API thread and reports an object that blocks it: in a note on disk, and through
+ * the other masters' APIs, whose writes this master's Raft thread can still commit. It then makes the master restart.
  */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -60,11 +60,11 @@ function sample(turn: number, work: string): Sample {
 }
 
 async function convict(verdict: QuarantineRecord, turn: number): Promise<void> {
-  // First, so that the API thread stops allocating. It waits for the report.
+  // The interrupt comes first, so that the API thread stops allocating. That thread then waits for the report.
   const disconnect = await interrupt(verdict, turn).catch(warn);
   await report(verdict);
   activity.reported();
-  // This arrives only if the API thread has finished by itself.
+  // This message is handled only if the API thread has finished the pass without being interrupted.
   tell({ verdict });
   await sleep(interruptTimeoutMs);
   if (activity.turn === turn) process.kill(process.pid, 'SIGKILL');
@@ -81,7 +81,7 @@ async function interrupt(verdict: QuarantineRecord, turn: number): Promise<() =>
   return () => session.disconnect();
 }
 
-/** Never rejects: either way alone is enough. */
+/** Writes the record to disk and publishes it to the peers. Never rejects, because either one is enough. */
 async function report(record: QuarantineRecord): Promise<void> {
   try {
     writeNote(notesDir, record);

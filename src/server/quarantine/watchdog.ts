@@ -1,10 +1,11 @@
 /**
  * The API thread's side of the watchdog (watchdog-thread.ts).
  *
- * Loops stay in the API thread, where they share decoded objects and bulk write paths with the API server. A thread of
- * their own would need a second copy of every cache, and would not contain everything: some failed allocations abort
- * the whole process. So a master that a loop has stopped reports the object and restarts in place. It does not try to
- * go on, because code that is cut off may leave shared state half changed; a restart is as safe as any crash.
+ * Loops run in the API thread, where they share decoded objects and bulk write paths with the API server. A separate
+ * thread would need a second copy of every cache, and would not contain every failure, since some failed allocations
+ * abort the whole process. A master that a loop has blocked therefore reports the object and restarts in place. It does
+ * not continue, because interrupted code may leave shared state half updated, whereas a restart is as safe as any
+ * crash.
  */
 import { once } from 'node:events';
 import { getHeapStatistics } from 'node:v8';
@@ -37,14 +38,14 @@ export type FromWatchdog = Verdict | { readonly problem: string } | { readonly i
 export interface WatchdogOptions extends Settings {
   readonly tracker: WorkTracker;
   readonly logger: Logger;
-  /** The pass ended by itself just after its verdict, so the master goes on. */
+  /** Called if the pass finished just after its verdict, so that the master continues without a restart. */
   onVerdict(record: QuarantineRecord): void;
 }
 
 export interface Watchdog {
-  /** It is sampling, or has failed to start. Never rejects. */
+  /** Resolves when the watchdog is sampling or has failed to start. Never rejects. */
   readonly started: Promise<unknown>;
-  /** The API addresses of the other masters. */
+  /** Sets the API addresses of the other masters. */
   setPeers(peers: readonly string[]): void;
   stop(): Promise<void>;
 }
@@ -66,7 +67,7 @@ export function startWatchdog({ tracker, logger, onVerdict, ...settings }: Watch
     activity.awaitReport(reportsBefore, reportTimeoutMs);
     return beginAnew();
   };
-  // This runs on top of the stuck code, so the error's stack shows where that is.
+  // This runs on top of the stuck code's stack, so the error's stack trace shows where it is stuck.
   Reflect.set(globalThis, Symbol.for(interruptName), (verdict: QuarantineRecord, turn: number, reports: number) => {
     if (activity.turn === turn) restart(verdict, reports, new Error('interrupted'));
   });
@@ -79,7 +80,7 @@ export function startWatchdog({ tracker, logger, onVerdict, ...settings }: Watch
     send({ verdict });
     restart(verdict, reports, error);
   };
-  // Ahead of the master's own handlers, which exit.
+  // Prepended, to run before the master's own handlers, which exit.
   process.prependListener('uncaughtException', onUncaught).prependListener('unhandledRejection', onUncaught);
   return {
     started: Promise.allSettled([once(worker, 'message')]),

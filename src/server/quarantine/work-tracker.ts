@@ -1,6 +1,6 @@
 /**
- * Keeps {@link Activity} showing the object whose code is running. Passes interleave at every `await`, so promise hooks
- * follow them. The hooks are installed only while a pass is under way.
+ * Keeps {@link Activity} up to date with the object whose pass is running. Passes interleave at every `await`, so
+ * promise hooks track them. The hooks are installed only while a pass is in progress.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { getHeapStatistics, promiseHooks } from 'node:v8';
@@ -8,7 +8,10 @@ import { Activity, decodeSubject } from './activity.ts';
 import type { Subject } from './record.ts';
 
 const heapSampleMs = 250;
-/** Watches and connections keep the context of the pass that opened them. Their later errors are not that object's. */
+/**
+ * Errors are attributed to a pass for only this long after it ends, because watches and connections keep the async
+ * context of the pass that opened them.
+ */
 const aftermathMs = 1_000;
 
 interface Pass {
@@ -25,7 +28,7 @@ export class WorkTracker {
   #isTurnOpen = false;
   #nextHeapSampleMs = 0;
 
-  /** `text`: from `encodeSubject`. */
+  /** `text` is the result of `encodeSubject`. */
   runSync<R>(text: string, task: () => R): R {
     const outer = this.#shown;
     this.#show(text);
@@ -49,7 +52,7 @@ export class WorkTracker {
     }
   }
 
-  /** In a handler of uncaught errors: the object whose pass started the code that threw. */
+  /** Returns the object whose pass started the code that threw. Call it from an uncaught error handler. */
   origin(): Subject | undefined {
     const pass = this.#passes.getStore();
     if (!pass || (pass.endedMs !== undefined && performance.now() - pass.endedMs > aftermathMs)) return undefined;

@@ -1,6 +1,6 @@
 import { StoreStateMachine } from '../../../store/store-state-machine.ts';
 
-/** The smallest content of a valid backup. */
+/** Yields the smallest snapshot that a valid backup can contain. */
 export async function* emptySnapshot(): AsyncGenerator<Uint8Array> {
   yield* new StoreStateMachine().snapshot();
 }

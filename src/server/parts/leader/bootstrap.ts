@@ -1,4 +1,7 @@
-/** What has to be in every cluster: default objects, what clients may know of authentication, and the cluster's own Services. */
+/**
+ * Creates the objects that every cluster needs: default objects, the published authentication info, and the cluster's
+ * own Services.
+ */
 import { readFileSync } from 'node:fs';
 import { keepAuthenticationInfo } from '../../../apiserver/authentication/authentication-info.ts';
 import { ensureBootstrapObjects } from '../../../apiserver/bootstrap.ts';

@@ -1,4 +1,4 @@
-/** Keeps one object from taking the masters down through the loops; see ../../quarantine. */
+/** Prevents a single object from crashing or blocking the masters through the leader loops; see ../../quarantine. */
 import { join } from 'node:path';
 import type { ObjectGuard } from '../../../client/object-guard.ts';
 import { systemClock as clock } from '../../../lib/clock.ts';
@@ -13,7 +13,7 @@ import type { MasterContext } from '../part.ts';
 
 export interface Containment {
   readonly guard: ObjectGuard;
-  /** The same loop, delayed after the master's start until the watchdog runs and the records are known. */
+  /** Wraps a loop so that it waits until the watchdog runs and the quarantine records are loaded. */
   whenReady(loop: LeaderLoop): LeaderLoop;
   stop(): Promise<void>;
 }

@@ -1,4 +1,7 @@
-/** Pods with ResourceClaims on the real API and store, with scheduler and controllers under the rights of their accounts. */
+/**
+ * Tests pods with ResourceClaims on the real API and store. The scheduler and controllers run with their accounts'
+ * permissions.
+ */
 import { afterEach, expect, test } from 'vitest';
 import type { Event, Node, Pod, PodSpec, ResourceQuota } from '../../../api/generated/types/core-v1.ts';
 import type { DeviceTaintRule, ResourceClaim } from '../../../api/generated/types/resource-v1.ts';
@@ -26,7 +29,10 @@ afterEach(() => {
 const fromTemplate = { resourceClaims: [{ name: 'gpu', resourceClaimTemplateName: 'one' }] };
 const sharing = (resourceClaimName: string) => ({ resourceClaims: [{ name: 'gpu', resourceClaimName }] });
 
-/** `models`: of the devices of each node. `meddle` may stand between the scheduler and the API, and its twin before the controllers' caches. */
+/**
+ * `models` lists the device models of each node. `meddle` wraps the scheduler's client, and `meddleWithControllers`
+ * that of the controllers' caches.
+ */
 async function setUp(
   models: Record<string, string[]>,
   meddle = (client: ApiClient) => client,
@@ -87,12 +93,12 @@ async function setUp(
         spec: { containers: [{ name: 'c', image: 'i' }], ...spec },
       }),
     remove: (name: string) => client.delete(resources.pods, { namespace, name }, { gracePeriodSeconds: 0 }),
-    /** For each pod, by name: its node, or why it has none. */
+    /** Returns each pod's node, or the reason why it is unscheduled, in name order. */
     async places() {
       const { items } = await client.list<Pod>(resources.pods);
       return items.map(({ spec, status }) => spec?.nodeName ?? status?.conditions?.[0]?.message);
     },
-    /** Of all claims. */
+    /** Returns the allocated devices of all claims. */
     devices: async () =>
       (await claims())
         .flatMap(({ status }) => status?.allocation?.devices?.results ?? [])
@@ -155,7 +161,7 @@ test('a node with the better alternative is preferred', async () => {
       claimOf(name, { gpu: { big: gpus(1, 'big'), small: gpus(1, 'small') } }),
     );
     await world.run(name, sharing(name));
-    // A pod can be seen before its claim, and would be overtaken.
+    // The scheduler may see a pod before its claim, so the second pod could overtake the first.
     await expect.poll(world.places, patience).toContain('b');
   }
   await expect.poll(world.places, patience).toEqual(['b', expect.stringMatching(/^[ac]$/)]);
@@ -216,7 +222,7 @@ test('what a pod lacks is said, and it goes on when that is there', async () => 
   await expect.poll(world.places, patience).toEqual(['a']);
 });
 
-/** A client on which one verb is replaced. */
+/** Wraps a client and replaces one of its methods. */
 const replacing =
   <Verb extends keyof ApiClient>(replaced: Verb, by: (client: ApiClient) => unknown) =>
   (client: ApiClient) =>

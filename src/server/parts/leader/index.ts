@@ -1,4 +1,4 @@
-/** What runs on this master while it leads, and handing leadership over when it ends. */
+/** Runs the leader loops while this master is leader, and transfers leadership when it shuts down. */
 
 import type { Socket } from 'node:net';
 import { identities } from '../../../apiserver/types.ts';
@@ -30,10 +30,10 @@ import { existingServiceLoop, serviceKeeper } from './kubernetes-service.ts';
 import { upkeep } from './upkeep.ts';
 import { workloads } from './workloads.ts';
 
-/** At a shutdown of the whole cluster nobody may be left to take over. */
+/** Short, because no master may be left to take over when the whole cluster shuts down. */
 const handOverTimeoutMs = 1_000;
 
-/** On what the loops work. */
+/** The parts that the leader loops use. */
 export interface LeaderParts {
   readonly consensus: Consensus;
   readonly encryption: ReadableStore;
@@ -63,10 +63,10 @@ export function startLeading(context: MasterContext, parts: LeaderParts, snapsho
   const keepService = serviceKeeper(context, members, { raft, certificates: certificates.own });
   const leading = runLeaderLoops({
     proposer: raft,
-    // They call this very process.
+    // The loops call the API in this process, so the host label is `localhost`.
     clientFor: (term, name) =>
       countedClient(api.clientFor(name ? controllerUser(name) : systemUser(identities.leaderUser), term), 'localhost'),
-    // They start in this order.
+    // The loops start in this order.
     loops: [
       restartingLoop(context.settings, logger, {
         name: 'virtual-address',
@@ -104,7 +104,7 @@ export function startLeading(context: MasterContext, parts: LeaderParts, snapsho
   };
 }
 
-/** None without an address in the configuration. */
+/** Returns no loop if no virtual IP is configured. */
 function virtualAddress(
   { config, self, clusterLogger: logger }: MasterContext,
   { server }: Https,

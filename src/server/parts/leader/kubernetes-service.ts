@@ -1,4 +1,4 @@
-/** Starts the upkeep of the Service `default/kubernetes`, once in each term. */
+/** Starts the reconciliation of the Service `default/kubernetes`, once per term. */
 import { isReason } from '../../../api/status.ts';
 import { resources } from '../../../api/types.ts';
 import type { LeaderContext } from '../../../client/types.ts';
@@ -50,7 +50,10 @@ export function serviceKeeper(
   };
 }
 
-/** Urgent, because pods are sent to a dead leader until it has run. In a new cluster, `bootstrap` creates the Service. */
+/**
+ * Urgent, because pod traffic goes to the dead leader until this loop has run. In a new cluster, `bootstrap` creates
+ * the Service.
+ */
 export function existingServiceLoop(keepService: KeepService): LeaderLoop {
   return {
     name: 'kubernetes-service',

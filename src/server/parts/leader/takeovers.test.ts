@@ -1,7 +1,7 @@
 /**
- * Leaders end at any moment while workloads change: in this process, on the real API and store, with all controllers and the scheduler. What the
- * next one finds is what was committed; what the last one still writes, dead or only slow, is refused by its term. TRIMAST_TAKEOVERS says how
- * often, TRIMAST_SEED repeats the changes and moments.
+ * Changes the leader at arbitrary moments while workloads change, in this process, with the real API, store,
+ * controllers and scheduler. A new leader finds only committed state, and late writes of the old leader are refused by
+ * their term. TRIMAST_TAKEOVERS sets the number of leader changes, and TRIMAST_SEED reproduces a run.
  */
 import { afterEach, expect, test } from 'vitest';
 import type { Node, Pod } from '../../../api/generated/types/core-v1.ts';
@@ -22,7 +22,7 @@ import { startScheduler } from '../../../scheduler/scheduler.ts';
 
 const takeovers = Number(process.env.TRIMAST_TAKEOVERS ?? 8);
 const seed = Number(process.env.TRIMAST_SEED ?? 1);
-/** Leaders between two looks at whether all is as it should be. */
+/** The number of leader changes between two convergence checks. */
 const leadersPerRound = 4;
 const mostChangesPerLeader = 80;
 const settleMs = 240_000;
@@ -40,7 +40,7 @@ function begin(): AbortController {
   return controller;
 }
 
-/** Runs what is bound, ends what only sleeps for a while, and lets go of what is deleted. */
+/** Simulates nodes: runs bound pods, completes those that sleep briefly, and removes deleted ones. */
 async function playNodes(client: ApiClient, log: ObjectLog): Promise<void> {
   for (const name of nodes) {
     await client.create<Node>(resources.nodes, { apiVersion: 'v1', kind: 'Node', metadata: { name } });
@@ -78,7 +78,7 @@ test(`${takeovers} takeovers while workloads change (seed ${seed}): nothing is m
   const judge = new Judge();
   const restless = new RestlessClient(client, namespace, prng);
 
-  /** A follower: it knows what its scheduler needs. */
+  /** Simulates a follower that has already filled its scheduler's caches. */
   const prepare = () => {
     const leading = begin();
     const informers = new InformerSet({
@@ -125,7 +125,7 @@ test(`${takeovers} takeovers while workloads change (seed ${seed}): nothing is m
       await changes(prng.integer(1, mostChangesPerLeader));
       proposer.setTerm(term);
       const last = leader;
-      // Killed, or only slow to learn that its time is over.
+      // The old leader is either killed, or slow to learn that it was deposed.
       if (prng.chance(0.5)) last.abort();
       leader = await lead(term);
       last.abort();

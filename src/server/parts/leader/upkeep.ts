@@ -1,4 +1,4 @@
-/** The loops that keep the cluster itself in order. */
+/** The leader loops that maintain the cluster itself. */
 
 import { deactivateBindings, inactiveAnnotation } from '../../../apiserver/admission/upgrade/inactive-bindings.ts';
 import { startAvailability } from '../../../apiserver/aggregation/availability.ts';

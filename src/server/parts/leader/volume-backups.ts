@@ -29,7 +29,7 @@ import type { LeaderLoop } from '../../leader-loops.ts';
 import type { Api } from '../api.ts';
 
 const definitions = { group: 'apiextensions.k8s.io', version: 'v1', resource: 'customresourcedefinitions' } as const;
-/** An agent answers within a few seconds, also while the job goes on. */
+/** An agent responds within a few seconds, even while the job is still running. */
 const answerTimeoutMs = 30_000;
 const maxAnswerBytes = 64 * 1024;
 
@@ -70,7 +70,10 @@ export function volumeBackups(
   };
 }
 
-/** In a new or upgraded cluster, the bootstrap loop is still writing the definitions. An old one drops new fields. */
+/**
+ * Waits for the current CRDs, which the bootstrap loop may still be writing in a new or upgraded cluster. An old CRD
+ * would drop new fields.
+ */
 function untilServed(informer: Informer<CustomResourceDefinition>): Promise<void> {
   const schemaOf = ({ spec }: CustomResourceDefinition) => canonicalJson(spec.versions[0]?.schema);
   const isServed = (wanted: CustomResourceDefinition) => {

@@ -1,4 +1,4 @@
-/** The loops of a master that followed with watches that lag, on the real API and store. */
+/** Tests the loops of a new leader whose watches lagged while it was a follower, on the real API and store. */
 import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
 import { resources } from '../../../api/types.ts';
@@ -36,7 +36,7 @@ test('controllers of a new leader know what its watches had not told it while it
     {},
   ];
   const all = workloads(...(parts as unknown as Parameters<typeof workloads>));
-  // The parts above are only what these two loops need.
+  // The fake parts above support only these two loops.
   const loops = all.filter(({ name }) => name === 'scheduler' || name === 'controllers');
   for (const loop of loops) loop.prepare?.(signal);
   await expect.poll(() => lagging, patience).toContain('poddisruptionbudgets');

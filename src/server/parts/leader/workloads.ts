@@ -1,6 +1,6 @@
 /**
- * The loops that make a cluster work for its users. They share one set of informers for each stretch of leadership. Those of the scheduler
- * begin while another replica still leads.
+ * The leader loops that run users' workloads. They share one set of informers per term of leadership. The scheduler's
+ * informers start while this master is still a follower.
  */
 import { MetricsClient } from '../../../apiserver/metrics-api/metrics-client.ts';
 import { countedClient } from '../../../client/counted-client.ts';
@@ -36,7 +36,7 @@ export function workloads(
   backupIdentity?: () => string,
 ): readonly LeaderLoop[] {
   const reader = countedClient(client, 'localhost');
-  // The most numerous by far: every master has them for its agents.
+  // Pods are by far the most numerous objects, and every master already holds them for its agents.
   const known = { '/v1/pods': () => dispatcher.pods() };
   const informers = new WeakMap<AbortSignal, InformerSet>();
   const informersOf = ({ signal }: Pick<LeaderContext, 'signal'>): InformerSet => {
@@ -56,14 +56,14 @@ export function workloads(
     return set;
   };
 
-  // Read when the master starts, so that a mistake is told at once and not when it begins to lead.
+  // Read at startup, so that a mistake is reported at once instead of when this master becomes leader.
   const profiles = schedulerProfiles(config.schedulerConfigFile, (message) => logger.warn(message));
   const knownClusters = new WeakMap<AbortSignal, KnownCluster>();
   const scheduler: LeaderLoop = {
     name: 'scheduler',
-    // Pods wait, and what it needs to know is a small part of the cluster.
+    // Urgent, because pods are waiting and the scheduler needs only a small part of the cluster's state.
     urgent: true,
-    // Any earlier it would read all pods a second time, and keep them twice.
+    // Waits for the dispatcher's pod list. Starting earlier would read and hold all pods twice.
     prepare: (signal) =>
       void dispatcher.podsListed().then(() => {
         const hasBegun = informers.has(signal);
@@ -78,12 +78,12 @@ export function workloads(
   const controllers: LeaderLoop = {
     name: 'controllers',
     start(context) {
-      // What was watched beforehand may lack the last leader's last writes. The scheduler has seen to its own kinds.
+      // Caches filled as a follower may lack the previous leader's last writes. The scheduler refreshes its own kinds.
       if (knownClusters.has(context.signal)) informersOf(context).refresh((kind) => !isWrittenByScheduler(kind));
       return startControllers(
         context,
         {
-          // Read again and again: one authority may replace another.
+          // A getter, because the CA can be rotated.
           get caPem() {
             return certificates.own.current.ca.toString();
           },
@@ -146,7 +146,7 @@ export function workloads(
   const isOn = (part: string) => !config.disable?.includes(part);
   return [
     ...(isOn('scheduler') ? [scheduler] : []),
-    // Single controllers may be off, too; they see to that themselves.
+    // Always started: `startControllers` itself skips the disabled controllers.
     controllers,
     addons(config.apiServer, informersOf, logger.child({ part: 'addons' })),
     volumeBackups({ agents, findNode }, informersOf, logger.child({ part: 'volume-backups' }), backupIdentity),
