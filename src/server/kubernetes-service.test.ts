@@ -26,7 +26,7 @@ const network = {
 const slices = { group: 'discovery.k8s.io', version: 'v1', resource: 'endpointslices' };
 const key = { namespace: 'default', name: 'kubernetes' };
 
-test('the Service has the first address of the range and lists every master; again changes nothing', async () => {
+test('the Service has the first address of the range and lists every master, and a second run changes nothing', async () => {
   const client = new FakeApiClient();
   await ensureKubernetesService(client, { members: [1, 2, 3].map(member), network });
   const service = await client.get<Service>(resources.services, key);
@@ -49,7 +49,7 @@ test('the slice publishes the names of the registry, and keeps former addresses 
   expect(await hosts()).toEqual(['10.0.0.2:6443', '10.0.0.9:6443', '[fd00::1]:6443', '10.0.0.1:6443']);
 });
 
-test('masters on loopback are no endpoints: the API refuses these, and pods could not use them', async () => {
+test('masters on loopback addresses get no endpoints', async () => {
   const client = new FakeApiClient();
   const members = [{ ...member(1), apiAddress: '127.0.0.1:6443' }];
   await ensureKubernetesService(client, { members, network });
@@ -59,7 +59,7 @@ test('masters on loopback are no endpoints: the API refuses these, and pods coul
   expect(endpoints.subsets).toEqual([]);
 });
 
-test('the next leader finds the Service there, whose address is taken by itself', async () => {
+test('the next leader reuses the existing Service instead of failing on its allocated address', async () => {
   const client = new FakeApiClient();
   await ensureKubernetesService(client, { members: [1, 2].map(member), network });
   client.intercept = ({ verb, resource }) => {
@@ -113,7 +113,7 @@ test('masters that are named by host names get endpoints, which follow their add
   ending.abort();
 });
 
-test('firstAddress of IPv4 and IPv6 ranges', () => {
+test('firstAddress returns the first usable address of IPv4 and IPv6 ranges', () => {
   expect(firstAddress('10.96.0.0/16')).toBe('10.96.0.1');
   expect(firstAddress('fd00:1::/108')).toBe('fd00:1::1');
 });

@@ -52,7 +52,7 @@ test('the first leader of a cluster starts its loops at once, and they end with 
   expect(running.size).toBe(0);
 });
 
-test('where another has led, clients come first and only what is urgent does not wait', async () => {
+test('after a failover, only urgent loops start before the takeover pause is over', async () => {
   const { clock, running, lead } = play();
   lead({ term: 1, leaderId: 2, isLeader: false });
   lead({ term: 2, leaderId: undefined, isLeader: false });
@@ -75,7 +75,7 @@ test('loops of a leadership that has ended meanwhile never start', async () => {
   expect(running.size).toBe(0);
 });
 
-test('who follows prepares once for the leadership to come, and what was prepared ends with it', async () => {
+test('a follower prepares once for its next leadership, and the preparation ends with that leadership', async () => {
   const { clock, running, prepared, stop, lead } = play();
   lead({ term: 1, leaderId: 2, isLeader: false });
   clock.advance(firstPreparePauseMs - 1);
@@ -99,7 +99,7 @@ test('who follows prepares once for the leadership to come, and what was prepare
   expect(prepared[1]!.aborted).toBe(true);
 });
 
-test('who leads at once prepares nothing', () => {
+test('a master that becomes leader before the preparation delay prepares nothing', () => {
   const { clock, prepared, lead } = play();
   lead({ term: 1, leaderId: 2, isLeader: false });
   lead({ term: 2, leaderId: 1, isLeader: true });

@@ -22,7 +22,7 @@ function follow() {
   return { history, at };
 }
 
-test('each leader is noted with its term, from when until when; one that was only out of sight is one', () => {
+test('records each leader with its term and period, and merges a brief loss of contact into one entry', () => {
   const { history, at } = follow();
   at(10, 1, 2);
   at(20, 1);
@@ -39,14 +39,14 @@ test('each leader is noted with its term, from when until when; one that was onl
   });
 });
 
-test('the oldest are forgotten, and the history says so', () => {
+test('drops the oldest entries, and advances sinceMs', () => {
   const { history, at } = follow();
   for (let term = 1; term <= maxReigns + 5; term++) at(term * 10, term, 1 + (term % 3));
   const { sinceMs, reigns } = history.read();
   expect([reigns.length, reigns[0]?.term, sinceMs]).toEqual([maxReigns, 6, 60]);
 });
 
-test('masters remember for each other, and who was cut off changes nothing', () => {
+test("merges the histories of all masters, unaffected by a partitioned master's stale entry", () => {
   const cutOff = { sinceMs: 5, reigns: [{ term: 1, leaderId: 1, fromMs: 6 }] };
   const others = [
     {

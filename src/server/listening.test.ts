@@ -12,16 +12,16 @@ test.each([
   [undefined, '[fd00::1]:6443', 'fd00::1', ['127.0.0.1']],
   ['10.0.0.2', '192.0.2.1:6443', '10.0.0.2', ['127.0.0.1']],
   ['0.0.0.0', '10.0.0.1:6443', '0.0.0.0', []],
-])('listen %s, address %s: at %s', (listen, address, host, beside) => {
+])('listen %s with address %s binds to %s', (listen, address, host, beside) => {
   expect(listeningAt(listen, address)).toEqual({ host, port: 6443, beside });
 });
 
-test('a host name means every address: who knows which one it has, or when', () => {
+test('a host name or :: binds to all addresses', () => {
   expect(isEverywhere(listeningAt(undefined, 'master-1.example:6443'))).toBe(true);
   expect(isEverywhere(listeningAt('::', '10.0.0.1:6443'))).toBe(true);
 });
 
-test('beside: connections are handed over, and a port that somebody has does no harm', async () => {
+test('listenBeside passes on connections, and tolerates a port that is in use', async () => {
   const taken = createServer();
   const port = await freePort();
   await new Promise<void>((resolve) => taken.listen(port, ownHost, resolve));

@@ -65,11 +65,11 @@ test.each<[Partial<MasterConfig>, string]>([
     'f.json: network.bgp.peers[0].address is "r1", which is not an IP address',
   ],
   [bgp({}, []), 'f.json: network.bgp announces addresses of network.loadBalancerPools, which is not set'],
-])('what is wrong is named: %j', (change, message) => {
+])('the error names the invalid field: %j', (change, message) => {
   expect(() => load(change)).toThrow(message);
 });
 
-test('masters may have host names, and a listener of their own', () => {
+test('members may have host names, and listen must be an IP address', () => {
   const named = { ...valid.members[0]!, apiAddress: 'm1.example:1', raftAddress: 'm1.example:3' };
   expect(load({ members: [named], listen: '::' })).toMatchObject({ members: [named], listen: '::' });
   expect(() => load({ listen: 'eth0' })).toThrow('f.json: listen is "eth0", but must be an IP address');
@@ -81,7 +81,7 @@ test('splitAddress takes IPv4, names and bracketed IPv6', () => {
   expect(() => splitAddress('fd00::1:443')).toThrow('HOST:PORT');
 });
 
-test('parts that are not to run are named by their names', () => {
+test('disable accepts known component names and rejects unknown ones', () => {
   expect(load({ disable: ['scheduler', 'garbage-collector'] }).disable).toEqual(['scheduler', 'garbage-collector']);
   expect(() => load({ disable: ['shceduler'] })).toThrow('f.json: disable names "shceduler", which is none of ');
 });

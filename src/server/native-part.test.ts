@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { nativePartProblem } from './native-part.ts';
 
-test('nativePartProblem: none here; one line on a machine for which there is no build', () => {
+test('nativePartProblem finds no problem here, and gives one line for a platform without a build', () => {
   expect(nativePartProblem()).toBeUndefined();
   expect(nativePartProblem('linux-riscv64')).toMatch(/^masters do not run on linux-riscv64: .*$/);
 });

@@ -70,7 +70,7 @@ afterAll(() => {
   rmSync(folder, { recursive: true });
 });
 
-test('a service account may read what its roles say, of this node', async () => {
+test('a service account can access only the node subresources that its roles allow', async () => {
   const callers = new TokenCallers('n1', (resource, review) => session.api.create(resource, review), systemClock);
   const user = await callers.identify(token);
   expect(user.username).toBe('system:serviceaccount:default:default');

@@ -88,7 +88,7 @@ test('a deletion that a policy refuses leaves the tags', async () => {
   await must('GET', '/v2/no-delete/app/manifests/1');
 });
 
-test("another team's pod holds an image only if it may pull it, and is named only to who may see it", async () => {
+test("another team's pod blocks an image's deletion only if it may pull it, and is named only to users who may see it", async () => {
   const image = '10.0.0.1:6443/held/app:1';
   const digest = await pushImage('held/app', '1', 'held');
   const deleteWith = async (spec: object, imageID = '', options = {}) => {
@@ -124,7 +124,7 @@ test("another team's pod holds an image only if it may pull it, and is named onl
   expect(await deleteWith({ serviceAccountName: 'guest' }, '', asEve)).toContain('a pod of another namespace uses');
 });
 
-test('a token ends with the certificate for which it was issued', async () => {
+test('a token expires with the certificate for which it was issued', async () => {
   await cluster.pki.ensure('brief', { ...userCertificate('brief', []), days: 1 });
   const endsMs = Date.parse(new X509Certificate(readFileSync(cluster.pki.files('brief').certFile)).validTo);
   const { token, expires_in } = (await must('GET', `/v2/token?seconds=${90 * 86_400}`, { as: 'brief' })).body;
@@ -133,7 +133,7 @@ test('a token ends with the certificate for which it was issued', async () => {
   expect(seal.open('registry', token)).toMatchObject({ endsMs });
 });
 
-test('a token ends with the account for which it was issued, also when it was renewed', async () => {
+test('a token, even a renewed one, becomes invalid when its service account is deleted', async () => {
   const bearer = (token: string) => ({ as: 'none', headers: { authorization: `Bearer ${token}` } });
   const first = (await must('GET', '/v2/token', bearer(await accountToken('default', 'brief')))).body.token;
   const second = (await must('GET', '/v2/token', bearer(first))).body.token;
@@ -174,7 +174,7 @@ test.each([
   expect(refused.text).toContain(field);
 });
 
-test('no manifest is a page for a browser', async () => {
+test('a manifest cannot be served as a web page', async () => {
   const headers = { 'content-type': 'text/html' };
   expect((await cluster.call('PUT', '/v2/allowed/page/manifests/1', { headers, body: '{}' })).status).toBe(400);
   expect((await must('GET', '/v2/')).headers).toMatchObject({

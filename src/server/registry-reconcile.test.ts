@@ -60,7 +60,7 @@ const tagged = async (repository: string, tag: string) =>
 const nothing = { unreadNodes: [], incompleteImages: [], adoptableImages: [], unrecordedLayers: [] };
 
 describe('after a restore', () => {
-  test('a later image stays on the disks, also the layer that it shares with a deleted one, and is adopted', async () => {
+  test('an image pushed after the backup stays on disk, including a layer shared with a deleted image, and is adopted', async () => {
     const old = await pushImage('team/old', '1', 'old config', 'base');
     const restore = await backUp();
     const platform = await pushImage('team/new', undefined, 'new config', 'base', 'top');
@@ -120,7 +120,7 @@ describe('after a restore', () => {
     expect(await check()).toEqual(nothing);
   });
 
-  test('what has no record goes on request', async () => {
+  test('unrecorded data is discarded on request', async () => {
     const restore = await backUp();
     await pushImage('team/unwanted', '1', 'unwanted');
     await lead();
@@ -143,7 +143,7 @@ test('a layer whose record was deleted stays while an image names it, and is ado
   expect(await statusOf(`team/unrecorded/blobs/${digestOf('unrecorded')}`)).toBe(200);
 });
 
-test('a record without data says so, until the image is pushed again', async () => {
+test('a record without data is reported until the image is pushed again', async () => {
   const image = `team/gone@${await pushImage('team/gone', '1', 'gone')}`;
   for (const file of filesOf('gone')) rmSync(file);
   expect((await check()).incompleteImages).toMatchObject([{ image, missingLayers: [{ digest: digestOf('gone') }] }]);
@@ -156,7 +156,7 @@ test('a record without data says so, until the image is pushed again', async () 
   expect(await check()).toEqual(nothing);
 });
 
-test('a failing copy does not hold up the audit', async () => {
+test('a failing copy does not block the audit', async () => {
   await pushImage('team/stale', '1', 'stale');
   await registry.holdings.catalog.changeBlob('team', digestOf('stale'), (spec) => ({ ...spec!, nodes: ['node-1'] }));
   for (const file of filesOf('stale')) rmSync(file);
@@ -174,7 +174,7 @@ test('files that were put back without their checksums are served', async () => 
   expect(filesOf('sums')).toHaveLength(2);
 });
 
-test('an agent of an earlier version keeps what has no record', async () => {
+test('an agent of an earlier version keeps unrecorded data', async () => {
   const digest = await pushImage('team/earlier', '1', 'earlier');
   await must('DELETE', `/v2/team/earlier/manifests/${digest}`);
   const { store } = registry;
@@ -195,7 +195,7 @@ describe('prune', () => {
       (await maintain(`prune?namespace=ci&${query}`)).map(({ name, result }) => [name.split('@')[1], result]),
     );
 
-  test('deletes what no tag, index, pod or workload reaches', async () => {
+  test('deletes images that no tag, index, pod or workload references', async () => {
     const [stale, running, pinned] = [
       await pushImage('ci/app', 'latest', 'v1'),
       await pushImage('ci/app', 'latest', 'v2'),
@@ -254,7 +254,7 @@ describe('prune', () => {
 });
 
 test.each(['GET check', 'POST adopt', 'POST discard', 'POST prune', 'POST prune?namespace=ci&dryRun=true'])(
-  '%s needs rights',
+  '%s requires permission',
   async (route) => {
     const [method, path] = route.split(' ');
     expect((await cluster.call(method!, `/v2/_trimast/${path}`, { as: 'eve' })).status).toBe(403);

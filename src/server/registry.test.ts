@@ -62,7 +62,7 @@ function age(): void {
   for (const node of cluster.nodes) for (const file of filesOf(node)) utimesSync(file, past, past);
 }
 
-test('a damaged copy is not served: the other one goes on in the middle, and the damaged one is made anew', async () => {
+test('a download switches from a damaged copy to the intact one midway, and the damaged copy is replaced', async () => {
   const content = 'x'.repeat(3_000_000);
   const { blob } = await pushImage('team/damaged', '1', content);
   expect(holders(blob)).toHaveLength(2);
@@ -83,7 +83,7 @@ test('a damaged copy is not served: the other one goes on in the middle, and the
   expect(holders(blob)).toHaveLength(2);
 });
 
-test('files that were away during an audit count as copies again', async () => {
+test('files that were missing during an audit count as copies again once they are back', async () => {
   const { blob } = await pushImage('team/away', '1', 'away');
   const files = cluster.nodes.flatMap(filesOf).filter((file) => file.endsWith(blob.slice(7)));
   for (const file of files) renameSync(file, `${file}.away`);
@@ -105,7 +105,7 @@ test.each([0, 1])('the last copy stays when the record names only node %i, which
   expect((await cluster.call('GET', `/v2/team/last/blobs/${blob}`)).text).toBe(`last ${index}`);
 });
 
-test('every address of the cluster will do: a node passes on what it is asked', async () => {
+test('a node proxies registry requests, so any address of the cluster works', async () => {
   const { blob } = await pushImage('team/through', '1', 'through');
   const token = (await cluster.call('GET', '/v2/token')).body.token;
   const answer = await new Promise<IncomingMessage>((resolve, reject) => {
@@ -119,7 +119,7 @@ test('every address of the cluster will do: a node passes on what it is asked', 
   expect(await text(answer)).toBe('through');
 });
 
-test('rights are those on images in the namespace, and its accounts may pull', async () => {
+test('access follows the permissions on images in the namespace, and its service accounts may pull', async () => {
   await pushImage('rights/app', '1', 'rights');
   const manifest = '/v2/rights/app/manifests/1';
   const token = async (namespace: string) => {
@@ -145,7 +145,7 @@ test('rights are those on images in the namespace, and its accounts may pull', a
   expect(await status('GET', other)).toBe(200);
 });
 
-test('an image that a pod uses stays; deleted, it frees the disks', async () => {
+test('an image that a pod uses cannot be deleted, and deleting an unused one frees the disks', async () => {
   const { blob, manifest } = await pushImage('team/used', '1', 'used');
   const path = `/v2/team/used/manifests/${manifest}`;
   const spec = { containers: [{ name: 'main', image: '10.0.0.1:6443/team/used:1' }] };
@@ -161,7 +161,7 @@ test('an image that a pod uses stays; deleted, it frees the disks', async () => 
   expect(holders(blob)).toEqual([]);
 });
 
-test('the leader sees by itself that an image is gone', async () => {
+test('the leader automatically removes the blobs of a deleted image', async () => {
   const { client, registry } = cluster;
   const { store, nodes, holdings } = registry;
   const { blob, manifest } = await pushImage('team/seen', '1', 'seen');
@@ -174,7 +174,7 @@ test('the leader sees by itself that an image is gone', async () => {
   leading.abort();
 });
 
-test('a push that is under way keeps its layers, also when an image with the same ones is deleted', async () => {
+test('a push in progress keeps its layers, even if an image with the same layers is deleted', async () => {
   const { blob, manifest } = await pushImage('team/shared', '1', 'shared');
   // A second push starts by checking whether the layer exists.
   expect((await cluster.call('HEAD', `/v2/team/other/blobs/${blob}`)).status).toBe(200);
@@ -184,7 +184,7 @@ test('a push that is under way keeps its layers, also when an image with the sam
   expect(holders(blob)).toHaveLength(2);
 });
 
-test('a namespace takes no more than its quota', async () => {
+test('a namespace cannot exceed its quota', async () => {
   await pushBlob('small/app', 'a'.repeat(600));
   const namespace = await cluster.client.get<TypedObject>(resources.namespaces, { name: 'small' });
   const annotations = { [quotaAnnotation]: '1k' };
@@ -195,7 +195,7 @@ test('a namespace takes no more than its quota', async () => {
   expect((await pushBlob('small/app', 'c'.repeat(300))).status).toBe(201);
 });
 
-test('pushes at the same moment do not exceed a quota together', async () => {
+test('concurrent pushes do not exceed a quota together', async () => {
   const metadata = { name: 'crowded', annotations: { [quotaAnnotation]: '1k' } };
   await cluster.client.create(resources.namespaces, { apiVersion: 'v1', kind: 'Namespace', metadata });
   const pushes = Array.from('abcdef', (letter) => pushBlob('crowded/app', letter.repeat(300)));
@@ -204,7 +204,7 @@ test('pushes at the same moment do not exceed a quota together', async () => {
   expect(statuses.filter((status) => status === 409)).toHaveLength(3);
 });
 
-test('how many copies there are is set while it runs', async () => {
+test('the number of copies can be changed at run time', async () => {
   const { blob } = await pushImage('team/copies', '1', 'copies');
   const third = await cluster.startNode('node-x');
   cluster.nodes.push(third);

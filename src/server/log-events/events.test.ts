@@ -30,7 +30,7 @@ const happen = (client: ApiClient, name: string, at = new Date()) =>
 let leading = new AbortController();
 afterEach(() => leading.abort());
 
-test('Events are handed over from when a pipeline wants them, and a new leader goes on where the last one was', async () => {
+test('Events are sent from the creation of a pipeline, and a new leader resumes where the last one stopped', async () => {
   const { client } = await createTestApi({ policy: true });
   const taken: LogRecord[] = [];
   let isAway = true;
@@ -67,7 +67,7 @@ test('Events are handed over from when a pipeline wants them, and a new leader g
   await expect.poll(texts, { timeout: waitMs }).toEqual(['first', 'between-leaders']);
 }, 60_000);
 
-test('Events that come while others are handed over push out only what waits', async () => {
+test('on overflow, new Events displace only queued ones, not the batch being sent', async () => {
   const { client } = await createTestApi({ policy: true });
   const batches: string[][] = [];
   const arrived = Promise.withResolvers<void>();

@@ -22,7 +22,7 @@ function sampleState() {
   return { machine, index: 1, term: 1, revision: machine.state.revision };
 }
 
-test('one of three begins alone: from a backup, then from its own disk; old data stays beside', async () => {
+test('one of three masters starts a new epoch alone, from a backup or its own disk, and keeps the old data', async () => {
   const configFile = join(dir, 'master.json');
   const dataDir = join(dir, 'data');
   const member = (id: number) => ({ id, name: `m${id}`, raftAddress: `10.0.0.${id}:6445` });

@@ -46,7 +46,7 @@ function readBy(state: Awaited<ReturnType<typeof backup>>, keyFile: string): str
 }
 
 describe('adoptDataKeys', () => {
-  it('closes the data keys with the key of the new masters', async () => {
+  it('rewraps the data keys with the key of the new masters', async () => {
     const state = await backup();
     expect(() => readBy(state, own)).toThrow('cannot be decrypted');
     const candidates = [join(dir, 'missing'), other, old];
@@ -54,14 +54,14 @@ describe('adoptDataKeys', () => {
     expect(readBy(state, own)).toBe('{"secret":1}');
   });
 
-  it('does nothing where the key is the same', async () => {
+  it('changes nothing if the key is the same', async () => {
     const state = await backup();
     const { revision } = state.machine.state;
     expect(adoptDataKeys(state, { serviceAccountKeyFile: old }, [])).toBeUndefined();
     expect(state.machine.state.revision).toBe(revision);
   });
 
-  it('says what is missing', async () => {
+  it('names the missing key and the files that it searched', async () => {
     const state = await backup();
     rmSync(old);
     expect(() => adoptDataKeys(state, { serviceAccountKeyFile: own }, [other])).toThrow(

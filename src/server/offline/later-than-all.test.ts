@@ -3,14 +3,14 @@ import { laterEpoch, laterRevision } from './later-than-all.ts';
 
 const now = Date.UTC(2027, 5, 1);
 
-test('each beginning is later than those before, and than all that was written since', () => {
+test('a later recovery gets a higher epoch, and a revision above any written in between', () => {
   expect(laterEpoch(now + 1_000, 1)).toBe(laterEpoch(now, 1) + 1);
   expect(laterRevision(now + 1_000) - laterRevision(now)).toBeGreaterThan(50_000);
   expect(laterRevision(Date.UTC(2059, 0, 1))).toBeLessThan(2 ** 47);
   expect(laterEpoch(Date.UTC(2059, 0, 1))).toBeLessThan(2 ** 32);
 });
 
-test('a clock that is wrong takes nothing back and uses nothing up', () => {
+test('a wrong clock neither lowers the epoch nor exhausts epochs or revisions', () => {
   expect([0, Date.UTC(2100, 0, 1)].map((wrong) => laterEpoch(wrong, 7, 3))).toEqual([8, 8]);
   expect([0, Date.UTC(2100, 0, 1)].map(laterRevision)).toEqual([0, 0]);
 });

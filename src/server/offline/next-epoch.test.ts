@@ -48,7 +48,7 @@ async function expectBegun(epoch: number): Promise<void> {
   expect(await inspectFolder(join(dataDir, aside))).toMatchObject({ state: 'ok', identity: { clusterId: 'c' } });
 }
 
-test('a master goes on alone with its data, once it was decided', async () => {
+test('a master starts the new epoch alone with its data, but only after decideNextEpoch', async () => {
   expect(await beginNextEpoch(config, silentLogger)).toBe(false);
   decideNextEpoch(config, 7);
   expect(await beginNextEpoch(config, silentLogger)).toBe(true);
@@ -56,7 +56,7 @@ test('a master goes on alone with its data, once it was decided', async () => {
   expect(await beginNextEpoch({ ...config, epoch: 7 }, silentLogger)).toBe(false);
 });
 
-test('after a crash between any two steps the next start goes on', async () => {
+test('the next start resumes after a crash between any two steps', async () => {
   const { dataDir } = config;
   const marker = join(dataDir, 'NEXT-EPOCH');
   decideNextEpoch(config, 7);
@@ -95,7 +95,7 @@ test('after a crash between any two steps the next start goes on', async () => {
   await expectBegun(7);
 });
 
-test('data that cannot be read is left as it is, and the error says why', async () => {
+test('unreadable data is left untouched, and the error says why', async () => {
   decideNextEpoch(config, 7);
   const snapshot = readdirSync(config.dataDir).find((name) => name.startsWith('snapshot-'))!;
   writeFileSync(join(config.dataDir, snapshot), 'damaged');

@@ -34,7 +34,7 @@ async function* chunksOf(machine: StoreStateMachine): AsyncGenerator<Uint8Array>
   yield* machine.snapshot();
 }
 
-test('a state goes into folders, from where it is read again with what the log adds', async () => {
+test('a state seeded into data directories is read back together with later log entries', async () => {
   const state = await stateOfBackup(chunksOf(sampleMachine()), 2);
   const folders = [1, 2].map((memberId) => ({ memberId, dataDir: join(dir, `m${memberId}`) }));
   const identity = { clusterId: 'c', epoch: 2 };
@@ -63,7 +63,7 @@ test('a state goes into folders, from where it is read again with what the log a
   expect((await inspectFolder(join(dir, 'm2'))).lastIndex).toBe(2);
 });
 
-test('a folder that holds a log is not seeded; one that is missing says so', async () => {
+test('seeding refuses a directory that holds a log, and a missing directory is reported as missing', async () => {
   const request = { identity: { clusterId: 'c' }, members: [member], folders: [{ memberId: 1, dataDir: dir }] };
   await seedFolders(await stateOfBackup(chunksOf(sampleMachine()), 2), request);
   const again = await stateOfBackup(chunksOf(sampleMachine()), 2);
@@ -71,7 +71,7 @@ test('a folder that holds a log is not seeded; one that is missing says so', asy
   expect(await inspectFolder(join(dir, 'none'))).toMatchObject({ state: 'missing', lastIndex: 0 });
 });
 
-test('data of an earlier epoch is refused with what to do', () => {
+test('data of an earlier epoch is refused with instructions', () => {
   expect(raftClusterId({ clusterId: 'c' })).toBe('c');
   expect(parseRaftClusterId(raftClusterId({ clusterId: 'c', epoch: 3 }))).toEqual({ clusterId: 'c', epoch: 3 });
   expect(explainMismatch('d', 'c#2', { clusterId: 'c', epoch: 2 })).toBeUndefined();

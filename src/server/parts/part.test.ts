@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { RunningParts } from './part.ts';
 
-test('parts are drained, then stopped, in reverse order; one that fails is named and keeps no other from ending', async () => {
+test('parts are drained, then stopped, in reverse order, and a failure is logged without blocking the others', async () => {
   const seen: string[] = [];
   const warnings: object[] = [];
   const parts = new RunningParts({ warn: (what: object) => void warnings.push(what) } as never);

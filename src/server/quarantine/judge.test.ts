@@ -15,7 +15,7 @@ test.each<[string, (at: number) => Partial<Sample>, string[]]>([
   ['long work that yields', (at) => ({ userCpuMs: at * 50, turn: at >> 2 }), []],
   ['many objects in one turn', (at) => ({ userCpuMs: at * 50, work: String(at >> 2) }), []],
   ['a heap that was full before', (at) => ({ userCpuMs: at * 50, heapUsedBytes: 490 * MiB }), []],
-])('Judge on %s', (_, sampleAt, expected) => {
+])('Judge reports the expected findings for %s', (_, sampleAt, expected) => {
   const judge = new Judge(512 * MiB);
   const findings = Array.from({ length: 1_000 }, (_, at) => judge.observe({ ...idle, ...sampleAt(at) }));
   expect(findings.flatMap((finding) => finding?.state ?? [])).toEqual(expected);

@@ -63,7 +63,7 @@ function master(note?: QuarantineRecord) {
   };
 }
 
-test('a note of the last run is stored and announced, and holds until the spec changes', async () => {
+test('a note from the previous run is stored and announced, and quarantines the object until its spec changes', async () => {
   const { client, control, pass, reasons, states, notesDir, changeSpec } = master(fatal);
   const reconcile = control();
   await pass(3);
@@ -80,7 +80,7 @@ test('a note of the last run is stored and announced, and holds until the spec c
   expect([reconcile.mock.calls.length, reasons(), states()]).toEqual([1, ['Quarantined', 'QuarantineLifted'], []]);
 });
 
-test('one death during a pass only delays the object; the second quarantines it', async () => {
+test("one master's death during a pass only delays the object, and a second death quarantines it", async () => {
   const { client, quarantine, pass, reasons, states } = master({ ...fatal, state: 'suspected' });
   await pass(20);
   await client.update(resources.configMaps, toConfigMap({ ...fatal, state: 'suspected', reason: 'renewed' }));
@@ -127,7 +127,7 @@ test('pods of a quarantined Job lose their finalizer when it is deleted in the f
   expect([client.all(resources.pods)[0]!.metadata!.finalizers ?? [], states()]).toEqual([[], ['fatal']]);
 });
 
-test('handlers see a held object only after its release', async () => {
+test('handlers see a quarantined object only after its release', async () => {
   const { context, pass, changeSpec } = master({ ...fatal, subject: { ...subject, loop: 'watch-handlers' } });
   const add = vi.fn();
   context.informers.of(resources.jobs).addHandler({ add });
@@ -138,7 +138,7 @@ test('handlers see a held object only after its release', async () => {
   expect(add).toHaveBeenCalledOnce();
 });
 
-test("a pod on which the scheduler throws holds up its workload's pods and no others", async () => {
+test('a pod that makes the scheduler throw blocks only the pods of its workload', async () => {
   const { client, context, pass, states, changeSpec } = master();
   const bound = () => client.all<Pod>(resources.pods).flatMap((pod) => (pod.spec?.nodeName ? pod.metadata!.name : []));
   client.seed(resources.nodes, { metadata: { name: 'n' }, status: { allocatable: { pods: '9' } } });

@@ -109,7 +109,7 @@ async function setUp(
 
 const noneLeft = (nodes: number) => `0/${nodes} nodes are available: ${nodes} cannot allocate all claims.`;
 
-test('each pod gets a claim and a device of its own; one that waits gets what an ended one leaves', async () => {
+test('each pod gets its own claim and device, and a waiting pod gets the device of a finished one', async () => {
   const world = await setUp({ a: [], b: ['x', 'x'] });
   await Promise.all(['p1', 'p2'].map((name) => world.run(name, fromTemplate)));
   await expect.poll(world.places, patience).toEqual(['b', 'b']);
@@ -131,7 +131,7 @@ test('each pod gets a claim and a device of its own; one that waits gets what an
   await expect.poll(world.claims, patience).toEqual([]);
 });
 
-test('pods that share a claim go where its device is; it is given back after the last one', async () => {
+test("pods that share a claim run on its device's node, and the device is released after the last pod", async () => {
   const world = await setUp({ a: ['x'], b: ['x'], c: ['x'] });
   const names = Array.from({ length: 20 }, (_, index) => `p${index}`);
   await Promise.all(names.map((name) => world.run(name, sharing('common'))));
@@ -179,7 +179,7 @@ test('a group gets devices for all of its pods, or for none', async () => {
   await expect.poll(world.places, patience).toEqual(['a', 'a', 'a']);
 });
 
-test('a device that was given for a binding that failed is taken back when its node is out of the question', async () => {
+test('a device allocated for a failed binding is released when its node is no longer eligible', async () => {
   const world = await setUp(
     { a: ['x'], b: [] },
     (client) =>
@@ -200,7 +200,7 @@ test('a device that was given for a binding that failed is taken back when its n
   expect(await world.devices()).toEqual(['b/gpu-0']);
 });
 
-test('what a pod lacks is said, and it goes on when that is there', async () => {
+test("a pod's status says what it lacks, and the pod is scheduled once that exists", async () => {
   const world = await setUp({ a: ['x'] });
   const request = { deviceClassName: 'later', adminAccess: true };
   const allowAdmin = (value: string) => {
@@ -246,7 +246,7 @@ const disrupted = async (world: World) =>
 const eventMessages = async (world: World) =>
   (await world.client.list<Event>(resources.events)).items.map(({ message }) => message);
 
-test('a rule keeps pods from a device until it is deleted', async () => {
+test('a DeviceTaintRule keeps pods off a device until the rule is deleted', async () => {
   const world = await setUp({ a: ['x'] });
   await world.client.create(deviceTaintRules, taintRule('NoSchedule', { pool: 'a' }));
   await world.run('p', fromTemplate);
@@ -255,7 +255,7 @@ test('a rule keeps pods from a device until it is deleted', async () => {
   await expect.poll(world.places, patience).toEqual(['a']);
 });
 
-test('a rule reports a dry run, then evicts the pods that do not tolerate it, and the others when their time is over', async () => {
+test('a DeviceTaintRule reports a dry run, then evicts pods without a toleration, and others when theirs expires', async () => {
   const world = await setUp({ a: ['x', 'x', 'x'] });
   const tolerant = { key: 'broken', operator: 'Exists', effect: 'NoExecute' };
   const tolerations = { never: [], hour: [{ ...tolerant, tolerationSeconds: 3_600 }], always: [tolerant] };
@@ -292,7 +292,7 @@ test('a rule reports a dry run, then evicts the pods that do not tolerate it, an
   expect(await disrupted(world)).toEqual(['hour', 'never']);
 });
 
-test("a driver's taint evicts when the toleration ends, with an API server that has no rules", async () => {
+test("a driver's taint evicts when the toleration expires, even if the API server lacks DeviceTaintRules", async () => {
   const older = replacing(
     'list',
     (client): ApiClient['list'] =>
@@ -428,7 +428,7 @@ test('the claim of a failed binding does not keep its pod from the only device, 
   );
 });
 
-test('leaders end between any two writes: each pod with an extended resource ends up with a device of its own', async () => {
+test('with leader changes between any two writes, each pod with an extended resource gets its own device', async () => {
   const prng = new Prng(41);
   const world = await setUp({ a: Array(6).fill('x'), b: Array(6).fill('x') });
   await nameClass(world);
@@ -445,7 +445,7 @@ test('leaders end between any two writes: each pod with an extended resource end
   expect(named.sort()).toEqual((await world.claims()).map(({ metadata }) => metadata?.name).sort());
 }, 180_000);
 
-test('leaders end between any two writes: no device is given twice, no pod gets two claims, and none is left', async () => {
+test('with leader changes between any two writes, no device is allocated twice, no pod gets two claims, and no claim leaks', async () => {
   const prng = new Prng(17);
   const world = await setUp({ a: Array(8).fill('x'), b: Array(8).fill('x') });
   const isSound = async () => {

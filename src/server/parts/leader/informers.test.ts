@@ -6,7 +6,7 @@ import { maxQueuedEvents } from '../../../apiserver/verbs/watch.ts';
 import { Informer } from '../../../client/informer.ts';
 import { silentLogger as logger } from '../../../lib/logger.ts';
 
-test('a refresh brings the writes that a stuck watch has not delivered, without listing the objects again', async () => {
+test('a refresh delivers the writes that a stuck watch has missed, without relisting the objects', async () => {
   const { client } = await createTestApi();
   const ending = new AbortController();
   onTestFinished(() => ending.abort());

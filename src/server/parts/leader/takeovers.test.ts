@@ -69,7 +69,7 @@ async function playNodes(client: ApiClient, log: ObjectLog): Promise<void> {
   });
 }
 
-test(`${takeovers} takeovers while workloads change (seed ${seed}): nothing is made, bound or run twice`, async () => {
+test(`${takeovers} takeovers while workloads change (seed ${seed}): nothing is created, bound or run twice`, async () => {
   const prng = new Prng(seed);
   const { api, client, proposer } = await createTestApi();
   const log = new ObjectLog(new Map([['master', client]]), namespace);

@@ -11,7 +11,7 @@ import { workloads } from './workloads.ts';
 const namespace = 'default';
 const patience = { timeout: 20_000, interval: 10 };
 
-test('controllers of a new leader know what its watches had not told it while it followed', async () => {
+test("a new leader's controllers see the changes that its watches missed while it was a follower", async () => {
   const { api, client } = await createTestApi();
   const leading = new AbortController();
   onTestFinished(() => leading.abort());
