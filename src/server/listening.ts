@@ -45,7 +45,10 @@ export async function listenBeside(
     const server = createServer({ noDelay: true }, accept);
     const settled = new Promise<void>((resolve) => {
       server.on('error', (error: NodeJS.ErrnoException) => {
-        logger.info({ host, port, reason: error.code }, 'not served at this address, for somebody else has the port');
+        logger.info(
+          { host, port, reason: error.code },
+          'not listening on this additional address; the port may be in use',
+        );
         resolve();
       });
       server.listen({ host, port }, resolve);

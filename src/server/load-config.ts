@@ -77,7 +77,7 @@ export function resolveMasterConfig(config: MasterConfig, folder: string, file: 
     );
   const { virtualAddress } = config.network;
   if (virtualAddress !== undefined && isIP(virtualAddress) === 0)
-    fail('network.virtualAddress', `is "${virtualAddress}", which is no IP address`);
+    fail('network.virtualAddress', `is "${virtualAddress}", which is not an IP address`);
   const path = (value: string) => resolve(folder, value);
   const epoch = config.epoch ?? 1;
   if (!Number.isSafeInteger(epoch) || epoch < 1) fail('epoch', 'must be a whole number from 1 on');

@@ -66,7 +66,7 @@ export async function runMaster(config: MasterConfig, checkNextStart: () => void
   const stop = new AbortController();
   const die = (error: unknown) => {
     if (isCorrupt(error) && canBeRebuilt(config)) restartToRebuild(config, describe(error), logger);
-    logger.fatal({ err: error }, 'unexpected error: this master ends, the others go on');
+    logger.fatal({ err: error }, 'unexpected error: this master exits');
     process.exit(1);
   };
   process.on('uncaughtException', die);
@@ -122,13 +122,14 @@ async function start(
   };
   const withoutData = () => (holdsNothing(config.dataDir) ? { withoutData: readEpoch(config) } : {});
   const beginAgain = (news: NewsForBlank) => {
-    const reason = news === 'data' ? 'its data is there: the disk came late' : 'its cluster goes on in another epoch';
-    lastWords(logger).warn({ reason }, 'this master begins again');
+    const reason =
+      news === 'data' ? 'its data has appeared: the disk was mounted late' : 'its cluster has moved to another epoch';
+    lastWords(logger).warn({ reason }, 'restarting this master');
     beginAnew();
   };
   if (rebuild?.phase === 'copy') {
     const { reason, since } = rebuild;
-    const full = `${reason}. This machine stands aside since ${since}. If the other one is gone for good, empty ${config.dataDir}: then this one is taken in, in its place. To make another master of it, also give it a name, an id and a certificate of its own`;
+    const full = `${reason}. This host has not been serving since ${since}. If the other host is permanently gone, empty ${config.dataDir}: this host then joins in its place. To run it as an additional master, also give it its own name, ID and certificate`;
     logger.error({ since }, full);
     await standAside(() => ({ role: 'copy', reason: full, since }));
     return undefined;
@@ -153,8 +154,8 @@ async function start(
       const { members } = founding;
       disk = { ...disk, founders: members };
       writeDisk(config.dataDir, disk);
-      aside = { role: 'founding', reason: 'the cluster begins', configuration: members };
-      logger.info({ members: members.map(({ name }) => name) }, 'a new cluster begins');
+      aside = { role: 'founding', reason: 'the cluster is being bootstrapped', configuration: members };
+      logger.info({ members: members.map(({ name }) => name) }, 'bootstrapping a new cluster');
       beginsAlone = members.length === 1;
     } else {
       await standIn?.close();
@@ -166,7 +167,7 @@ async function start(
   if (rebuild) {
     await standAside(() => {
       const { reason, since } = rebuild!;
-      const reasonNow = `rebuilding since ${since}: ${reason}${refusal ? `; not taken in again yet: ${refusal}` : ''}`;
+      const reasonNow = `rebuilding since ${since}: ${reason}${refusal ? `; not readmitted yet: ${refusal}` : ''}`;
       return { role: 'rebuilding', reason: reasonNow, since, ...withoutData() };
     });
   }
@@ -243,7 +244,10 @@ async function start(
     },
     onNextEpoch(epoch) {
       decideNextEpoch(config, epoch);
-      lastWords(logger).warn({ epoch }, 'all other masters have lost their data: this one begins again, alone');
+      lastWords(logger).warn(
+        { epoch },
+        'all other masters have lost their data: this master restarts as the only member of a new epoch',
+      );
       beginAnew();
     },
     onEpochBegun(epoch, reason) {
@@ -253,12 +257,12 @@ async function start(
       beginAnew();
     },
     onStateLost(reason) {
-      lastWords(logger).error({ reason }, 'this master starts again and reads its state anew');
+      lastWords(logger).error({ reason }, 'this master restarts to reload its state from disk');
       beginAnew();
     },
     onRestart() {
       checkNextStart();
-      logger.info('told to begin again');
+      logger.info('restart requested');
       setTimeout(() => void stopAndBeginAnew(), answerMs);
     },
     async onRemoved() {
@@ -316,7 +320,10 @@ function restartToRebuild(config: MasterConfig, reason: string, logger: Logger):
 
 function standAsideAsCopy(config: MasterConfig, reason: string, logger: Logger): never {
   writeRebuild(config.dataDir, { phase: 'copy', reason, since: new Date().toISOString() });
-  lastWords(logger).error({ reason }, 'this machine is a copy of a master that goes on elsewhere: it stands aside');
+  lastWords(logger).error(
+    { reason },
+    'this host is a copy of a master that is running on another host: it stops serving',
+  );
   beginAnew();
 }
 

@@ -22,20 +22,28 @@ export function addMasterMetrics(metrics: MetricsRegistry, options: MasterMetric
   gauge('trimast_raft_has_leader', 'Whether a leader is known.', () =>
     raft.leadership().leaderId === undefined ? 0 : 1,
   );
-  gauge('trimast_raft_is_leader', 'Whether it is this master.', () => (raft.leadership().isLeader ? 1 : 0));
+  gauge('trimast_raft_is_leader', 'Whether this master is the leader.', () => (raft.leadership().isLeader ? 1 : 0));
   gauge('trimast_raft_term', 'The Raft term that this master is in.', () => raft.leadership().term);
   gauge(
     'trimast_raft_applied_index',
-    'Last entry of the log that was applied here.',
+    'Index of the last log entry that this master has applied.',
     () => store.stateHash().appliedIndex,
   );
-  gauge('trimast_store_revision', 'Revision of the state here.', () => store.revision);
-  gauge('trimast_store_compacted_revision', 'History up to here is gone.', () => store.compactedRevision);
-  const build = { name: 'kubernetes_build_info', help: 'What runs here.', type: 'gauge' as const };
+  gauge('trimast_store_revision', "Current revision of this master's store.", () => store.revision);
+  gauge(
+    'trimast_store_compacted_revision',
+    'Revision up to which history has been compacted.',
+    () => store.compactedRevision,
+  );
+  const build = {
+    name: 'kubernetes_build_info',
+    help: 'Version of this master, in the labels.',
+    type: 'gauge' as const,
+  };
   metrics.sampled({ ...build, labels: ['git_version', 'major', 'minor'] }, () => [
     [[version, versionInfo.major, versionInfo.minor], 1],
   ]);
-  const size = { name: 'apiserver_storage_size_bytes', help: 'What the store takes.', type: 'gauge' as const };
+  const size = { name: 'apiserver_storage_size_bytes', help: 'Size of the store in bytes.', type: 'gauge' as const };
   metrics.sampled({ ...size, labels: ['storage_cluster_id'] }, () => {
     const { allocatedBytes, bytes } = store.usage();
     return [[['trimast'], Math.max(allocatedBytes, bytes)]];

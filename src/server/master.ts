@@ -148,7 +148,8 @@ function stopWhenRemoved(
     await master.stop();
     await onRemoved();
   };
-  const onFailure = (error: Error) => logger.warn({ reason: error.message }, 'the own membership could not be checked');
+  const onFailure = (error: Error) =>
+    logger.warn({ reason: error.message }, 'could not check whether this master is still a member');
   raft.onMembers(() => void look().catch(onFailure));
   void look().catch(onFailure);
 }

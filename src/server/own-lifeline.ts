@@ -10,7 +10,7 @@ export async function ownLifeline(host: string, port: number, logger: Logger): P
   try {
     return await holdLifeline(host, port);
   } catch (error) {
-    logger.warn({ reason: String(error) }, 'no lifeline: others will notice the end of this process later');
+    logger.warn({ reason: String(error) }, 'no lifeline: peers will take longer to notice when this process exits');
     return undefined;
   }
 }

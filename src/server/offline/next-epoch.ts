@@ -62,7 +62,10 @@ export async function beginNextEpoch(config: MasterConfig, logger: Logger): Prom
   rmSync(fresh, { recursive: true, force: true });
   writeEpoch(config, { epoch });
   removeDurablySync(join(dataDir, markerName));
-  logger.warn({ epoch, aside }, 'this master goes on alone with what it has, in a new epoch; the old data is aside');
+  logger.warn(
+    { epoch, aside },
+    'this master continues alone with its data in a new epoch; the old data was moved aside',
+  );
   return true;
 }
 
@@ -74,7 +77,7 @@ async function make({ clusterId, memberId, members, dataDir }: MasterConfig, epo
   const thread = new Worker(new URL('./seed-thread.ts', import.meta.url), { workerData: work });
   // Rejects if the thread throws.
   const [code] = await once(thread, 'exit');
-  if (code !== 0) throw new Error(`the thread that makes the data of epoch ${epoch} ended with ${code}`);
+  if (code !== 0) throw new Error(`the thread that builds the data of epoch ${epoch} exited with code ${code}`);
 }
 
 function read(dataDir: string): Progress | undefined {

@@ -72,7 +72,7 @@ export function careForCertificates(
     while (!signal.aborted) {
       wake = new AbortController();
       await look().catch(({ message: reason }: Error) => {
-        if (!signal.aborted) logger.warn({ reason }, 'certificates could not be looked after; again in a moment');
+        if (!signal.aborted) logger.warn({ reason }, 'certificate check failed; retrying');
       });
       const isBusy = (registry.change?.step ?? 'done') !== 'done';
       await delay(systemClock, isBusy ? busyPauseMs : Math.min(quietPauseMs, (days * dayMs) / looks), wake.signal);

@@ -82,7 +82,7 @@ export async function startConsensus(
       maxBytes: valueMemoryBytes,
       keptFreeBytes,
       onDamaged: (error) => options.onStateLost(error.message),
-      onRefused: (error) => logger.warn({ err: error }, 'values stay in memory, for they cannot be written to disk'),
+      onRefused: (error) => logger.warn({ err: error }, 'values stay in memory because they cannot be written to disk'),
     },
   });
   const listen = listeningAt(config.listen, self.raftAddress);
@@ -107,7 +107,7 @@ export async function startConsensus(
       onFatal: (error) => {
         if (storageErrorReason(error) === 'replaced') options.onReplaced(error.message);
         if (isCorrupt(error)) options.onBroken(error.message);
-        logger.fatal({ err: error }, 'consensus cannot go on; the process ends');
+        logger.fatal({ err: error }, 'fatal Raft error; the process exits');
         process.exit(1);
       },
     },

@@ -219,7 +219,7 @@ export async function startHttps(
       if (exchange.url.pathname.startsWith(removedLogsPath))
         return answerRemovedLogs({ api, client, agents }, exchange);
       if (join) return join(exchange);
-      throw new ApiError('ServiceUnavailable', "this master has no key of the cluster's authority: ask another one");
+      throw new ApiError('ServiceUnavailable', "this master does not have the cluster's CA key: use another master");
     },
     debugStatus,
     debugDoctor: createInspector(

@@ -128,7 +128,8 @@ export function followMembers(
           logger,
           signal: ending,
           onBegin: onNextEpoch,
-          onFollow: (name, epoch) => onEpochBegun(epoch, `${name} has gone on without this master, in epoch ${epoch}`),
+          onFollow: (name, epoch) =>
+            onEpochBegun(epoch, `${name} has continued without this master, in epoch ${epoch}`),
         });
   return {
     name: 'members',

@@ -61,7 +61,10 @@ export class RunningParts {
           try {
             await part[step]?.();
           } catch (error) {
-            this.#logger.warn({ part: part.name, step, error: String(error) }, 'a part did not end cleanly');
+            this.#logger.warn(
+              { part: part.name, step, error: String(error) },
+              'a component of this master did not shut down cleanly',
+            );
           }
         }),
       );

@@ -25,7 +25,7 @@ export function startServing({ config, load, clusterLogger: logger }: MasterCont
   state.onChange(() => {
     const reason = state.staleReason();
     if (reason === undefined) logger.info('this master is current and serves watches');
-    else logger.warn({ reason }, 'watches are ended and refused, so that clients move to another master');
+    else logger.warn({ reason }, 'watches are closed and refused, so that clients move to another master');
   });
   return { name: 'serving', state, stop: () => stopped.abort() };
 }

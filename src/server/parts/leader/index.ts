@@ -99,7 +99,7 @@ export function startLeading(context: MasterContext, parts: LeaderParts, snapsho
       );
       await raft
         .transferLeadership(undefined, { timeoutMs: handOverTimeoutMs })
-        .catch((error: unknown) => logger.warn({ error: String(error) }, 'leadership was not taken over'));
+        .catch((error: unknown) => logger.warn({ error: String(error) }, 'leadership transfer failed'));
     },
   };
 }

@@ -97,7 +97,7 @@ export function upkeep(
         startLeaseKeeper({
           term,
           signal,
-          onError: (error) => logger.warn({ error: String(error) }, 'leases could not be ended; next try in a moment'),
+          onError: (error) => logger.warn({ error: String(error) }, 'could not expire leases; retrying'),
         }),
     },
     restartingLoop(settings, logger, {

@@ -65,7 +65,9 @@ export function volumeBackups(
         endpointOf: (node) => nodeEndpoint(node, node.metadata!.name!),
       };
       for (const run of [runBackupController, runTransferController, runRoomWarnings])
-        run(context).catch((error: unknown) => logger.error({ err: error }, 'controller ended: this is a bug'));
+        run(context).catch((error: unknown) =>
+          logger.error({ err: error }, 'controller stopped unexpectedly: this is a bug'),
+        );
     },
   };
 }
