@@ -6,7 +6,7 @@ const podOf = (name: string) => ({
   ...{ namespace: 'shop', name, uid: name, labels: {}, id: `shop_${name}`, containers: ['main'], removedAtMs: 1 },
 });
 const options = {
-  // Somebody who may read the logs of one pod.
+  // Authorizes the caller to read the logs of one pod only.
   api: {
     async authorize(_: unknown, { name }: { name?: string }) {
       if (name !== 'web-1') throw new Error('forbidden');

@@ -1,10 +1,11 @@
 /**
- * Logs of pods that are gone, from whichever nodes have them:
+ * Serves the logs of deleted pods from the nodes that still have them. Both routes require permission to read
+ * `pods/log`.
  *
- *   GET /trimast/logs/removed?namespace=shop&labelSelector=app%3Dweb&name=web-1   a list, newest first; without a namespace: of all
- *   GET /trimast/logs/removed/NODE/ID/CONTAINER?namespace=shop&tailLines=10       the log, with the parameters of `pods/log`
- *
- * They ask for the right to read `pods/log` there.
+ * - `GET /trimast/logs/removed?namespace=shop&labelSelector=app%3Dweb&name=web-1` lists the pods, newest first. Without
+ *   a namespace, it covers all namespaces.
+ * - `GET /trimast/logs/removed/NODE/ID/CONTAINER?namespace=shop&tailLines=10` returns a log, and takes the parameters
+ *   of `pods/log`.
  */
 import type { ServerResponse } from 'node:http';
 import { json } from 'node:stream/consumers';
@@ -30,10 +31,13 @@ export interface RemovedLogsOptions {
   readonly agents: Pick<AgentClient, 'get'>;
 }
 
-/** With the node that has the log. */
+/** A deleted pod and the node that has its log. */
 export type FoundPod = Omit<RemovedPod, 'folder'> & { readonly node: string };
 
-/** Resolves when it is answered. @throws ApiError */
+/**
+ * Resolves when the response has been sent.
+ * @throws ApiError
+ */
 export async function answerRemovedLogs(options: RemovedLogsOptions, exchange: Exchange): Promise<void> {
   const { pathname, searchParams: query } = exchange.url;
   const namespace = query.get('namespace') || undefined;
@@ -58,7 +62,7 @@ export async function answerRemovedLogs(options: RemovedLogsOptions, exchange: E
   const [endpoint] = (await nodesOf(options)).filter(({ nodeName }) => nodeName === node);
   if (!endpoint) throw new ApiError('NotFound', `there is no node "${node}"`);
   const known = await podsOn(options, endpoint);
-  // The right is for a namespace, or for one pod; the id alone says nothing of them.
+  // The caller was authorized for a namespace or one pod, so the ID must be checked against those.
   if (!known.some((pod) => pod.id === id && isAskedFor(pod)))
     throw new ApiError('NotFound', `node "${node}" has no log of that pod any more`);
   const path = `/removedLogs/${encodeURIComponent(id ?? '')}/${encodeURIComponent(container ?? '')}?${query}`;
@@ -76,13 +80,13 @@ async function nodesOf({ client }: RemovedLogsOptions): Promise<Endpoint[]> {
     try {
       return [nodeEndpoint(node, node.metadata!.name!)];
     } catch {
-      // It has not said yet where it is.
+      // The node has not reported an address yet.
       return [];
     }
   });
 }
 
-/** Nodes that do not answer are left out: theirs cannot be read either. */
+/** Skips nodes that do not respond, since their logs cannot be read anyway. */
 async function findPods(options: RemovedLogsOptions): Promise<FoundPod[]> {
   const answers = await Promise.all((await nodesOf(options)).map((one) => podsOn(options, one).catch(() => [])));
   return answers.flat();

@@ -1,6 +1,6 @@
 /**
- * Addresses of masters that are named by host names, for what can hold addresses only, such as the endpoints of `default/kubernetes`. A name that cannot be
- * resolved now keeps the address that it had.
+ * Resolves masters' host names for objects that hold only addresses, such as the endpoints of `default/kubernetes`. A
+ * name that fails to resolve keeps its last address.
  */
 import { createSocket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
@@ -15,7 +15,7 @@ export interface ResolverOptions {
   readonly ipv6: boolean;
   readonly logger: Pick<Logger, 'info' | 'warn'>;
   readonly lookup?: Lookup;
-  /** Of this machine, as another one at `towards` sees it. */
+  /** Returns this host's address as seen from the host at `towards`. */
   readonly ownAddress?: (towards: string | undefined, ipv6: boolean) => Promise<string | undefined>;
 }
 
@@ -30,7 +30,7 @@ export class MasterResolver {
     this.#options = options;
   }
 
-  /** One address for each host that has one; the cluster's family first. */
+  /** Returns one address for each host that has one, preferring the cluster's IP family. */
   async resolve(hosts: readonly string[]): Promise<ReadonlyMap<string, string>> {
     const own: string[] = [];
     await Promise.all(
@@ -40,7 +40,7 @@ export class MasterResolver {
       }),
     );
     const { ipv6, ownAddress = addressOfRoute } = this.#options;
-    // A machine's own name often stands for loopback there, which nobody else can use.
+    // A host's own name often resolves locally to loopback, which other hosts cannot use.
     for (const host of own) {
       const other = hosts.map((one) => this.#known.get(one)).find((address) => address && !isLoopback(address));
       const address = await ownAddress(other, ipv6);
@@ -49,7 +49,7 @@ export class MasterResolver {
     return new Map(hosts.flatMap((host) => (this.#known.has(host) ? [[host, this.#known.get(host)!]] : [])));
   }
 
-  /** True: it is loopback only. */
+  /** Resolves and records the host's address. Returns true if it has only loopback addresses. */
   async #find(host: string): Promise<boolean> {
     const { ipv6, logger, lookup = systemLookup } = this.#options;
     try {
@@ -69,7 +69,10 @@ export class MasterResolver {
   }
 }
 
-/** The kernel chooses the address by its routes; nothing is sent. Without anybody else it is the first one of the family. */
+/**
+ * Returns the source address that the kernel would choose for `towards`, without sending anything. Without `towards`,
+ * returns the first external address of the family.
+ */
 export async function addressOfRoute(towards: string | undefined, ipv6: boolean): Promise<string | undefined> {
   if (towards === undefined) {
     const family = ipv6 ? 'IPv6' : 'IPv4';

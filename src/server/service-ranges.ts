@@ -1,4 +1,4 @@
-/** Where addresses of Services come from: the configuration's ranges become the ServiceCIDR `kubernetes`. */
+/** Turns the configured Service ranges into the ServiceCIDR `kubernetes`. */
 import type { ServiceCIDR } from '../api/generated/types/networking-v1.ts';
 import { type IpFamily, usableRange } from '../api/meta/address-range.ts';
 import { timestampOf } from '../api/meta/timestamp.ts';
@@ -9,17 +9,20 @@ export const serviceCidrs = { group: 'networking.k8s.io', version: 'v1', resourc
 const name = 'kubernetes';
 export const serviceCidrFinalizer = 'networking.k8s.io/service-cidr-finalizer';
 
-/** Of one family, or of both with a comma between them: `10.96.0.0/16,fd00:10:96::/112`. */
+/** Splits one range, or two of different families separated by a comma: `10.96.0.0/16,fd00:10:96::/112`. */
 export function serviceRanges(serviceCidr: string): string[] {
   return serviceCidr.split(',').map((cidr) => cidr.trim());
 }
 
-/** The usual family first. */
+/** Returns the IP families of the ranges, the primary one first. */
 export function serviceFamilies(serviceCidr: string): IpFamily[] {
   return serviceRanges(serviceCidr).flatMap((cidr) => usableRange(cidr)?.family ?? []);
 }
 
-/** Creates it if it is missing, and says at once that it is ready. An existing one stays: ranges of a running cluster are changed through the API. */
+/**
+ * Creates the ServiceCIDR if it is missing, and marks it Ready at once. An existing one keeps its ranges, because a
+ * running cluster's ranges are changed through the API.
+ */
 export async function ensureServiceCidr(client: ApiClient, serviceCidr: string, nowMs: number): Promise<void> {
   const wanted: ServiceCIDR = {
     apiVersion: 'networking.k8s.io/v1',

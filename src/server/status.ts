@@ -1,4 +1,4 @@
-/** What a master says of itself at `/debug/status`, for `trimast status` and tests. */
+/** The status that a master reports at `/debug/status`, for `trimast status` and tests. */
 import type { RaftNode, RaftPeer, Stranger } from '../raft/types.ts';
 import type { Store } from '../store/types.ts';
 import type { BackupLoopStatus } from './backup-loop.ts';
@@ -15,42 +15,48 @@ export interface MasterStatus {
   readonly term: number;
   readonly appliedIndex: number;
   readonly commitIndex: number;
-  /** Of its log; what is behind `commitIndex` may still be lost. */
+  /** The index of the last log entry. Entries after `commitIndex` may still be lost. */
   readonly lastIndex: number;
   readonly lastTerm: number;
-  /** Of the cluster: goes up when it is recovered or restored. */
+  /** The cluster's epoch, which rises on recovery or restore. */
   readonly epoch?: number;
-  /** That which this master would begin alone, as soon as all others, which have no data, have adopted it. */
+  /** The epoch that this master will start alone once all others, which have no data, have adopted it. */
   readonly proposedEpoch?: number;
   readonly revision: number;
-  /** Over the whole state; equal on replicas at the same applied index. */
+  /** The hash of the whole state. It is equal on replicas at the same applied index. */
   readonly stateHash: string;
-  /** Milliseconds since 1970 by its clock: another value means that it has begun again. */
+  /** The process's start time in Unix milliseconds. A different value means that the master has restarted. */
   readonly beganMs: number;
   readonly voters: readonly number[];
-  /** What is wrong with this one. */
+  /** Why this master is not ready, if it is not. */
   readonly problem?: string;
-  /** Its slow disk and its bad links. */
+  /** Warnings, such as a slow disk or bad links to peers. */
   readonly warnings?: readonly string[];
-  /** What fills the store, from 80 % of its limit. It is also among the warnings. */
+  /** Says what fills the store, from 80 % of its limit. It also appears in `warnings`. */
   readonly spaceWarning?: string;
-  /** What is known to be wrong with replicas, by member id. */
+  /** The known problems of replicas, by member ID. */
   readonly problems: Readonly<Record<string, string>>;
   readonly peers: readonly { readonly id: number; readonly matchIndex: number; readonly active: boolean }[];
-  /** Where all masters are, for clients that know only the API's address. A master that has just come may be missing. */
+  /**
+   * The addresses of all masters, for clients that know only the API's address. A master that has just joined may be
+   * missing.
+   */
   readonly members: readonly MasterMember[];
-  /** Whom consensus knows, with the marks of their disks: by them a master without data knows whether it began this cluster. */
+  /**
+   * The Raft members with their disk marks. A master without data uses them to find out whether it bootstrapped this
+   * cluster.
+   */
   readonly configuration: readonly RaftPeer[];
   readonly machine?: MachineUse;
-  /** What the state takes, with its history. */
+  /** The size of the state, including its history. */
   readonly stateBytes?: number;
-  /** As this master has seen them. */
+  /** The leader history as this master has observed it. */
   readonly leaders?: History;
-  /** On the leader, of a cluster that makes backups by itself. */
+  /** Set on the leader of a cluster with scheduled backups. */
   readonly backups?: BackupLoopStatus;
-  /** The IDs of the keys in its files that wrap data keys, the current one first. */
+  /** The IDs of this master's wrapping keys for data keys, the current one first. */
   readonly wrappingKeyIds?: readonly string[] | undefined;
-  /** Text of `schedulerConfigFile`, for `trimast explain`. Absent: it has none. */
+  /** The text of `schedulerConfigFile`, for `trimast explain`. Absent if none is configured. */
   readonly schedulerConfiguration?: string;
 }
 
@@ -59,7 +65,7 @@ export async function masterStatus(
   raft: Pick<RaftNode<unknown>, 'status' | 'members'>,
   store: Store,
   problems: ReadonlyMap<number, string>,
-  /** Why it is not ready. */
+  /** Why this master is not ready. */
   problem?: string | undefined,
   schedulerConfiguration?: string | undefined,
 ): Promise<MasterStatus> {

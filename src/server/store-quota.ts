@@ -5,10 +5,13 @@ import { defaultQuota, memoryPart, type Quota, reservedBytes } from '../store/qu
 import type { MasterConfig } from './config.ts';
 import type { MemoryLimits } from './space/space-limit.ts';
 
-/** Of the heap's limit: the young generation, code, schemas, caches of fixed size, and a new leader's list pages. */
+/**
+ * The part of the heap limit that is reserved for the young generation, code, schemas, fixed-size caches and a new
+ * leader's list pages.
+ */
 const reservedHeapBytes = 192 << 20;
 const minHeapBytes = 16 << 20;
-/** Of the rest. Requests and the collector need room too. */
+/** The share of the remaining heap that objects may use. Requests and the garbage collector need the rest. */
 const heapPart = 0.6;
 
 /** The quota of this master's store. A configured one is used even if it may not fit into memory, with a warning. */
@@ -22,8 +25,9 @@ export function storeQuota({ storeQuotaBytes }: Pick<MasterConfig, 'storeQuotaBy
 }
 
 /**
- * The memory that API objects may take: what the default quota is derived from. A larger configured quota raises it in
- * proportion, because the operator has accepted the risk. The heap's limit is certain, so it always counts.
+ * Returns the memory that API objects may use, from which the default quota is derived. A larger configured quota
+ * raises it in proportion, because the operator has accepted the risk. The heap limit is a hard one, so it always
+ * applies.
  */
 export function memoryLimits({ bytes }: Quota): MemoryLimits {
   const fitting = defaultQuota();

@@ -1,7 +1,7 @@
 /**
- * An address of the masters' link that moves with the leadership, so that clients outside need no machine in between. The holder has it as an address
- * that the kernel forgets by itself after two seconds, and says again and again that it is still its: a leader that is killed, paused or hangs loses it
- * without anybody's doing, and the next one, which tells the neighbours at once, has it before that.
+ * Holds the virtual IP, which moves with the leadership, so that outside clients need no load balancer. The leader adds
+ * it with a two-second lifetime and keeps renewing it. If the leader is killed, paused or hangs, the kernel removes the
+ * address automatically. The next leader announces it to its neighbors at once, and so takes over even before that.
  */
 import { createServer, isIPv6, type Server, type Socket } from 'node:net';
 import { delay } from '../client/backoff.ts';
@@ -12,36 +12,44 @@ import { type Handover, takeOverConnections } from './connection-handover.ts';
 
 const lifeSeconds = 2;
 const renewMs = 500;
-/** Rounds in which the neighbours are told: one message may be lost, and the old holder may still answer for a moment. */
+/**
+ * The number of rounds in which the address is announced. A packet may be lost, and the old holder may briefly still
+ * respond.
+ */
 const announcedRounds = 5;
 
 export interface VirtualAddressOptions {
   readonly address: string;
   readonly port: number;
-  /** Takes connections over. Undefined: somebody listens there already, as at every address. */
+  /**
+   * Receives the connections to the address. Undefined if an existing listener on all addresses already accepts them.
+   */
   readonly accept: ((socket: Socket) => void) | undefined;
   /** Undefined if Services are not served on the address. */
   readonly handover?: Omit<Handover, 'address'> | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Ends with the leadership. */
+  /** Aborts when leadership ends. */
   readonly signal: AbortSignal;
 }
 
-/** Arguments of `ip address` that keep the address for another two seconds. Never the source of the host's own connections. */
+/**
+ * Returns the arguments of `ip address` that keep the address for another two seconds. `preferred_lft 0` keeps it from
+ * being the source of the host's own connections.
+ */
 export function renewal(address: string, dev: string): string[] {
   const isSix = isIPv6(address);
   const life = ['valid_lft', String(lifeSeconds), 'preferred_lft', '0'];
   return ['replace', `${address}/${isSix ? 128 : 32}`, 'dev', dev, ...life, ...(isSix ? ['nodad'] : [])];
 }
 
-/** Until the leadership ends. Never rejects: what fails is tried again. */
+/** Holds the address until leadership ends. Never rejects; failures are retried. */
 export async function holdVirtualAddress(options: VirtualAddressOptions): Promise<void> {
   const { address, clock, logger, signal } = options;
   let server: Server | undefined;
   let dev: string | undefined;
   let round = 0;
-  // Before the first segment can arrive, which would be answered with a reset.
+  // Installs the handover rule before the first segment can arrive, which would otherwise get a reset.
   if (options.handover) await takeOverConnections({ address, ...options.handover }, options);
   while (!signal.aborted) {
     try {
@@ -59,7 +67,7 @@ export async function holdVirtualAddress(options: VirtualAddressOptions): Promis
   server?.close();
   if (dev === undefined) return;
   const length = isIPv6(address) ? 128 : 32;
-  // It goes by itself where this fails.
+  // If this fails, the address expires anyway.
   await ip('address', 'del', `${address}/${length}`, 'dev', dev).catch((error: unknown) =>
     logger.debug({ address, err: error }, 'the virtual address was gone already'),
   );

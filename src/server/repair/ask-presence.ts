@@ -1,12 +1,12 @@
-/** How other masters are, as far as this one can tell while nobody leads. */
+/** Finds out whether other masters respond and have data, while there is no leader. */
 import type { MasterConfig } from '../config.ts';
 import { type AskedMember, askStatus } from './ask-status.ts';
 import type { Presence } from './leader-watch.ts';
 
-/** Of masters that have their state and vote. */
+/** The roles of voting masters that have their state. */
 const rolesWithData: readonly (string | undefined)[] = ['leader', 'follower', 'candidate', 'pre-candidate'];
 
-/** By name. */
+/** Returns the presence of each member, by name. */
 export async function askPresence(
   config: MasterConfig,
   members: readonly (AskedMember & { readonly name: string })[],

@@ -1,16 +1,16 @@
-/** What another master says of itself at `/debug/status`. Rare, so each question has a connection of its own. */
+/** Queries another master's `/debug/status`. This is rare, so each query uses a new connection. */
 import type { Holding, KnownEpoch } from '../../raft/index.ts';
 import type { MasterConfig, MasterMember } from '../config.ts';
 import type { MasterStatus } from '../status.ts';
 import { askTimeoutMs, type BlankStatus, connect } from './founding.ts';
 
-/** Of masters that have their state; a learner may have only a part. */
+/** The roles of masters that have state. A learner may have only part of it. */
 const rolesWithData: readonly (string | undefined)[] = ['leader', 'follower', 'candidate', 'pre-candidate', 'learner'];
 
 export type AskedMember = Pick<MasterMember, 'id' | 'apiAddress'>;
 export type HeardStatus = Partial<MasterStatus & BlankStatus>;
 
-/** Undefined: it is down, starting or cut off, or somebody else has its address. */
+/** Returns undefined if the master is down, starting or partitioned, or if another master has its address. */
 export async function askStatus(config: MasterConfig, member: AskedMember): Promise<HeardStatus | undefined> {
   if (!member.apiAddress) return undefined;
   const transport = connect(config, member);
@@ -25,7 +25,7 @@ export async function askStatus(config: MasterConfig, member: AskedMember): Prom
   }
 }
 
-/** A master of an earlier version does not say enough: as if it were silent. */
+/** Classifies the data that a master holds. One of an earlier version reports too little, and counts as silent. */
 export function holdingOf(status: HeardStatus | undefined): Holding {
   const { role, epoch, lastIndex, lastTerm, withoutData } = status ?? {};
   if (withoutData) return { type: 'blank', known: withoutData };
@@ -34,7 +34,7 @@ export function holdingOf(status: HeardStatus | undefined): Holding {
   return { type: 'data', epoch, end: { lastTerm, lastIndex } };
 }
 
-/** The epochs that it knows: the one that it is in, and the one that it proposes. */
+/** Returns the epochs that a master knows: its current one, and the one that it proposes. */
 export function epochsOf(status: HeardStatus | undefined): KnownEpoch[] {
   const { memberId, epoch, proposedEpoch } = status ?? {};
   const holding = holdingOf(status);

@@ -1,4 +1,4 @@
-/** Which replicas differ, from the hashes that they have at the same mark in the log. Pure. */
+/** Finds the replicas that have diverged, by comparing their state hashes at the same log index. Pure. */
 export interface Mark {
   readonly index: number;
   readonly revision: number;
@@ -7,19 +7,22 @@ export interface Mark {
 
 export interface ReplicaMarks {
   readonly id: number;
-  /** A learner is judged, but does not count toward a majority. */
+  /** A learner is checked, but does not count toward a majority. */
   readonly learner?: boolean;
   readonly marks: readonly Mark[];
 }
 
 export type Verdict =
   | { readonly type: 'equal' }
-  /** A majority of all voters has another hash than these. */
+  /** The replicas in `ids` have a different hash than a majority of all voters. */
   | { readonly type: 'differ'; readonly ids: readonly number[]; readonly index: number; readonly revision: number }
-  /** They differ, and no majority says which is right. */
+  /** The replicas differ, and no hash has a majority. */
   | { readonly type: 'undecided'; readonly ids: readonly number[]; readonly index: number; readonly revision: number };
 
-/** `voters`: how many there are, also those that did not answer. The newest mark that shows a difference decides. */
+/**
+ * `voters` is the total number of voters, including those that did not respond. The newest mark with a difference
+ * decides.
+ */
 export function compareHashes(replicas: readonly ReplicaMarks[], voters: number): Verdict {
   const quorum = Math.floor(voters / 2) + 1;
   const votes = (ids: readonly number[]) => replicas.filter(({ id, learner }) => !learner && ids.includes(id)).length;

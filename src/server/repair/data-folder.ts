@@ -1,12 +1,12 @@
 /**
- * A master's data folder when its content cannot be trusted or is gone. `REBUILD` in it says that this master is being rebuilt and how far that
- * is, so that a crash in between goes on where it was:
+ * Manages a master's data directory when its content is untrusted or lost. The file `REBUILD` records the phase of the
+ * rebuild, so that it resumes after a crash:
  *
- *   "outdated" the content stays until a quorum has committed that this master is admitted with a new disk mark
- *   "discard"  the content is to be moved into corrupt-<time>
- *   "join"     it is; the master is to leave the cluster and come back empty
- *   "fill"     it is a member again and gets the state
- *   "copy"     the member goes on at another machine: this one stands aside until somebody empties the folder
+ * - `outdated`: the content stays until a quorum has committed this master's admission with a new disk mark.
+ * - `discard`: the content must be moved into `corrupt-<time>`.
+ * - `join`: the content is gone. The master must leave the cluster and rejoin without data.
+ * - `fill`: the master is a member again and is receiving the state.
+ * - `copy`: this member runs on another host. This host does not serve until an operator empties the directory.
  */
 import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -20,11 +20,11 @@ export type RebuildPhase = 'outdated' | 'discard' | 'join' | 'fill' | 'copy';
 export interface Rebuild {
   readonly phase: RebuildPhase;
   readonly reason: string;
-  /** ISO 8601. */
+  /** When the rebuild began, in ISO 8601. */
   readonly since: string;
   /** The Raft address at which the master was found outdated, or was admitted. */
   readonly address?: string;
-  /** The mark that the directory gets once its content is set aside; absent: a random one. */
+  /** The mark that the directory gets once its content is set aside. If absent, it gets a random one. */
   readonly disk?: string;
 }
 
@@ -33,14 +33,17 @@ const keptNames = new Set([markerName, `${markerName}.tmp`, 'identity.key', 'mem
 const asidePrefix = 'corrupt-';
 const setAsideNames = /^(corrupt|before-epoch)-/;
 const reasonName = 'REASON';
-/** Copies that are kept after a rebuild has succeeded. */
+/** The number of set-aside copies that are kept after a rebuild has succeeded. */
 const maxAside = 2;
 
 export function readRebuild(dataDir: string): Rebuild | undefined {
   return readJson<Rebuild>(dataDir, markerName);
 }
 
-/** Undefined: missing or damaged. @throws Error on any other failure, which says nothing about the content */
+/**
+ * Returns undefined if the file is missing or not valid JSON.
+ * @throws Error on any other failure, which says nothing about the content
+ */
 function readJson<T>(dir: string, name: string): T | undefined {
   try {
     return JSON.parse(readFileSync(join(dir, name), 'utf8')) as T;
@@ -58,7 +61,10 @@ export function endRebuild(dataDir: string): void {
   removeDurablySync(join(dataDir, markerName));
 }
 
-/** `DISK`: what marks this folder, at random, and with whom it began a cluster. It goes with the data, so that who has lost them is not taken for who had them. */
+/**
+ * The file `DISK`: a random mark that identifies this data directory, and the members with which it bootstrapped the
+ * cluster. The mark is lost with the data, so a master that lost its data is never mistaken for one that still has it.
+ */
 export interface Disk {
   readonly mark: string;
   readonly founders?: readonly RaftPeer[];
@@ -66,7 +72,7 @@ export interface Disk {
 
 const diskName = 'DISK';
 
-/** Made where there is none. */
+/** Reads `DISK`, and creates it with a new mark if it is missing. */
 export function readDisk(dataDir: string): Disk {
   const found = readJson<Disk>(dataDir, diskName);
   if (found) return found;
@@ -94,12 +100,15 @@ export function hasLog(dataDir: string): boolean {
   return existsSync(join(log, 'CURRENT'));
 }
 
-/** Nothing was ever written here, or set aside. */
+/** Whether the directory has neither a log nor discarded data. */
 export function holdsNothing(dataDir: string): boolean {
   return !hasLog(dataDir) && !readdirSync(dataDir).some((name) => name.startsWith(asidePrefix));
 }
 
-/** Moves the Raft data into a subdirectory and returns that. With the same `since` it completes an interrupted move. */
+/**
+ * Moves the Raft data into a subdirectory and returns its path. With the same `since`, it completes an interrupted
+ * move.
+ */
 export function discardContent(dataDir: string, since: Date, reason?: string): string {
   const time = since
     .toISOString()
@@ -110,7 +119,8 @@ export function discardContent(dataDir: string, since: Date, reason?: string): s
   if (reason !== undefined) writeJson(aside, reasonName, { reason });
   for (const name of readdirSync(dataDir))
     if (!keptNames.has(name) && !setAsideNames.test(name)) renameDurablySync(join(dataDir, name), join(aside, name));
-  // The last complete data follows the copies of earlier rebuilds. Anything later is left from a rebuild that failed.
+  // Keeps the oldest `maxAside + 1` copies: those of earlier rebuilds, and the last complete data. Later ones are left
+  // from failed rebuilds.
   const earlier = discarded(dataDir).filter((dir) => dir !== aside);
   for (const dir of earlier.slice(maxAside + 1)) rmSync(dir, { recursive: true });
   return aside;
@@ -123,11 +133,11 @@ export function pruneSetAside(dataDir: string): void {
 
 export interface SetAside {
   readonly dir: string;
-  /** Undefined: none was recorded. */
+  /** Undefined if no reason was recorded. */
   readonly reason: string | undefined;
 }
 
-/** What rebuilds, recoveries and restores have set aside in a data directory. */
+/** Lists the data that rebuilds, recoveries and restores have set aside in a data directory. */
 export function listSetAside(dataDir: string): SetAside[] {
   return subdirectories(dataDir, (name) => setAsideNames.test(name)).map((dir) => ({
     dir,
@@ -135,7 +145,7 @@ export function listSetAside(dataDir: string): SetAside[] {
   }));
 }
 
-/** Oldest first. */
+/** Returns the `corrupt-*` subdirectories, oldest first. */
 function discarded(dataDir: string): string[] {
   return subdirectories(dataDir, (name) => name.startsWith(asidePrefix));
 }

@@ -1,4 +1,4 @@
-/** A master without data hears in which epoch the others are, or which one is to begin, and keeps to that from then on. */
+/** A master without data polls the others for their current or proposed epoch, and durably adopts it. */
 import type { Logger } from '../../lib/logger.ts';
 import { adoptEpoch, type KnownEpoch } from '../../raft/index.ts';
 import { readEpoch, writeEpoch } from '../cluster/epoch-file.ts';
@@ -9,16 +9,16 @@ import { othersToAsk } from './founding.ts';
 
 const pauseMs = 1_000;
 
-/** Why this master has to begin again. */
+/** Why this master must restart: it adopted another epoch, or its data has appeared. */
 export type NewsForBlank = 'epoch' | 'data';
 
 export interface EpochFollower {
-  /** Asks all others now. Undefined: there is nothing new. */
+  /** Queries all other masters now. Returns undefined if nothing has changed. */
   look(): Promise<NewsForBlank | undefined>;
   stop(): void;
 }
 
-/** `onNews` is called once; never after `stop`. */
+/** `onNews` is called at most once, and never after `stop`. */
 export function followEpoch(config: MasterConfig, logger: Logger, onNews: (news: NewsForBlank) => void): EpochFollower {
   const begun = config.epoch ?? 1;
   let stopped = false;
@@ -28,7 +28,7 @@ export function followEpoch(config: MasterConfig, logger: Logger, onNews: (news:
       othersToAsk(config).map(async (member) => epochsOf(await askStatus(config, member))),
     );
     if (stopped) return undefined;
-    // A disk that was mounted late is not lost.
+    // The data disk may have been mounted late, in which case it is not lost.
     if (hasLog(config.dataDir)) return 'data';
     const known = readEpoch(config);
     const next = heard.flat().reduce<KnownEpoch>((now, one) => adoptEpoch(now, one) ?? now, known);
@@ -36,7 +36,7 @@ export function followEpoch(config: MasterConfig, logger: Logger, onNews: (news:
     return next.epoch === begun ? undefined : 'epoch';
   };
   const run = async () => {
-    // A new cluster has begun by then.
+    // A new cluster normally bootstraps within this first pause.
     await new Promise((resolve) => setTimeout(resolve, pauseMs).unref());
     while (!stopped) {
       const news = await look().catch((error: Error) => {

@@ -1,4 +1,7 @@
-/** A master without data asks the others of its configuration whether there is a cluster, until it knows: then it begins one with them, or has lost its disk. */
+/**
+ * A master without data polls the other configured masters until it knows whether a cluster exists. If none does, it
+ * bootstraps one with them. Otherwise it has lost its disk.
+ */
 import { readFileSync } from 'node:fs';
 import { HttpsTransport } from '../../client/https-transport.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -7,25 +10,25 @@ import { knownMembers } from '../cluster/member-directory.ts';
 import type { MasterConfig, MasterMember } from '../config.ts';
 import type { MasterStatus } from '../status.ts';
 
-/** All answer: the next word is due at any moment. */
+/** The pause while all masters respond, when a decision is imminent. */
 const shortPauseMs = 50;
 const longestPauseMs = 1_000;
 export const askTimeoutMs = 2_000;
 
 export type Founding =
   | { readonly type: 'begin'; readonly members: readonly RaftPeer[] }
-  /** There is a cluster, say these. */
+  /** The masters in `others` report an existing cluster. */
   | { readonly type: 'lost'; readonly others: readonly string[] };
 
-/** What a master without data says of itself at `/debug/status`. */
+/** The status that a master without data reports at `/debug/status`. */
 export interface BlankStatus {
   readonly role: 'blank';
   readonly blank: RaftPeer;
-  /** Also said by one that has been told that its data are lost: the latest epoch that it knows. */
+  /** The latest epoch that the master knows. Also reported by a master that has learned that its data is lost. */
   readonly withoutData?: KnownEpoch;
 }
 
-/** `onWait`: why it does not begin yet. Undefined: the signal aborted. */
+/** `onWait` receives the reason for waiting. Returns undefined if the signal aborts. */
 export async function awaitFounding(
   config: MasterConfig,
   self: RaftPeer,
@@ -47,7 +50,7 @@ export async function awaitFounding(
       if (plan.type === 'lost') return { type: 'lost', others: plan.others.map(nameOf) };
       const reason = explainWaiting(plan.silent.map(nameOf), asked.length + 1);
       onWait(reason);
-      // At the start of a cluster everybody misses somebody for a moment.
+      // Warns only after a while, because some masters are briefly unreachable whenever a cluster starts.
       if (plan.silent.length > 0 && pauseMs >= longestPauseMs && told !== reason) {
         logger.warn({ silent: plan.silent.map(nameOf) }, reason);
         told = reason;
@@ -61,7 +64,10 @@ export async function awaitFounding(
   }
 }
 
-/** Also those that came after the configuration was written, where a copy of their list has outlived the data. */
+/**
+ * Returns the other masters. It includes those added after the configuration was written, if a copy of the member list
+ * has survived.
+ */
 export function othersToAsk(config: MasterConfig): readonly MasterMember[] {
   return knownMembers(config).filter(({ id }) => id !== config.memberId);
 }
@@ -74,7 +80,7 @@ function explainWaiting(silent: readonly string[], all: number): string {
   );
 }
 
-/** As a master: it has no cluster's state to say more by. */
+/** Connects to another master's API with this master's certificate, which needs no cluster state. */
 export function connect({ tls }: MasterConfig, { apiAddress }: Pick<MasterMember, 'apiAddress'>): HttpsTransport {
   const [ca, cert, key] = [tls.caFile, tls.certFile, tls.keyFile].map((file) => readFileSync(file, 'utf8'));
   return new HttpsTransport({ server: `https://${apiAddress}`, ca: ca!, cert: cert!, key: key!, namespace: 'default' });
@@ -86,12 +92,12 @@ async function ask({ id }: MasterMember, transport: HttpsTransport, signal: Abor
     const body = await transport.send({ method: 'GET', path: '/debug/status', timeoutMs: askTimeoutMs, signal });
     status = JSON.parse(body.toString('utf8')) as typeof status;
   } catch {
-    // Down, starting or cut off: it may have data.
+    // The master is down, starting or partitioned, so it may have data.
     return { type: 'silent' };
   }
-  // Somebody else has its address.
+  // Another master has that address.
   if (status.memberId !== id) return { type: 'silent' };
   if (status.blank) return { type: 'blank', peer: status.blank };
-  // One of an earlier version does not tell whom it knows, and never runs without a cluster.
+  // A master of an earlier version does not report its members, but never runs without a cluster.
   return { type: 'begun', members: status.configuration ?? [] };
 }

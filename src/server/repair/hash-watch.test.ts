@@ -21,7 +21,7 @@ const member = (id: number): DirectoryMember => ({
   etcdAddress: '',
 });
 
-/** This is member 1 of three; `hashes[id]` is what each says of one mark, undefined for one that does not answer. */
+/** Runs as member 1 of three. `hashes[id]` is each member's hash at one mark, or undefined if it does not respond. */
 function setUp(hashes: Record<number, string | undefined>, verified = true) {
   const members = [1, 2, 3].map(member);
   const directory: MemberDirectory = {

@@ -1,7 +1,7 @@
 /**
- * Compares the replicas' states while they work. The leader puts a mark into the log every few seconds while something is written; every master
- * collects the hashes that all have at the marks and judges itself: whoever differs from a majority stops serving and is rebuilt. Besides,
- * each reads its own state again now and then, which finds what has changed in memory without having been written.
+ * Compares the replicas' states online. While there are writes, the leader appends a hash mark to the log every few
+ * seconds. Every master collects all replicas' hashes at the marks, and stops serving and is rebuilt if it differs from
+ * a majority. Each master also rehashes its own state periodically, to detect memory corruption.
  */
 
 import type { LeaderContext } from '../../client/types.ts';
@@ -18,7 +18,7 @@ const callTimeoutMs = 2_000;
 /** A pass over 1 GiB takes seconds of one core, in slices. */
 const defaultVerifyIntervalMs = 10 * 60_000;
 
-/** On the leader. Nothing written since the last mark: nothing to compare. */
+/** Appends hash marks on the leader. It skips a mark if nothing was written since the last one. */
 export function startHashMarks({ term, signal }: LeaderContext, store: Store, logger: Logger): void {
   let marked = 0;
   const timer = setInterval(() => {
@@ -45,16 +45,16 @@ export interface HashWatchOptions {
   readonly logger: Logger;
   readonly signal: AbortSignal;
   readonly verifyIntervalMs?: number | undefined;
-  /** Others have marked their state at this entry of the log; called in every round, with 0 if none has. */
+  /** Called in every round with the highest log index at which another master has a mark, or 0 if none has. */
   readonly onOthers?: ((index: number) => void) | undefined;
-  /** This replica's state is wrong; called once. */
+  /** Called once if this replica's state differs from the majority's. */
   readonly onDiffers: (reason: string) => void;
-  /** The state in memory is damaged, which says nothing about the disk; called once. */
+  /** Called once if the state in memory is damaged, which says nothing about the disk. */
   readonly onMemoryDamaged: (reason: string) => void;
 }
 
 export interface HashWatch {
-  /** What is wrong with others, for people; by member id. */
+  /** A description of each member's problem, by member ID. */
   readonly problems: ReadonlyMap<number, string>;
 }
 

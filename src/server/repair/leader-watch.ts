@@ -1,21 +1,24 @@
-/** Finds that nobody leads for a while, and says for whom a master with data waits, and what to do when they never come. */
+/**
+ * Detects a prolonged lack of a leader. It reports which masters this one is waiting for, and what to do if they never
+ * return.
+ */
 import type { Logger } from '../../lib/logger.ts';
 import type { RaftNode } from '../../raft/types.ts';
 
-/** An election takes far less. */
+/** Far longer than a normal election. */
 export const leaderlessMs = 10_000;
 
-/** `blank`: it answers, and has lost its data. */
+/** `blank` means that the master responds but has lost its data. */
 export type Presence = 'answers' | 'silent' | 'blank';
 
 export interface LeaderWatch {
-  /** Undefined while somebody leads, or has only just ended. */
+  /** Returns undefined while there is a leader, or shortly after it was lost. */
   problem(): string | undefined;
 }
 
 export interface LeaderWatchOptions {
   readonly raft: Pick<RaftNode<unknown>, 'leadership' | 'onLeadership'>;
-  /** How the other voters are, by name. Asked only while nobody leads. */
+  /** Returns the presence of the other voters, by name. Called only while there is no leader. */
   readonly others: () => Promise<ReadonlyMap<string, Presence>>;
   readonly logger: Logger;
   readonly signal: AbortSignal;
@@ -58,7 +61,7 @@ export function watchForLeader(options: LeaderWatchOptions): LeaderWatch {
   return { problem: () => problem };
 }
 
-/** `others`: voters but for the one that speaks, which has its data. Pure. */
+/** `others` holds all voters except this master, which has its data. Pure. */
 export function explainNoLeader(others: ReadonlyMap<string, Presence>): string {
   const named = (presence: Presence) => [...others].filter(([, is]) => is === presence).map(([name]) => name);
   const [answering, silent, blank] = [named('answers'), named('silent'), named('blank')];

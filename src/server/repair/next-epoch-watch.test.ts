@@ -6,7 +6,10 @@ import { watchForNextEpoch } from './next-epoch-watch.ts';
 
 const status = { memberId: 3, lastTerm: 2, lastIndex: 9, voters: [1, 2, 3], learners: [] } as unknown as RaftStatus;
 
-/** The others as `say` tells, each second; ends with what the watch does. */
+/**
+ * Runs the watch with the other masters' states that `say` returns for each second. `done` resolves to the watch's
+ * action.
+ */
 function watch(say: (second: number, proposed: number | undefined) => Record<number, Holding>) {
   const ending = new AbortController();
   const { promise, resolve } = Promise.withResolvers<string>();
@@ -52,7 +55,7 @@ test('it proposes an epoch after the time that was allowed, and begins it when t
   let proposedAt = 0;
   const { done, second } = watch((now, proposed) => {
     if (proposed !== undefined) proposedAt ||= now;
-    // One of them begins again and misses a question.
+    // One master restarts and misses a query.
     const one: Holding = now === 13 ? { type: 'silent' } : blank(proposed, proposed && 3);
     return { 1: one, 2: now < 15 ? blank() : blank(proposed, 3) };
   });

@@ -1,6 +1,6 @@
 /**
- * Where somebody has allowed it (`recoverAfterMs`): a master without a leader finds that all others have lost their data, and goes on alone in a new epoch.
- * What it may do at which moment is for `planNextEpoch` to say.
+ * Automatic recovery, enabled by `recoverAfterMs`: a master without a leader detects that all others have lost their
+ * data, and continues alone in a new epoch. `planNextEpoch` decides what is safe at each moment.
  */
 import type { Logger } from '../../lib/logger.ts';
 import { type EpochPlan, type Holding, planNextEpoch } from '../../raft/index.ts';
@@ -8,13 +8,16 @@ import type { RaftNode, RaftStatus } from '../../raft/types.ts';
 import { laterEpoch } from '../offline/later-than-all.ts';
 
 const lookMs = 1_000;
-/** A machine that is busy misses a question now and then; nothing depends on how old an answer is. */
+/**
+ * Responses are remembered for this long, because a busy host sometimes misses a query. Safety does not depend on their
+ * age.
+ */
 const rememberMs = 15_000;
 
 export interface NextEpochWatch {
-  /** What this master would begin; others read it here. */
+  /** Returns the epoch that this master proposes, which other masters read from its status. */
   proposed(): number | undefined;
-  /** What it is about to do; undefined where that is nothing. */
+  /** Describes the pending recovery, or returns undefined if there is none. */
   problem(): string | undefined;
 }
 
@@ -23,13 +26,13 @@ export interface NextEpochOptions {
   readonly afterMs: number;
   readonly raft: Pick<RaftNode<unknown>, 'leadership' | 'onLeadership' | 'status'>;
   readonly nameOf: (id: number) => string;
-  /** How these members are. Asked only while nobody leads. */
+  /** Queries the data that these members hold. Called only while there is no leader. */
   readonly ask: (ids: readonly number[]) => Promise<ReadonlyMap<number, Holding>>;
   readonly logger: Logger;
   readonly signal: AbortSignal;
-  /** Called once: it is the only one of its cluster from its next start on. */
+  /** Called once, when this master must restart as the only member of `epoch`. */
   readonly onBegin: (epoch: number) => void;
-  /** Called once: that member has gone on without this one, whose data is of no use any more. */
+  /** Called once, when the member `name` has started `epoch` without this master, whose data is now obsolete. */
   readonly onFollow: (name: string, epoch: number) => void;
   readonly pauseMs?: number;
   readonly nowMs?: () => number;
@@ -39,7 +42,7 @@ export function watchForNextEpoch(options: NextEpochOptions): NextEpochWatch {
   const { epoch, afterMs, raft, nameOf, logger, signal, pauseMs = lookMs } = options;
   const { nowMs = () => performance.now() } = options;
   let proposed: number | undefined;
-  /** Since when all others answer, and this master is the one to go on. */
+  /** The time since which all others have responded and this master has been the one to recover from. */
   let sinceMs: number | undefined;
   let problem: string | undefined;
   let timer: NodeJS.Timeout | undefined;
@@ -65,7 +68,7 @@ export function watchForNextEpoch(options: NextEpochOptions): NextEpochWatch {
       return;
     }
     if (plan.type === 'wait') {
-      // Who adopts an epoch begins again, and is silent for a moment.
+      // Silence keeps the proposal, because a master that adopts an epoch restarts and is briefly silent.
       if (plan.why !== 'silent') proposed = undefined;
       if (proposed === undefined) sinceMs = undefined;
       tell(plan.why === 'behind' ? explainBehind(plan.ids.map(nameOf)) : undefined);

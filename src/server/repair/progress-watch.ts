@@ -12,9 +12,9 @@ export const restartAfterMs = 60_000;
 export const rebuildAfterMs = restartAfterMs;
 
 export interface ProgressWatch {
-  /** Why this master is not ready; undefined while it is. */
+  /** Returns why this master is not ready, or undefined if it is. */
   problem(): string | undefined;
-  /** The others have applied everything up to there. */
+  /** Reports that other masters have applied the log up to `index`. */
   othersAt(index: number): void;
 }
 
@@ -28,7 +28,7 @@ export interface ProgressWatchOptions {
 
 export function createProgressWatch(options: ProgressWatchOptions): ProgressWatch {
   const { raft, logger, onStuck, nowMs = () => performance.now() } = options;
-  /** As it was when something last moved here. */
+  /** This replica's position and the time of its last progress. */
   let last = { trace: '', atMs: nowMs() };
   let problem: string | undefined;
   let ended = false;

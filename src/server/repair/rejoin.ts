@@ -1,4 +1,4 @@
-/** An empty master asks the others to take it in again, until one of them has done so. */
+/** A master without data requests readmission from the other masters, until one of them grants it. */
 import * as grpc from '@grpc/grpc-js';
 import { ClusterService } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
 import { clientCredentials, GrpcClient } from '../../lib/grpc/service.ts';
@@ -12,14 +12,17 @@ const callTimeoutMs = 30_000;
 const firstPauseMs = 500;
 const longestPauseMs = 5_000;
 
-/** Resolves true when this master is a learner that others know of, false when the signal aborted first. @throws CopyError when the member goes on elsewhere */
+/**
+ * Resolves to true when this master has been admitted as a learner, or to false if the signal aborts first.
+ * @throws CopyError if this member is running on another host
+ */
 export async function rejoin(
   config: MasterConfig,
   reason: string,
   logger: Logger,
   signal: AbortSignal,
   onRefusal: (reason: string) => void = () => undefined,
-  /** Marks the new data folder. */
+  /** The mark of the new data directory. */
   disk = '',
 ): Promise<boolean> {
   const credentials = clientCredentials(config.tls);
@@ -30,7 +33,7 @@ export async function rejoin(
     if (addresses.length === 0) onRefusal('no other master is known: list those of the cluster in "members"');
     for (const address of addresses) {
       const deadline = Date.now() + callTimeoutMs;
-      // A connection that has failed is not tried again for up to two minutes, so each question has its own.
+      // Each request uses a new client, because gRPC backs off from a failed connection for up to two minutes.
       const client = new GrpcClient(ClusterService, address, credentials);
       try {
         const request = { id: BigInt(config.memberId), reason, disk, record };
@@ -51,7 +54,7 @@ export async function rejoin(
   return false;
 }
 
-/** Without a majority nobody can be taken in: that has a way out of its own. */
+/** Describes a refusal. Readmission is impossible without a quorum, so that case gets specific advice. */
 function explain(error: unknown): string {
   const { code, details = (error as Error).message } = error as Partial<grpc.ServiceError>;
   const noMajority = code === grpc.status.UNAVAILABLE || code === grpc.status.DEADLINE_EXCEEDED;

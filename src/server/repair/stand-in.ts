@@ -1,4 +1,7 @@
-/** Answers on a master's API address while it has no state: 503 with the reason, so that nobody is served and everybody can see why. */
+/**
+ * A placeholder server on a master's API address while it has no state. It responds with 503 and the reason, so that
+ * clients can see why they are not served.
+ */
 
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:https';

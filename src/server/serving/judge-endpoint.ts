@@ -14,8 +14,8 @@ export interface MasterObservation {
 export type EndpointVerdict = { readonly ready: true } | { readonly ready: false; readonly reason: string };
 
 /**
- * Undefined: the endpoint stays as it is. In particular, a master that takes part in Raft is not withdrawn for a late or
- * failed check, because it may be busy, or a firewall may block only the leader.
+ * Returns undefined if the endpoint must stay as it is. In particular, a master that takes part in Raft is not
+ * withdrawn for a late or failed check, because it may be busy, or a firewall may block only the leader.
  */
 export function judgeEndpoint({ health, inactiveMs }: MasterObservation): EndpointVerdict | undefined {
   if (health?.state === 'unready') return { ready: false, reason: health.reason };

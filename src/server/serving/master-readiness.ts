@@ -15,11 +15,11 @@ const raftIntervalMs = 250;
 /** A master that stops or crashes closes the connection, and is then checked at once. */
 const checkIntervalMs = 1_000;
 const checkTimeoutMs = 1_000;
-/** The check `raft` fails during every election. The check `serving` covers longer failures. */
+/** Excludes the `raft` check, which fails during every election. The `serving` check covers longer failures. */
 const checkPath = '/readyz?exclude=raft';
 
 export interface MasterReadiness {
-  /** Undefined: this leader has no verdict yet. */
+  /** Returns undefined if this leader has no verdict yet. */
   isReady(apiAddress: string): boolean | undefined;
   onChange(listener: () => void): void;
 }
@@ -31,7 +31,7 @@ export interface MasterReadinessOptions {
   readonly certificates: Pick<ReloadingCertificates, 'current'>;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Ends with the leadership. */
+  /** Aborts when leadership ends. */
   readonly signal: AbortSignal;
 }
 
@@ -46,7 +46,7 @@ interface Peer {
 
 export class MasterReadinessWatch implements MasterReadiness {
   readonly #options: MasterReadinessOptions;
-  /** By API address. */
+  /** Keyed by API address. */
   readonly #peers = new Map<string, Peer>();
   readonly #listeners: (() => void)[] = [];
   #cancelPoll: (() => void) | undefined;
@@ -67,7 +67,7 @@ export class MasterReadinessWatch implements MasterReadiness {
 
   isReady(apiAddress: string): boolean | undefined {
     const { directory, memberId } = this.#options;
-    // The leader can write the endpoints only while it has a quorum.
+    // The leader counts itself as ready, because it can write the endpoints only while it has a quorum.
     if (directory.list().some((member) => member.id === memberId && member.apiAddress === apiAddress)) return true;
     return this.#peers.get(apiAddress)?.ready;
   }

@@ -12,9 +12,13 @@ import type { Proposer } from '../../raft/types.ts';
 
 /** Without a leader for this long, the master stops serving watches. */
 export const leaderlessLimitMs = 3_000;
-/** The same without a successful read. This also finds one-way partitions and stalled replication. */
+/**
+ * The same limit for the time without a successful read, which also detects one-way partitions and stalled replication.
+ */
 export const unconfirmedLimitMs = 6_000;
-/** A busy master's reads may be merely slow, and its clients would add to the load of the others. */
+/**
+ * The longer limit for a busy master, whose reads may be merely slow and whose clients would add load to the others.
+ */
 export const busyUnconfirmedLimitMs = 3 * unconfirmedLimitMs;
 const tickMs = 500;
 const readIntervalMs = 1_000;

@@ -7,23 +7,24 @@ import type { Clock } from '../../lib/clock.ts';
 
 /** A leader of an earlier version never withdraws an endpoint. */
 export const withdrawalTimeoutMs = 4_000;
-/** For the change to reach every node's rules. */
+/** The time for the change to reach every node's rules. */
 export const propagationMs = 1_000;
 const pollMs = 25;
 
 export interface WithdrawalOptions {
-  /** The IP address of this master's endpoint. Undefined: it has none. */
+  /** The IP address of this master's endpoint, or undefined if it has none. */
   readonly address: string | undefined;
   /** The EndpointSlice `default/kubernetes` in the local replica. */
   readonly readSlice: () => Promise<EndpointSlice | undefined>;
-  /** False if nobody can write the change, as when all masters stop together. */
+  /** Returns false if no leader can write the change, as when all masters stop together. */
   readonly hasOtherLeader: () => boolean;
   readonly clock: Clock;
 }
 
 /**
- * For a leader that is about to hand over: its successor is too busy at first to withdraw it in time. Every successor
- * restores the endpoint later, also one of an earlier version. The last ready endpoint stays.
+ * Withdraws the endpoint of a leader that is about to hand over, because its successor is initially too busy to do so
+ * in time. Any successor, even of an earlier version, restores the endpoint later. The last ready endpoint is never
+ * withdrawn.
  */
 export async function withdrawEndpoint(client: ApiClient, address: string | undefined): Promise<void> {
   const key = { namespace: 'default', name: 'kubernetes' };

@@ -18,11 +18,14 @@ export interface ClusterFacts {
   readonly masters: readonly { readonly name: string; readonly host: string }[];
   readonly nodes: readonly Node[];
   readonly services: readonly Service[];
-  /** Of all ServiceCIDR objects. */
+  /** The ranges of all ServiceCIDR objects. */
   readonly serviceRanges?: readonly string[];
 }
 
-/** What can never work. Only new values are judged, so an old oddity blocks no other change. */
+/**
+ * Returns the problems that make the change invalid. Only new values are checked, so an existing oddity blocks no other
+ * change.
+ */
 export function conflicts({ current, next, masters, nodes, serviceRanges = [] }: ClusterFacts): string[] {
   const ofNodes = nodes.flatMap(({ metadata, status }) =>
     [metadata!.name!, ...(status?.addresses ?? []).map(({ address }) => address)].map((host) => ({
@@ -75,7 +78,7 @@ export function conflicts({ current, next, masters, nodes, serviceRanges = [] }:
   return problems;
 }
 
-/** What works, but takes an address away from clients. */
+/** Returns the effects of a valid change that take an address away from clients. */
 export function disruptions({ current, next, services }: ClusterFacts): string[] {
   const [before, after] = [current.network, next.network];
   const found: string[] = [];

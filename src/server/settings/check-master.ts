@@ -1,4 +1,6 @@
-/** Whether this master could run with a proposed set of settings. Every master is asked before a change is stored. */
+/**
+ * Checks whether this master could run with proposed settings. Every master runs this check before a change is stored.
+ */
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
@@ -15,7 +17,7 @@ import type { CheckRequest } from './types.ts';
 export const probeTimeoutMs = 20_000;
 const netAdminBit = 1n << 12n;
 
-/** Returns the problems. Only what the change touches is probed. */
+/** Returns the problems. Only the settings that the change affects are probed. */
 export async function checkMaster(base: MasterConfig, current: MasterConfig, request: CheckRequest): Promise<string[]> {
   const { config: next, problems } = overlay(base, request.values);
   if (problems.length > 0) return [...problems];
@@ -35,7 +37,7 @@ export async function checkMaster(base: MasterConfig, current: MasterConfig, req
   return found.filter((problem) => problem !== undefined);
 }
 
-/** A master that is also a worker has addresses in the ranges that are `known`. */
+/** Ignores addresses in the `known` pod ranges, which a master that is also a worker has. */
 function podRangeProblem(range: string, known: readonly string[]): string | undefined {
   const subnet = Object.values(networkInterfaces())
     .flatMap((addresses) => addresses ?? [])
@@ -52,7 +54,7 @@ function virtualAddressProblem(address: string): string | undefined {
   return 'network.virtualAddress needs the capability CAP_NET_ADMIN, which this master lacks: set the address in master.json, and restart it';
 }
 
-/** Does what the schedule will do: list, write and delete. */
+/** Probes the destination with the operations of a scheduled backup: list, write and delete. */
 async function destinationProblem(backup: BackupConfig, request: CheckRequest): Promise<string | undefined> {
   const { to } = backup;
   // systemd sets this variable, and deletes a service's private /tmp when it stops.
@@ -84,7 +86,7 @@ function hasPrivateTmp(): boolean {
   return /systemd-private-\S+ \/tmp /.test(readFileSync('/proc/self/mountinfo', 'utf8'));
 }
 
-/** Proposed credentials and CAs are not in files yet. */
+/** Takes the proposed credentials and CAs from the request, because they are not in files yet. */
 function s3Settings({ s3 = {} }: BackupConfig, { values, credentials }: CheckRequest) {
   const authorities = values[authoritiesKey] as string | undefined;
   const settings = resolveS3Settings(

@@ -22,7 +22,10 @@ const hostName = /^(?=.{1,253}$)[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a
 
 interface Setting {
   readonly meaning: string;
-  /** Default: by the type of the field in master.json. @throws Error */
+  /**
+   * Parses the value. By default, the field's type in master.json decides.
+   * @throws Error for an invalid value
+   */
   parse?(text: string): unknown;
 }
 
@@ -67,7 +70,7 @@ export function meaningOf(key: string): string {
   return settings[key]?.meaning ?? 'a setting of a newer version';
 }
 
-/** Undefined for a key that the cluster can store. */
+/** Returns why the cluster cannot store this key, or undefined if it can. */
 export function keyProblem(key: string): string | undefined {
   if (settingKeys.includes(key)) return undefined;
   const similar = settingKeys.filter((one) => one.toLowerCase().includes(key.toLowerCase()));
@@ -90,7 +93,7 @@ export function parseSetting(key: string, text: string): unknown {
   }
 }
 
-/** In the form that `config set` accepts, except for the contents of files. */
+/** Formats a value as `config set` accepts it. File contents are only summarized. */
 export function formatSetting(key: string, value: unknown): string {
   if (key === credentialsKey) return `(in the Secret ${secretNamespace}/${value})`;
   if (key === authoritiesKey) return `(${parseCertificates(String(value)).length} certificates)`;
@@ -106,7 +109,7 @@ function fieldOf(key: string): Value | undefined {
   return field;
 }
 
-/** Text that does not fit the type stays text, so that the check quotes it. */
+/** Text that does not fit the type stays text, so that the validation error can quote it. */
 function scalar(text: string, { type }: Value): unknown {
   if (type === 'number' && /^\d+$/.test(text)) return Number(text);
   if (type === 'boolean' && /^(true|false)$/.test(text)) return text === 'true';
@@ -167,7 +170,7 @@ function region(text: string): string {
   throw new Error(`${JSON.stringify(text)} is not a region such as eu-west-1`);
 }
 
-/** Keeps only the credentials, so that nothing else in the file takes effect unseen. */
+/** Keeps only the credentials, so that nothing else in the file takes effect unnoticed. */
 function credentials(text: string): string {
   const found = parseCredentials(text);
   if (!found.AWS_ACCESS_KEY_ID || !found.AWS_SECRET_ACCESS_KEY)

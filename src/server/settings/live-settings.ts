@@ -1,4 +1,4 @@
-/** A master's configuration as of now: its file, with the settings of the cluster on top. */
+/** A master's current configuration: its file, overridden by the cluster's stored settings. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Secret } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
@@ -13,11 +13,11 @@ import { credentialsField, decodeRecord, settingsKey } from './record.ts';
 import type { SettingsRecord } from './types.ts';
 
 const rewatchMs = 500;
-/** A full disk or a missing key may be put right. */
+/** Failed settings are retried at this interval, because a full disk or a missing key may get fixed. */
 const retryMs = 10_000;
 
 export class LiveSettings {
-  /** From the file alone. */
+  /** The configuration from the file only. */
   readonly base: MasterConfig;
   readonly #logger: Logger;
   readonly #listeners = new Set<() => void>();
@@ -45,12 +45,14 @@ export class LiveSettings {
     return this.#revision ?? 0;
   }
 
-  /** Why this master cannot honor a stored setting. */
+  /** The reasons why this master cannot apply stored settings. */
   get problems(): readonly string[] {
     return this.#problems;
   }
 
-  /** Loads what this replica has, and follows changes until the signal aborts. `store` must decrypt Secrets. */
+  /**
+   * Loads the settings from this replica, and follows changes until the signal aborts. `store` must decrypt Secrets.
+   */
   follow(store: ObjectStore, signal: AbortSignal): void {
     this.#store = store;
     let cancel = () => {};
@@ -58,7 +60,7 @@ export class LiveSettings {
     const watch = () => {
       if (signal.aborted) return;
       try {
-        // Events arrive while the store applies a command, which must not wait for files.
+        // Deferred, because events arrive while the store applies a command, which must not wait for file I/O.
         const onEvents = () => void setImmediate(() => signal.aborted || this.#load());
         const watching = store.watch({ key: settingsKey }, { onEvents, onClose: again });
         cancel = () => watching.cancel();
@@ -112,7 +114,7 @@ export class LiveSettings {
     for (const listener of this.#listeners) listener();
   }
 
-  /** Returns the problems. */
+  /** Writes the local copies of the settings, and returns any problems. */
   #writeFiles({ values }: SettingsRecord): string[] {
     const problems: string[] = [];
     const name = values[credentialsKey] as string | undefined;

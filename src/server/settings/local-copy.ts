@@ -10,7 +10,10 @@ import { authoritiesKey, credentialsKey } from './keys.ts';
 import { overlay, settingsFiles } from './overlay.ts';
 import type { SettingValues } from './types.ts';
 
-/** Without `credentials`, the file from an earlier call stays. @throws Error if a file cannot be written */
+/**
+ * Without `credentials`, an existing credentials file is kept.
+ * @throws Error if a file cannot be written
+ */
 export function writeLocalCopy(base: MasterConfig, values: SettingValues, credentials: string | undefined): void {
   const files = settingsFiles(base);
   const named = [base.backup?.s3?.credentialsFile, base.backup?.s3?.caFile];
@@ -25,7 +28,10 @@ export function writeLocalCopy(base: MasterConfig, values: SettingValues, creden
   keep(files.copy, isEmpty ? undefined : `${JSON.stringify({ clusterId: base.clusterId, values })}\n`);
 }
 
-/** The configuration that this master last ran with. @throws ConfigError if the copy is damaged */
+/**
+ * Returns the configuration that this master last ran with.
+ * @throws ConfigError if the copy is damaged
+ */
 export function withLocalCopy(base: MasterConfig): MasterConfig {
   const { copy } = settingsFiles(base);
   if (!existsSync(copy)) return base;

@@ -9,7 +9,10 @@ type Json = Record<string, unknown>;
 
 export const settingsFileEndings = ['settings.json', 's3-credentials', 's3-ca.crt'] as const;
 
-/** A master's copies of the stored settings. They lie beside its identity key, and so outlive its data disk. */
+/**
+ * Returns the paths of a master's copies of the stored settings. They are beside its identity key, so they survive the
+ * loss of its data disk.
+ */
 export function settingsFiles({
   name,
   dataDir,
@@ -22,7 +25,7 @@ export function settingsFiles({
 
 export interface Overlaid {
   readonly config: MasterConfig;
-  /** Combinations that cannot work. `config` leaves those parts off. */
+  /** The invalid combinations. `config` has the affected features turned off. */
   readonly problems: readonly string[];
 }
 
@@ -42,7 +45,7 @@ export function overlay(base: MasterConfig, values: SettingValues): Overlaid {
     problems.push('backup.to needs backup.schedule');
   if (backup?.schedule === undefined || backup.to === undefined) delete merged.backup;
   else {
-    // As in `init`: a new schedule does not delete the backups that people took.
+    // As in `init`, a new schedule does not delete manual backups.
     if (!base.backup && backup.keepManual === undefined) put(merged, 'backup.keepManual', true);
     if ('backup.schedule' in values || 'backup.to' in values) put(merged, 'backup.notBefore', null);
   }
@@ -59,7 +62,7 @@ export function overlay(base: MasterConfig, values: SettingValues): Overlaid {
   return { config: merged as unknown as MasterConfig, problems };
 }
 
-/** What a configuration says for each key, as text. */
+/** Returns the configuration's value for each setting key, as text. */
 export function describeConfig(config: MasterConfig): Record<string, string> {
   const { credentialsFile, caFile } = config.backup?.s3 ?? {};
   const files: Json = { [credentialsKey]: credentialsFile, [authoritiesKey]: caFile };
@@ -72,12 +75,12 @@ export function describeConfig(config: MasterConfig): Record<string, string> {
   );
 }
 
-/** What every master's certificate has beside its own addresses. */
+/** Returns the names that every master's certificate has in addition to its own addresses. */
 export function sharedNames({ apiNames = [], network: { virtualAddress } }: MasterConfig): string[] {
   return [...apiNames, ...(virtualAddress === undefined ? [] : [virtualAddress])];
 }
 
-/** `null` removes the field. */
+/** Sets a field by its dotted key. `null` removes the field. */
 function put(root: Json, key: string, value: unknown): void {
   const names = key.split('.');
   const last = names.pop()!;

@@ -1,4 +1,4 @@
-/** From a request of `trimast config set|unset` to the next record. Pure. */
+/** Computes the next settings record from a request of `trimast config set|unset`. Pure. */
 import { isDeepStrictEqual } from 'node:util';
 import { isServiceName, isSharedApiAddress } from '../certificates/reserved-names.ts';
 import type { MasterConfig } from '../config.ts';
@@ -12,11 +12,14 @@ const localNames = ['localhost', '127.0.0.1', '::1'];
 export interface PlannedChange {
   readonly record: SettingsRecord;
   readonly changed: readonly string[];
-  /** For the Secret that the record names. */
+  /** New credentials, to be stored in the Secret that the record names. */
   readonly credentials: string | undefined;
 }
 
-/** `secretName`: for new credentials. @throws Error that says what is wrong with the request */
+/**
+ * `secretName` names the Secret for any new credentials.
+ * @throws Error that says what is wrong with the request
+ */
 export function planChange(
   base: MasterConfig,
   before: SettingsRecord,
@@ -40,7 +43,7 @@ export function planChange(
   const changed = keys.filter((key) => !isDeepStrictEqual(values[key], before.values[key]));
   const namesOf = (stored: SettingsRecord['values']) => sharedNames(overlay(base, stored).config);
   const wanted = namesOf(values);
-  // Every certificate needs these, whatever `apiNames` says.
+  // Every certificate needs these names, regardless of `apiNames`.
   const isBuiltIn = (name: string) =>
     localNames.includes(name) ||
     isServiceName(name, base.network) ||

@@ -3,7 +3,7 @@ import type { KeyValue } from '../../store/types.ts';
 import type { SettingsRecord } from './types.ts';
 
 export const settingsKey = '/registry/trimast/settings';
-/** In the Secret with the S3 credentials. */
+/** The data key in the Secret that holds the S3 credentials. */
 export const credentialsField = 'credentials';
 
 export function decodeRecord(item: Pick<KeyValue, 'value'> | undefined): SettingsRecord {

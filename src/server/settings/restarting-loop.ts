@@ -1,4 +1,4 @@
-/** A leader loop that is stopped and started anew when its settings change. */
+/** A leader loop that restarts when its settings change. */
 import type { Logger } from '../../lib/logger.ts';
 import type { MasterConfig } from '../config.ts';
 import { type LeaderLoop, startLoop } from '../leader-loops.ts';
@@ -6,11 +6,13 @@ import type { LiveSettings } from './live-settings.ts';
 
 export interface RestartingLoop {
   readonly name: string;
-  /** It starts at once with the settings that this replica has. Others first wait for all acknowledged changes. */
+  /**
+   * An urgent loop starts at once with this replica's settings. Other loops first wait for all acknowledged changes.
+   */
   readonly urgent?: boolean;
-  /** What the loop depends on. */
+  /** Returns the settings that the loop depends on. */
   select(settings: LiveSettings): unknown;
-  /** May be empty. A failure is retried. */
+  /** Returns the loops to run, possibly none. A failure is retried. */
   create(config: MasterConfig): readonly LeaderLoop[];
 }
 

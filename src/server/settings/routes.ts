@@ -21,7 +21,7 @@ export function createSettingsRoutes(
   });
   const answer = async ({ request, url, context, audit }: Exchange): Promise<object> => {
     if (request.method === 'GET') return url.pathname === localPath ? service.local() : service.describe();
-    // Read here and not by the resource path, so that credentials in it never reach the audit log.
+    // The body is read here instead of by the resource API, so that its credentials never reach the audit log.
     const body = await readJson(request as IncomingMessage);
     if (url.pathname === checkPath) return service.check(body as CheckRequest);
     return service.change(body as ChangeRequest, context.user.name, (text) => audit?.annotate(auditAnnotation, text));

@@ -1,6 +1,6 @@
 /**
- * Reads and changes the cluster's settings. A change is parsed, checked against the cluster and by every master that
- * answers, and then stored in one transaction that fails if somebody else changed the settings meanwhile.
+ * Reads and changes the cluster's settings. A change is parsed, checked against the cluster and by every reachable
+ * master, and then stored in one transaction that fails if the settings were changed concurrently.
  */
 import { randomBytes } from 'node:crypto';
 import type { Node, Secret, Service } from '../../api/generated/types/core-v1.ts';
@@ -39,13 +39,13 @@ export interface SettingsServiceOptions {
   readonly settings: LiveSettings;
   readonly store: Pick<ObjectStore, 'transact'>;
   readonly client: ApiClient;
-  /** This one included. */
+  /** Returns all masters, including this one. */
   masters(): readonly Peer[];
-  /** GET without a body, else POST. */
+  /** Sends a request to a master: a POST if there is a body, otherwise a GET. */
   ask<T extends object>(master: Peer, path: string, body?: object): Promise<T | Absence>;
   /** Whether every master has run a version with cluster settings, so that no older one can return. */
   isSupported(): boolean;
-  /** What this master still has to do for its current settings. */
+  /** Returns the work that this master still has to do to apply its current settings. */
   pending(): readonly string[];
   readonly logger: Logger;
 }
@@ -132,7 +132,7 @@ export class SettingsService {
     if (!force) refuse(disruptions(facts), 'Add --force to accept that');
   }
 
-  /** Returns the masters that did not answer. */
+  /** Has every master check the change. Returns the names of those that did not respond. */
   async #checkMasters({ record: { values }, changed, credentials }: PlannedChange): Promise<string[]> {
     const request: CheckRequest = { values, changed, credentials };
     const answers = await this.#askAll(() => this.check(request), checkPath, request);

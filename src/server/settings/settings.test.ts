@@ -36,7 +36,7 @@ let audited: string[];
 
 async function change(request: ChangeRequest) {
   const answer = await service.change(request, 'admin', (text) => audited.push(text));
-  // The fake API keeps its objects apart from the store.
+  // Copies the Secrets into the store, because the fake API keeps its objects separately.
   for (const secret of client.all<Secret>(resources.secrets)) {
     const key = objectKey(resources.secrets, 'kube-system', secret.metadata!.name!);
     await store.transact({ compare: [], success: [{ type: 'put', key, value: Buffer.from(JSON.stringify(secret)) }] });

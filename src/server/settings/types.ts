@@ -1,11 +1,11 @@
 /** The messages of `trimast config`, and the record that holds a cluster's settings. */
 
 export const settingsPath = '/trimast/settings';
-/** Between masters. */
+/** These two routes are used only between masters. */
 export const localPath = `${settingsPath}/local`;
 export const checkPath = `${settingsPath}/check`;
 
-/** By dotted key. `null` turns off what a master's file turns on. */
+/** Values by dotted key. `null` turns off a feature that a master's file turns on. */
 export type SettingValues = Readonly<Record<string, unknown>>;
 
 export interface SettingsRecord {
@@ -20,12 +20,12 @@ export interface ChangeRequest {
   readonly set?: Readonly<Record<string, string>>;
   readonly unset?: readonly string[];
   readonly dryRun?: boolean;
-  /** Accepts that published addresses change. */
+  /** Accepts a change that takes published addresses away. */
   readonly force?: boolean;
 }
 
 export interface ChangeAnswer {
-  /** Of the record after the change. */
+  /** The revision of the record after the change. */
   readonly revision: number;
   readonly changed: readonly string[];
   /** Masters that did not answer, and so did not check the change. */
@@ -40,9 +40,9 @@ export interface CheckRequest {
 }
 
 export interface LocalState {
-  /** Of the record that this master uses; 0 without one. */
+  /** The revision of the record that this master uses, or 0 if there is none. */
   readonly revision: number;
-  /** What its file says, as text by key. */
+  /** The values in this master's configuration file, as text by key. */
   readonly file: Readonly<Record<string, string>>;
   /** Work in progress, such as a new certificate. */
   readonly pending: readonly string[];
@@ -51,7 +51,7 @@ export interface LocalState {
 
 export interface MasterSettings {
   readonly name: string;
-  /** Absent: `absence` says why. */
+  /** If this is absent, `absence` says why. */
   readonly state?: LocalState;
   readonly absence?: 'unreachable' | 'too-old';
 }
@@ -59,7 +59,7 @@ export interface MasterSettings {
 export interface SettingDescription {
   readonly key: string;
   readonly meaning: string;
-  /** As text. Absent: the cluster stores none. */
+  /** The stored value as text. Absent if the cluster stores none. */
   readonly stored?: string | undefined;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Which writes a full cluster still takes. Deleting needs updates: the deletion timestamp, finalizers, and the statuses
- * of pods, Jobs and namespaces. Nodes need their Leases and statuses, and workloads need their pods replaced. Pure.
+ * Decides which writes a full cluster still accepts. Deletion needs updates: the deletion timestamp, finalizers, and
+ * the statuses of pods, Jobs and namespaces. Nodes need their Leases and statuses, and workloads need their pods
+ * replaced. Pure.
  */
 import { decodeWithoutManagedFields } from '../../api/storage-codec.ts';
 import type { Transaction } from '../../store/types.ts';
@@ -8,13 +9,13 @@ import { isInternalKind, kindOfKey, objectsPrefix } from './object-cost.ts';
 
 /** Up to this multiple of a limit, any small update is admitted. */
 export const reserveLoad = 1.25;
-/** What one update may add, such as a namespace's conditions. */
+/** The most that one update may add, enough for a namespace's conditions. */
 const maxGrowthBytes = 4 << 10;
-/** What a deletion timestamp adds, with a finalizer and their field owners. */
+/** The bytes that a deletion adds: the timestamp, a finalizer and their managed fields. */
 const deletionMarkBytes = 512;
 /** Beyond the reserve, rewriting larger values would fill memory with their history. */
 const maxRewrittenBytes = 16 << 10;
-/** Running pods, their deletion and eviction depend on the statuses of these. */
+/** Running, deleting and evicting pods depends on status updates of these kinds. */
 const essentialKinds: ReadonlySet<string> = new Set([
   'core/pods',
   'core/nodes',
@@ -25,8 +26,8 @@ const essentialKinds: ReadonlySet<string> = new Set([
 const openingBrace = 0x7b;
 
 /**
- * `load`: usage relative to the nearest limit, at least 1. `stored` returns a key's present value. `hasRoomForPods`:
- * new pods of controllers may use the reserve.
+ * `load` is the usage relative to the nearest limit, at least 1. `stored` returns a key's current value.
+ * `hasRoomForPods` allows new pods of controllers to use the reserve.
  */
 export function isAdmittedWhenFull(
   transaction: Transaction,
@@ -62,7 +63,7 @@ function isAdmitted(kind: string, before: Uint8Array | undefined, after: Uint8Ar
   return sizeWithoutStatus(object) - sizeWithoutStatus(decodeWithoutManagedFields(before, 0)) <= deletionMarkBytes;
 }
 
-/** An encrypted pod cannot be read here, and most pods have a controller. */
+/** An encrypted pod cannot be read here. It is assumed to have a controller, as most pods do. */
 function hasController(pod: Uint8Array): boolean {
   if (pod[0] !== openingBrace) return true;
   return decodeWithoutManagedFields(pod, 0).metadata?.ownerReferences?.some(({ controller }) => controller) ?? false;

@@ -1,4 +1,4 @@
-/** Tells an operator what fills the store and what to do about it. Pure. */
+/** Describes for an operator what fills the store and what to do about it. Pure. */
 import type { StoreUsage } from '../../store/types.ts';
 import type { KindUsage } from './object-census.ts';
 
@@ -7,7 +7,10 @@ const shownKinds = 3;
 export const spaceRemedy =
   'Delete objects of the largest kinds, or give the masters more memory, which raises the default storeQuotaBytes';
 
-/** The largest kinds by `kubectl`'s names. History and the keys of etcd clients are listed too if they are as large. */
+/**
+ * Lists the largest kinds under their `kubectl` names. History and the keys of etcd clients are included if they rank
+ * among them.
+ */
 export function largestKinds(kinds: ReadonlyMap<string, KindUsage>, usage: StoreUsage): string {
   const objects = [...kinds].map(([kind, { count, bytes }]) => ({ name: `${count} ${resourceName(kind)}`, bytes }));
   const objectBytes = objects.reduce((sum, { bytes }) => sum + bytes, 0);

@@ -7,14 +7,14 @@ const end = prefixEnd(objectsPrefix);
 
 export interface KindUsage {
   count: number;
-  /** Of keys and current values. */
+  /** The size of the keys and their current values. */
   bytes: number;
 }
 
 export class ObjectCensus implements Cost {
   heapBytes = 0;
   spilledBytes = 0;
-  /** By `group/resource`. */
+  /** Keyed by `group/resource`. */
   readonly kinds = new Map<string, KindUsage>();
 
   follow(store: Pick<Store, 'range' | 'watch'>): void {

@@ -1,41 +1,44 @@
 /**
- * What a stored API object costs a leader in memory. It is an estimate from key and size, not a measurement, so that a
- * follower refuses what it could not hold as leader. Pure.
+ * Estimates the memory that a stored API object costs a leader. It uses the key and size instead of a measurement, so
+ * that a follower refuses data that it could not hold as leader. Pure.
  */
 
 export const objectsPrefix = '/registry/';
 
 /** The store keeps larger values in memory, and the others in its spill file. */
 const maxSpilledBytes = 16 << 10;
-/** The store's own records of a key and its version. */
+/** The store's bookkeeping for one key and its version. */
 const storeBytes = 500;
 /** Cache entries and indexes of the informers that hold an object. */
 const cacheBytes = 1_000;
-/** Decoded JSON, relative to its text. */
+/** The size of decoded JSON relative to its text. */
 const decodedFactor = 2;
-/** Beyond the caches: the scheduler's and dispatcher's records of a pod, and the connections of a node. */
+/**
+ * Additional memory outside the caches: the scheduler's and dispatcher's records of a pod, and the connections of a
+ * node.
+ */
 const extraBytes: ReadonlyMap<string, number> = new Map([
   ['core/pods', 2 << 10],
   ['core/nodes', 40 << 10],
 ]);
-/** Only their metadata is cached, as with custom resources. */
+/** Kinds of which only the metadata is cached, as with custom resources. */
 const metadataOnly: ReadonlySet<string> = new Set(['core/configmaps', 'core/secrets']);
 const builtInGroup = /^[^.]*$|(^|\.)(k8s|trimast)\.io$/;
 
 export interface Cost {
   /** Live data in the JavaScript heap. */
   readonly heapBytes: number;
-  /** Of the value, if it is in the spill file and not in memory. */
+  /** The size of the value if it is in the spill file instead of memory, otherwise 0. */
   readonly spilledBytes: number;
 }
 
-/** `group/resource` of a key below {@link objectsPrefix}. */
+/** Returns the `group/resource` of a key under {@link objectsPrefix}. */
 export function kindOfKey(key: string): string {
   const end = key.indexOf('/', key.indexOf('/', objectsPrefix.length) + 1);
   return key.slice(objectsPrefix.length, end < 0 ? undefined : end);
 }
 
-/** A master's own records, such as members, settings and revocations. */
+/** Whether the kind holds Trimast's internal records, such as members, settings and revocations. */
 export function isInternalKind(kind: string): boolean {
   return kind.startsWith('trimast/');
 }

@@ -5,9 +5,15 @@ import { isAdmittedWhenFull } from './admit-write.ts';
 import { largestKinds, spaceRemedy } from './describe-space.ts';
 import { ObjectCensus } from './object-census.ts';
 
-/** The heap holds garbage too, and a new leader decodes its lists while it still has the old objects. */
+/**
+ * Process memory per live heap byte. The heap also holds garbage, and a new leader decodes its lists while it still
+ * holds the old objects.
+ */
 export const memoryPerHeapByte = 2;
-/** A follower that installs a snapshot holds two states, and garbage adds half. */
+/**
+ * Process memory per byte of stored values. A follower that installs a snapshot holds two states, and garbage adds half
+ * as much again.
+ */
 const memoryPerValueByte = 3;
 /** `status` and `doctor` warn from this share of the nearest limit. */
 const warningLoad = 0.8;
@@ -15,7 +21,7 @@ const warningLoad = 0.8;
 const podMemoryLoad = 1.1;
 
 export interface MemoryLimits {
-  /** What the state may take of the process's memory. */
+  /** The share of the process's memory that the state may use, in bytes. */
   readonly memoryBytes: number;
   readonly heapBytes: number;
 }
@@ -50,7 +56,7 @@ export class SpaceLimit {
     return `${this.#describe(usage)}. ${spaceRemedy}`;
   };
 
-  /** Undefined below {@link warningLoad}. */
+  /** Returns the warning for `status` and `doctor`, or undefined below {@link warningLoad}. */
   warning(usage: StoreUsage): string | undefined {
     const load = Math.max(this.memoryLoad(usage), usage.bytes / usage.quotaBytes);
     if (load < warningLoad && !usage.alarm) return undefined;

@@ -1,4 +1,7 @@
-/** The API server alone, in this process, for stock kubectl: no consensus, scheduler or nodes. What it serves is what a master serves. */
+/**
+ * Runs only the API server in this process, for tests with stock kubectl: no Raft, scheduler or nodes. It serves the
+ * same API as a master.
+ */
 import { join } from 'node:path';
 import { startHttpHarness } from '../../apiserver/testing/http-harness.ts';
 import { EventRecorder } from '../../client/events.ts';
@@ -10,7 +13,7 @@ import { writeKubeconfig } from '../../pki/kubeconfig.ts';
 import { ensureServiceCidr } from '../service-ranges.ts';
 
 export interface ApiServerAlone {
-  /** Has an administrator's `kubeconfig`. */
+  /** The directory that holds an administrator's `kubeconfig`. */
   readonly folder: string;
   stop(): Promise<void>;
 }

@@ -1,4 +1,4 @@
-/** Pushes to the registry of `registry.ts`, and looks at its nodes' disks. */
+/** Test helpers that push to the registry of `registry.ts` and inspect its nodes' disks. */
 import { createHash } from 'node:crypto';
 import { readdirSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
@@ -22,14 +22,14 @@ export function imageTools(get: () => TestRegistry) {
     return { mediaType: 'x/y', digest: digestOf(content), size: content.length };
   }
 
-  /** Without a tag: by digest. Returns the digest. */
+  /** Pushes a manifest, by digest if there is no tag. Returns the digest. */
   async function pushManifest(repository: string, tag: string | undefined, fields: object, options: CallOptions = {}) {
     const body = JSON.stringify({ schemaVersion: 2, ...fields });
     await must('PUT', `/v2/${repository}/manifests/${tag ?? digestOf(body)}`, { ...options, body });
     return digestOf(body);
   }
 
-  /** The first of `contents` is the config. */
+  /** Pushes an image. The first of `contents` is its config, and the rest are layers. */
   async function pushImage(repository: string, tag: string | undefined, ...contents: string[]) {
     const [config, ...layers] = await Promise.all(contents.map((content) => pushBlob(repository, content)));
     return pushManifest(repository, tag, { config, layers });
@@ -48,7 +48,7 @@ export function imageTools(get: () => TestRegistry) {
     pushManifest,
     pushImage,
     filesOf: (content: string) => allFiles().filter((file) => file.endsWith(digestOf(content).slice('sha256:'.length))),
-    /** As if no blob had been pinned for an hour. */
+    /** Backdates all blob files, as if no blob had been pinned for an hour. */
     age() {
       const past = new Date(Date.now() - 3_600_000);
       for (const file of allFiles()) utimesSync(file, past, past);

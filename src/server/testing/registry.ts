@@ -1,4 +1,4 @@
-/** The API server with its image registry and nodes that keep blobs, all in this process: no consensus, no containers. */
+/** Runs the API server with its image registry and blob-storing nodes in this process, without Raft or containers. */
 import { createPrivateKey } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -23,10 +23,10 @@ const host = '127.0.0.1';
 
 export interface TestNode {
   readonly name: string;
-  /** Of its blobs. */
+  /** The directory of the node's blobs. */
   readonly folder: string;
   readonly port: number;
-  /** It does not answer any more, and masters know. */
+  /** Stops the node's server and marks the Node as not Ready. */
   kill(): Promise<void>;
 }
 
@@ -104,7 +104,7 @@ export async function startTestRegistry(nodeCount = 2, logger = silentLogger) {
     nodes,
     pods,
     startNode,
-    /** As after a restore, but the test changes the state itself. Returns the registry that answers from now on. */
+    /** Starts a new epoch, as a restore does, but leaves the state for the test to change. Returns the new registry. */
     async nextEpoch() {
       await registry?.stop();
       registry = inEpoch(++epoch);

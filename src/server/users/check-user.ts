@@ -1,4 +1,4 @@
-/** Which users may be added and revoked. Pure. */
+/** Validates requests to add and revoke users. Pure. */
 import { identities } from '../../apiserver/types.ts';
 import { shortestLifeMs } from '../../pki/life.ts';
 import type { UserRequest } from './types.ts';
@@ -7,7 +7,7 @@ const longestLifeMs = 365 * 24 * 3_600_000;
 const maxNamespaces = 100;
 const maxGroups = 20;
 const maxRevokedNameLength = 256;
-/** A common name has at most 64 characters. Without a colon it cannot be one of the cluster's own. */
+/** A common name has at most 64 characters. Forbidding colons excludes the cluster's prefixed identities. */
 const userName = /^[A-Za-z0-9][A-Za-z0-9@._-]{0,63}$/;
 const groupName = /^(?!system:|trimast:)[A-Za-z0-9][A-Za-z0-9@:._-]{0,63}$/;
 const namespaceName = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
@@ -30,7 +30,10 @@ export function requestProblem({ name, role, namespaces, groups, lifeMs }: UserR
   return undefined;
 }
 
-/** The masters' own kubeconfig cannot be revoked, so nobody can lock everybody out. */
+/**
+ * Returns why a name cannot be revoked. The masters' own kubeconfig is protected, so that administrators cannot all be
+ * locked out.
+ */
 export function revocationProblem(name: string, caller: string): string | undefined {
   if (name === '' || name.length > maxRevokedNameLength) return 'this is not the name of a user';
   if (name === identities.administratorUser)

@@ -1,4 +1,4 @@
-/** Removes a node that cannot run `trimast leave`, because it is dead or in other hands. */
+/** Removes a node that cannot run `trimast leave`, because it is dead or no longer under the operator's control. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { ApiError, isReason } from '../../api/status.ts';
@@ -10,7 +10,10 @@ import type { ApiClient } from '../../client/types.ts';
 
 const maxNameLength = 253;
 
-/** `force`: also a node that is Ready, or whose Node object is gone. @throws ApiError */
+/**
+ * With `force`, also removes a node that is Ready or whose Node object is gone.
+ * @throws ApiError
+ */
 export async function removeNode(
   client: ApiClient,
   revocations: Pick<Revocations, 'revoke'>,
@@ -28,7 +31,7 @@ export async function removeNode(
       `node "${name}" is Ready: run "trimast leave" on it. --force cuts it off at once, while its pods keep running`,
     );
   await revocations.revoke(identities.nodeUserPrefix + name);
-  // Until its session is closed, the agent would register again.
+  // Waits for the agent's session to close, because the agent would otherwise register the Node again.
   await sleep(2 * closeAfterMs);
   await client.delete(resources.nodes, { name }).catch(unlessNotFound);
 }

@@ -1,4 +1,4 @@
-/** JSON below `/trimast/users` and `/trimast/nodes` on the API's port, for administrators. */
+/** The JSON messages of `/trimast/users` and `/trimast/nodes` on the API port, for administrators. */
 
 export const usersPath = '/trimast/users';
 /** DELETE /trimast/nodes/NAME?force=true: revokes the node and deletes its Node object. */
@@ -6,31 +6,31 @@ export const nodesPath = '/trimast/nodes';
 
 export interface UserGrant {
   readonly name: string;
-  /** A ClusterRole. */
+  /** The name of a ClusterRole. */
   readonly role: string;
-  /** Empty: the whole cluster. */
+  /** The namespaces in which the role applies. Empty means the whole cluster. */
   readonly namespaces: readonly string[];
   readonly groups: readonly string[];
 }
 
-/** POST /trimast/users */
+/** The request of `POST /trimast/users`. */
 export interface UserRequest extends UserGrant {
   readonly lifeMs: number;
   /** Replaces a user who is still active, and revokes the earlier certificate. */
   readonly force: boolean;
   readonly publicKey: string;
-  /** Base64, for the purpose {@link userKeyPurpose}. */
+  /** The base64 proof that the caller holds the private key, bound to {@link userKeyPurpose}. */
   readonly proof: string;
 }
 
 export interface UserAnswer {
-  /** PEM. */
+  /** The user's certificate in PEM format. */
   readonly certificate: string;
   readonly authorities: string;
   readonly expiresMs: number;
 }
 
-/** GET /trimast/users answers `{users}`. DELETE /trimast/users/NAME?force=true revokes one. */
+/** `GET /trimast/users` returns these as `{users}`. `DELETE /trimast/users/NAME?force=true` revokes a user. */
 export interface UserDescription extends Partial<UserGrant> {
   readonly name: string;
   readonly status: 'Active' | 'Expired' | 'Revoked' | 'CAReplaced';

@@ -7,7 +7,11 @@ import type { UserGrant } from './types.ts';
 
 const apiGroup = 'rbac.authorization.k8s.io';
 
-/** A binding to a misspelt role would be accepted and grant nothing. @throws ApiError BadRequest */
+/**
+ * Checks that the role and namespaces exist, because a binding to a misspelled role would be accepted and grant
+ * nothing.
+ * @throws ApiError BadRequest
+ */
 export async function requireGrantable(client: ApiClient, { role, namespaces }: UserGrant): Promise<void> {
   const need = (resource: GroupVersionResource, name: string, problem: string) =>
     client.get(resource, { name }).catch((error: unknown) => {

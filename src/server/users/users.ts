@@ -1,4 +1,7 @@
-/** Users with a certificate, a role and an expiry. Their records lie below a prefix that API clients cannot write. */
+/**
+ * Manages users with a certificate, a role and an expiry. Their records are under a prefix that API clients cannot
+ * write.
+ */
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { ApiError } from '../../api/status.ts';
@@ -23,17 +26,17 @@ const dayMs = 24 * 3_600_000;
 interface UserRecord extends UserGrant {
   readonly issuedMs: number;
   readonly expiresMs: number;
-  /** Fingerprint of the CA. */
+  /** The fingerprint of the issuing CA. */
   readonly signedBy: string;
 }
 
 export interface UsersOptions {
   readonly store: Pick<Store, 'get' | 'range' | 'transact' | 'linearizable'>;
   readonly revocations: Revocations;
-  /** Bindings are written as the administrator who asks. */
+  /** Bindings are written as the requesting administrator. */
   readonly clientFor: (user: UserInfo) => ApiClient;
   readonly caFile: string;
-  /** Absent: this master cannot sign. */
+  /** Undefined if this master cannot sign. */
   readonly signing: SigningAuthority | undefined;
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly logger: Logger;
@@ -71,14 +74,17 @@ export class Users {
     const certificate = await issueForKey(authority, wanted, publicKey);
     const expiresMs = Date.parse(new X509Certificate(certificate).validTo);
     const signedBy = new X509Certificate(Buffer.from(authority.certificate.rawData)).fingerprint256;
-    // The record comes first: whatever fails after it, `revoke` finds the bindings.
+    // The record is written first, so that `revoke` can find the bindings even if a later step fails.
     await this.#save({ ...grant, issuedMs, expiresMs, signedBy }, known?.modRevision ?? 0);
     await createBindings(client, grant);
     logger.info({ user: name, role, namespaces: grant.namespaces, by: caller.name }, 'a user was added');
     return { certificate, authorities: readFileSync(caFile, 'utf8'), expiresMs };
   }
 
-  /** `force`: also a name that was never added, such as one from `pki issue-user`. @throws ApiError */
+  /**
+   * With `force`, also revokes a name that was never added, such as one from `pki issue-user`.
+   * @throws ApiError
+   */
   async revoke(caller: UserInfo, name: string, force: boolean): Promise<void> {
     const { store, revocations, clientFor, logger } = this.#options;
     const problem = revocationProblem(name, caller.name);
@@ -97,7 +103,7 @@ export class Users {
     logger.info({ user: name, by: caller.name }, 'a user was revoked');
   }
 
-  /** With the users who were revoked without having been added. */
+  /** Lists the users, including names that were revoked without having been added. */
   async list(): Promise<UserDescription[]> {
     const { store, revocations } = this.#options;
     await store.linearizable();
@@ -142,7 +148,7 @@ export class Users {
   }
 }
 
-/** These come back under the same name, so a record of theirs says nothing about today. */
+/** Nodes and masters can rejoin under the same name, so their revocation records do not show their current status. */
 function isMember(name: string): boolean {
   return name.startsWith(identities.nodeUserPrefix) || name.startsWith(identities.masterUserPrefix);
 }
