@@ -46,7 +46,7 @@ async function ask(path: string): Promise<string> {
   return text;
 }
 
-test('the right to read the log of one pod opens no other', async () => {
+test("permission to read one pod's log gives no access to another's", async () => {
   expect(await ask('/node-1/shop_web-1/main?namespace=shop&name=web-1')).toBe('its log');
   await expect(ask('/node-1/shop_web-2/main?namespace=shop&name=web-1')).rejects.toThrow('has no log of that pod');
   await expect(ask('/node-1/shop_web-2/main?namespace=shop')).rejects.toThrow('forbidden');

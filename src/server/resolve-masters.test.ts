@@ -22,11 +22,11 @@ beforeEach(() => {
 
 const resolve = async (...hosts: string[]) => Object.fromEntries(await resolver.resolve(hosts));
 
-test("addresses stay what they are, names get one of the cluster's family", async () => {
+test("IP addresses are unchanged, and names resolve to an address of the cluster's family", async () => {
   expect(await resolve('10.0.0.9', 'a', 'b')).toEqual({ '10.0.0.9': '10.0.0.9', a: '10.0.0.1', b: '10.0.0.2' });
 });
 
-test('a name follows its address, and keeps it while nobody answers for it; that is told once', async () => {
+test('a name follows its address, keeps the last one while lookups fail, and the failure is logged once', async () => {
   await resolve('a', 'b');
   names = { b: ['10.0.0.22'] };
   expect(await resolve('a', 'b', 'new')).toEqual({ a: '10.0.0.1', b: '10.0.0.22' });
@@ -39,6 +39,6 @@ test('a name follows its address, and keeps it while nobody answers for it; that
   expect(await resolve('new')).toEqual({ new: '10.0.0.3' });
 });
 
-test('the own name, which is loopback here, gets the address that others see', async () => {
+test("a host's own name that resolves to loopback gets the address that others see", async () => {
   expect(await resolve('here', 'b')).toEqual({ here: 'own address towards 10.0.0.2', b: '10.0.0.2' });
 });

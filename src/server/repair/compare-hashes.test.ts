@@ -7,14 +7,14 @@ const replica = (id: number, ...hashes: (string | undefined)[]): ReplicaMarks =>
 });
 
 describe('compareHashes', () => {
-  test('equal at every mark that more than one has', () => {
+  test('reports equal if the hashes match at every shared mark', () => {
     expect(compareHashes([replica(1, 'a', 'b'), replica(2, 'a', 'b', 'c'), replica(3, undefined, 'b')], 3)).toEqual({
       type: 'equal',
     });
     expect(compareHashes([replica(1, 'a')], 3)).toEqual({ type: 'equal' });
   });
 
-  test('the minority is named', () => {
+  test('names the replicas in the minority', () => {
     expect(compareHashes([replica(1, 'a', 'x'), replica(2, 'a', 'b'), replica(3, 'a', 'b')], 3)).toEqual({
       type: 'differ',
       ids: [1],
@@ -23,19 +23,19 @@ describe('compareHashes', () => {
     });
   });
 
-  test('the majority is one of all voters, not of those that answered', () => {
+  test('requires a majority of all voters, not only of those that responded', () => {
     expect(compareHashes([replica(1, 'a'), replica(2, 'b')], 3)).toMatchObject({ type: 'undecided', ids: [1, 2] });
     expect(compareHashes([replica(1, 'a'), replica(2, 'b'), replica(3, 'b')], 5)).toMatchObject({ type: 'undecided' });
     expect(compareHashes([replica(1, 'a'), replica(2, 'b')], 2)).toMatchObject({ type: 'undecided' });
   });
 
-  test('several that differ, also from each other', () => {
+  test('names several differing replicas, even if they also differ from each other', () => {
     const all = [replica(1, 'a'), replica(2, 'b'), replica(3, 'c'), replica(4, 'b'), replica(5, 'b')];
     expect(compareHashes(all, 5)).toMatchObject({ type: 'differ', ids: [1, 3] });
   });
 });
 
-test('learners make no majority against a voter', () => {
+test('does not count learners toward a majority', () => {
   const at = (id: number, hash: string, learner = false) => ({ id, learner, marks: [{ index: 5, revision: 3, hash }] });
   expect(compareHashes([at(2, 'b', true), at(3, 'b', true), at(1, 'a')], 1)).toMatchObject({ ids: [2, 3] });
   expect(compareHashes([at(1, 'a'), at(2, 'b'), at(3, 'b', true)], 2).type).toBe('undecided');

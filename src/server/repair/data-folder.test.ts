@@ -20,7 +20,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
-test('content goes aside, identity and marker stay, the two newest are kept', () => {
+test('discarding moves the content aside and keeps the identity key and marker, and pruning keeps the two newest copies', () => {
   writeFileSync(join(dir, 'identity.key'), 'key');
   const rebuild = { phase: 'discard', reason: 'because', since: 'now' } as const;
   writeRebuild(dir, rebuild);
@@ -45,7 +45,7 @@ test('content goes aside, identity and marker stay, the two newest are kept', ()
   expect(readRebuild(dir)).toBeUndefined();
 });
 
-test('a folder has its mark until its content goes, and then another one', () => {
+test('a data directory keeps its disk mark until its content is discarded, then gets a new one', () => {
   const { mark } = readDisk(dir);
   writeDisk(dir, { mark, founders: [] });
   expect(readDisk(dir)).toEqual({ mark, founders: [] });

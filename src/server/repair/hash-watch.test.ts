@@ -59,20 +59,20 @@ function setUp(hashes: Record<number, string | undefined>, verified = true) {
   return { watch, reasons, restarts };
 }
 
-test('a replica that differs from the majority gives up, once', async () => {
+test('a replica that differs from the majority reports that once', async () => {
   const { reasons } = setUp({ 1: 'x', 2: 'a', 3: 'a' });
   await vi.advanceTimersByTimeAsync(20_000);
   expect(reasons).toEqual([expect.stringContaining('differs from the majority')]);
 });
 
-test('one of the majority names the other and goes on', async () => {
+test('a replica in the majority names the differing one and keeps running', async () => {
   const { watch, reasons } = setUp({ 1: 'a', 2: 'x', 3: 'a' });
   await vi.advanceTimersByTimeAsync(20_000);
   expect(reasons).toEqual([]);
   expect([...watch.problems.keys()]).toEqual([2]);
 });
 
-test('without a majority nobody gives up, and both are named', async () => {
+test('without a majority no replica is rebuilt, and both are named', async () => {
   const { watch, reasons } = setUp({ 1: 'a', 2: 'x', 3: undefined });
   await vi.advanceTimersByTimeAsync(20_000);
   expect(reasons).toEqual([]);

@@ -4,7 +4,7 @@ import { DamagedSnapshotError } from '../../store/snapshot.ts';
 import { StoreError } from '../../store/types.ts';
 import { isCorrupt } from './is-corrupt.ts';
 
-test('damage of every layer is known, also behind other errors; what is none is not', () => {
+test('isCorrupt recognizes damage from every layer, also as a cause, and no other errors', () => {
   const rocks = Object.assign(new Error('Corruption: block checksum mismatch'), { code: 'LEVEL_CORRUPTION' });
   expect(isCorrupt(rocks)).toBe(true);
   expect(isCorrupt(new Error('the thread ended', { cause: rocks }))).toBe(true);

@@ -5,7 +5,7 @@ import { explainNoLeader, type Presence, watchForLeader } from './leader-watch.t
 
 const others = (presences: Record<string, Presence>) => new Map(Object.entries(presences));
 
-test('explainNoLeader: names who is missing and the way out; a majority that answers has another problem', () => {
+test('explainNoLeader names the missing masters and the remedy, or suspects the Raft port if a majority responds', () => {
   expect(explainNoLeader(others({ a: 'silent', b: 'silent' }))).toMatch(
     /^nobody leads: a and b do not answer, and 2 of 3 .* "trimast recover"/,
   );
@@ -14,7 +14,7 @@ test('explainNoLeader: names who is missing and the way out; a majority that ans
   expect(explainNoLeader(others({ a: 'silent', b: 'answers' }))).toMatch(/though b answers: .* port for consensus/);
 });
 
-test('watchForLeader: speaks when nobody leads for a while, and is silent as soon as somebody does', async () => {
+test('watchForLeader reports a prolonged lack of a leader, and clears the problem once there is one', async () => {
   const ending = new AbortController();
   let leadership: Leadership = { term: 1, leaderId: 2, isLeader: false };
   let listener: (now: Leadership) => void = () => undefined;

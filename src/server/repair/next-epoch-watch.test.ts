@@ -51,7 +51,7 @@ const blank = (epoch = 1, proposer?: number): Holding => ({
   known: { epoch, ...(proposer !== undefined && { proposer }) },
 });
 
-test('it proposes an epoch after the time that was allowed, and begins it when the others have adopted it', async () => {
+test('proposes an epoch after recoverAfterMs, and starts it when the others have adopted it', async () => {
   let proposedAt = 0;
   const { done, second } = watch((now, proposed) => {
     if (proposed !== undefined) proposedAt ||= now;
@@ -64,7 +64,7 @@ test('it proposes an epoch after the time that was allowed, and begins it when t
   expect(second()).toBe(15);
 });
 
-test('it does nothing while a disk may only be late, and follows who has gone on without it', async () => {
+test('waits while a silent master may still have its data, and follows a master that has started a later epoch', async () => {
   const { done, watching } = watch((now) =>
     now < 30
       ? { 1: blank(), 2: { type: 'silent' } }
@@ -74,7 +74,7 @@ test('it does nothing while a disk may only be late, and follows who has gone on
   expect(watching.proposed()).toBeUndefined();
 });
 
-test('a leader ends it', async () => {
+test('withdraws its proposal when a leader appears', async () => {
   const { watching, lead, second, stop } = watch(() => ({ 1: blank(), 2: blank() }));
   await expect.poll(() => watching.proposed()).toBeGreaterThan(1);
   expect(watching.problem()).toContain('waits for m1 and m2');

@@ -25,7 +25,7 @@ function setUp() {
   };
 }
 
-test('one that stands still while others go on is not ready, then restarted, once', async () => {
+test('a stalled replica becomes unready while others advance, and is then restarted once', async () => {
   const { watch, stuck, pass } = setUp();
   await pass(0, 5);
   await pass(1, 9);
@@ -37,7 +37,7 @@ test('one that stands still while others go on is not ready, then restarted, onc
   expect(stuck).toEqual([expect.stringContaining('others are at 30')]);
 });
 
-test('nobody stands still who moves, takes a snapshot in, reads one, or has all that others have', async () => {
+test('a replica is not stalled while it applies entries, receives or restores a snapshot, or is caught up', async () => {
   const { watch, stuck, pass } = setUp();
   await pass(0, 9);
   await pass(restartAfterMs, 20, { appliedIndex: 6, lastIndex: 6 });
@@ -49,7 +49,7 @@ test('nobody stands still who moves, takes a snapshot in, reads one, or has all 
   expect([watch.problem(), stuck]).toEqual([undefined, []]);
 });
 
-test('without a leader it only waits, and is ready once it has caught up, even if no peer answers then', async () => {
+test('without a leader a stalled replica is not restarted, and is ready once it has caught up, even if no peer responds', async () => {
   const { watch, stuck, pass } = setUp();
   await pass(0, 6, { leaderId: undefined });
   await pass(10 * restartAfterMs, 0);

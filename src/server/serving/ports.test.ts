@@ -76,7 +76,7 @@ test('a watch over a WebSocket is closed', async () => {
   expect((await once(socket, 'close'))[0]).toBe(1000);
 });
 
-test("a watch of the generic gRPC API fails, while the master's own watches go on", async () => {
+test("a watch of the generic gRPC API fails, while the master's own watches continue", async () => {
   const user = systemUser('test');
   const watch = (isLimited: boolean) =>
     gatedClient(createLocalClient(http.api, { user }), gate, { user, isLimited }).watch(resources.namespaces, {});

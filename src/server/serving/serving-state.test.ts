@@ -41,7 +41,7 @@ async function start(options: Partial<ServingOptions> = {}) {
   return { state, cluster, pass, elect };
 }
 
-test('elections that follow each other end no watch', async () => {
+test('repeated short elections close no watch', async () => {
   const { state, pass, elect } = await start();
   const watch = state.watchSignal();
   for (let round = 0; round < 10; round++) {
@@ -69,7 +69,7 @@ test('without a leader watches end, and are served again only after a successful
   expect([state.staleReason(), state.watchSignal().aborted]).toEqual([undefined, false]);
 });
 
-test('a master that knows a leader but cannot read is isolated, and later if it is busy', async () => {
+test('a master that knows a leader but cannot read becomes isolated, after a longer limit if it is busy', async () => {
   for (const [isBusy, limitMs] of [
     [false, unconfirmedLimitMs],
     [true, busyUnconfirmedLimitMs],

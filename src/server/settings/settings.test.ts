@@ -117,7 +117,7 @@ test.each([
   ['network.virtualAddress', '192.0.2.2', 'belongs to master m2'],
   ['network.bgp', '{"asn":1,"peers":[{"address":"192.0.2.9","asn":2}]}', 'needs network.loadBalancerPools'],
   ['network.bgp', '{"asn":1,"peers":[{"address":"192.0.2.9","asn":2,"prot":1}]}', 'there is no field'],
-])('a bad value of %s is refused, and the rest of the request with it (%#)', async (key, value, message) => {
+])('a bad value of %s rejects the whole request (%#)', async (key, value, message) => {
   await expect(set({ 'backup.compression': 'gzip', [key]: value })).rejects.toThrow(message);
   await settings.sync();
   expect(settings.revision).toBe(0);
@@ -136,7 +136,7 @@ test('an added pod range can be widened, and removed only when no node uses it',
   expect(settings.current).toEqual(base);
 });
 
-test('a master that is too old or objects stops a change, and one that is down does not', async () => {
+test('a master that is too old or reports a problem blocks a change, but one that is down does not', async () => {
   const request = { 'backup.keep': '9' };
   peer = async () => 'too-old';
   await expect(set(request)).rejects.toThrow('m2 runs a version without cluster settings');

@@ -33,7 +33,7 @@ test("etcd clients' puts are refused when full, also in nested transactions", ()
   );
 });
 
-test('small objects are refused for their memory long before the quota, and deletions make room', async () => {
+test('small objects hit the memory limit long before the quota, and deletions free capacity', async () => {
   const limits = { memoryBytes: 400_000, heapBytes: 2 ** 30 };
   const limit = new SpaceLimit(limits);
   const { store } = createMemoryStore({ quota: { ...limits, bytes: 100_000, refusal: limit.refusal } });
@@ -54,7 +54,7 @@ test('small objects are refused for their memory long before the quota, and dele
   expect(restarted.memoryLoad(store.usage())).toBe(limit.memoryLoad(store.usage()));
 });
 
-test('a filling store names its largest kinds from 80 %, and a full one still takes the pods of controllers', async () => {
+test('a store warns with its largest kinds from 80 %, and a full one still accepts the pods of controllers', async () => {
   const limit = new SpaceLimit({ memoryBytes: 2 ** 30, heapBytes: 2 ** 30 });
   const { store } = createMemoryStore({ quota: { bytes: 1_000_000, heapBytes: 2 ** 30, refusal: limit.refusal } });
   limit.follow(store);
