@@ -41,7 +41,7 @@ export function machineRule(method: string | undefined, path: string): AccessRul
     Object.entries(machineRoutes).find(([pattern]) =>
       pattern.endsWith('*') ? route.startsWith(pattern.slice(0, -1)) : route === pattern,
     ) ?? [];
-  if (rule === undefined) throw new ApiError('NotFound', `${route} is nothing that this master knows`);
+  if (rule === undefined) throw new ApiError('NotFound', `this master does not serve ${route}`);
   return rule;
 }
 

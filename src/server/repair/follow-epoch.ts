@@ -40,7 +40,7 @@ export function followEpoch(config: MasterConfig, logger: Logger, onNews: (news:
     await new Promise((resolve) => setTimeout(resolve, pauseMs).unref());
     while (!stopped) {
       const news = await look().catch((error: Error) => {
-        logger.warn({ reason: error.message }, 'this master cannot note in which epoch it is');
+        logger.warn({ reason: error.message }, "this master could not check or record the cluster's epoch");
         return undefined;
       });
       if (stopped) return;

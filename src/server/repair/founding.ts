@@ -73,10 +73,11 @@ export function othersToAsk(config: MasterConfig): readonly MasterMember[] {
 }
 
 function explainWaiting(silent: readonly string[], all: number): string {
-  if (silent.length === 0) return 'it has no data, like all others, and begins with them in a moment';
+  if (silent.length === 0)
+    return 'it has no data, like all other masters, and is about to bootstrap the cluster with them';
   return (
     `it has no data and waits for ${silent.join(' and ')}: a cluster begins when all ${all} masters of the configuration answer and none has data. ` +
-    'If this is no new cluster, start those that have its data; if their disks are lost for good, see "trimast recover"'
+    'If this is not a new cluster, start the masters that have its data; if their disks are permanently lost, see "trimast recover"'
   );
 }
 

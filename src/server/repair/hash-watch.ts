@@ -29,7 +29,7 @@ export function startHashMarks({ term, signal }: LeaderContext, store: Store, lo
         marked = revision;
       },
       (error: Error) => {
-        if (!signal.aborted) logger.debug({ reason: error.message }, 'no hash mark');
+        if (!signal.aborted) logger.debug({ reason: error.message }, 'could not append a hash mark');
       },
     );
   }, markIntervalMs);
@@ -79,7 +79,7 @@ export function startHashWatch(options: HashWatchOptions): HashWatch {
       );
       return { id, learner, marks };
     } catch (error) {
-      logger.debug({ master: name, reason: (error as Error).message }, 'no hashes of a master');
+      logger.debug({ master: name, reason: (error as Error).message }, "could not fetch a master's state hashes");
       return undefined;
     }
   };
@@ -115,7 +115,7 @@ export function startHashWatch(options: HashWatchOptions): HashWatch {
   };
   const verify = async (): Promise<void> => {
     const { ok, expected, found, versions } = await store.verifyHash({ signal });
-    if (ok) logger.debug({ versions }, 'the state in memory is what was written');
+    if (ok) logger.debug({ versions }, 'the state in memory matches its hash');
     else
       end(
         options.onMemoryDamaged,

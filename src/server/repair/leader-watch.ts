@@ -65,7 +65,7 @@ export function watchForLeader(options: LeaderWatchOptions): LeaderWatch {
 export function explainNoLeader(others: ReadonlyMap<string, Presence>): string {
   const named = (presence: Presence) => [...others].filter(([, is]) => is === presence).map(([name]) => name);
   const [answering, silent, blank] = [named('answers'), named('silent'), named('blank')];
-  if (others.size === 0) return 'nobody leads yet: this only master is slow to begin';
+  if (others.size === 0) return 'nobody leads yet: this only master is slow to start';
   const all = others.size + 1;
   const needed = Math.floor(all / 2) + 1;
   if (answering.length + 1 >= needed)
@@ -76,6 +76,6 @@ export function explainNoLeader(others: ReadonlyMap<string, Presence>): string {
   ];
   return (
     `nobody leads: ${missing.join(', ')}, and ${needed} of ${all} masters with their data are needed. ` +
-    'Start those that have it. If their disks are lost for good, "trimast recover" on this machine goes on with what is here'
+    'Start the masters that have the data. If their disks are permanently lost, run "trimast recover" on this host to continue with its data'
   );
 }

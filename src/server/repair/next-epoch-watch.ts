@@ -78,8 +78,8 @@ export function watchForNextEpoch(options: NextEpochOptions): NextEpochWatch {
     if (nowMs() - sinceMs >= afterMs) proposed ??= laterEpoch(Date.now(), epoch, ...epochsIn(others));
     tell(
       proposed === undefined
-        ? `all other masters have lost their data: this one goes on alone with what it has when that stays so for ${afterMs / 1000} s`
-        : `this master is about to go on alone, and waits for ${plan.ids.map(nameOf).join(' and ')} to agree`,
+        ? `all other masters have lost their data: if that lasts for ${afterMs / 1000} s, this master continues alone with its data`
+        : `this master is about to continue alone, and waits for ${plan.ids.map(nameOf).join(' and ')} to agree`,
     );
   };
   const remember = (heard: ReadonlyMap<number, Holding>) => {
@@ -101,7 +101,7 @@ export function watchForNextEpoch(options: NextEpochOptions): NextEpochWatch {
     try {
       await look();
     } catch (error) {
-      logger.debug({ reason: (error as Error).message }, 'the others could not be asked');
+      logger.debug({ reason: (error as Error).message }, 'could not query the other masters');
     }
     timer = undefined;
     plan();
@@ -134,6 +134,6 @@ function epochsIn(others: ReadonlyMap<number, Holding>): number[] {
 function explainBehind(names: readonly string[]): string {
   return (
     `most masters have lost their data, and ${names.join(' and ')} ${names.length === 1 ? 'has' : 'have'} more of it than this one: ` +
-    'it is for that one to go on, with "recoverAfterMs" in its configuration or with "trimast recover"'
+    'recover from the master with the most data, with "recoverAfterMs" in its configuration or with "trimast recover"'
   );
 }

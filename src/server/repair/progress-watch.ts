@@ -60,7 +60,7 @@ export function createProgressWatch(options: ProgressWatchOptions): ProgressWatc
       others = Math.max(others, index);
       raft.status().then(
         (status) => judge(status),
-        (error: Error) => logger.debug({ reason: error.message }, 'the own progress is not known'),
+        (error: Error) => logger.debug({ reason: error.message }, "could not read this master's Raft progress"),
       );
     },
   };

@@ -44,7 +44,7 @@ export async function rejoin(
         verdicts.judge(error);
         const details = explain(error);
         onRefusal(details);
-        logger.warn({ master: address, reason: details }, 'not taken in again yet');
+        logger.warn({ master: address, reason: details }, 'not readmitted yet');
       } finally {
         client.close();
       }

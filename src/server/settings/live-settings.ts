@@ -65,7 +65,7 @@ export class LiveSettings {
         const watching = store.watch({ key: settingsKey }, { onEvents, onClose: again });
         cancel = () => watching.cancel();
       } catch (error) {
-        this.#logger.debug({ err: error }, 'the settings are watched again in a moment');
+        this.#logger.debug({ err: error }, 'could not watch the settings; retrying');
         again();
       }
       this.#load();

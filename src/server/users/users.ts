@@ -56,7 +56,10 @@ export class Users {
     if (problem !== undefined) throw new ApiError('BadRequest', problem);
     const { name, role, groups, lifeMs, publicKey, proof } = request;
     if (!hasKey(String(publicKey), userKeyPurpose(name), Buffer.from(String(proof), 'base64')))
-      throw new ApiError('BadRequest', 'the caller does not have the key that it asks a certificate for');
+      throw new ApiError(
+        'BadRequest',
+        'the caller did not prove that it has the private key for the requested certificate',
+      );
     if (!signing) throw new ApiError('ServiceUnavailable', 'this master has no CA key: ask another one');
     const client = clientFor(caller);
     const grant = { name, role, groups, namespaces: [...new Set(request.namespaces)] };
