@@ -165,7 +165,7 @@ test('a master with flipped bits in its on-disk values restarts and serves the c
   damageValues(pid!);
   await waitFor(
     'it to start again',
-    async () => /checksum is wrong.*starts again and reads its state anew/.test(logOf(name).slice(mark)),
+    async () => /checksum is wrong.*restarts to reload its state from disk/.test(logOf(name).slice(mark)),
     60_000,
   );
   await whole();

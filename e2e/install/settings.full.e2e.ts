@@ -56,7 +56,7 @@ test('a pool is used at once, also by a Service that was waiting', async () => {
   await run('m1', 'user', 'add', 'ops', '--role', 'edit', '--file', here[1]!);
   await run('m1', 'apply', '-f', '/root/web.json', ...here);
   const change = ['config', 'set', 'network.loadBalancerPools=192.168.50.200-192.168.50.210'];
-  expect((await attempt('m1', ...change, ...here)).stderr).toContain('is no administrator');
+  expect((await attempt('m1', ...change, ...here)).stderr).toContain('is not an administrator');
   expect(await run('m1', ...change)).toMatch(allApplied);
   await waitFor('the address', async () => (await run('m1', 'get', 'services')).includes(spec.loadBalancerIP));
 }, 600_000);

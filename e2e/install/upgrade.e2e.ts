@@ -77,7 +77,7 @@ test.skipIf(!hasReleased).each(releases)(
       expect(history.failures).toEqual([]);
       // Every leader handed over leadership before it exited.
       for (const { name } of (await cluster.status()).members.filter(({ kind }) => kind === 'master'))
-        expect(logOf(name)).not.toContain('was not taken over');
+        expect(logOf(name)).not.toContain('leadership transfer failed');
       const { items } = await client.list<ConfigMap>(resources.configMaps, { namespace: 'default' });
       const present = new Set(items.map((item) => item.metadata?.name));
       expect(acknowledged.filter((name) => !present.has(name))).toEqual([]);

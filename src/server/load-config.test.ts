@@ -45,7 +45,7 @@ test.each<[Partial<MasterConfig>, string]>([
   [{ found: 'yes' as never }, 'f.json: found must be true or false'],
   [{ found: true, join: true }, 'f.json: found and join are both true'],
   [{ dataDir: '' }, 'f.json: dataDir must be a text that is not empty'],
-  [network({ podCidr: '10.128.0.0' }), 'f.json: network.podCidr is "10.128.0.0", which is no range'],
+  [network({ podCidr: '10.128.0.0' }), 'f.json: network.podCidr is "10.128.0.0", which is not a CIDR range'],
   [network({ serviceCidr: '10.128.4.0/24' }), 'serviceCidr 10.128.4.0/24 overlaps podCidr 10.128.0.0/16'],
   [network({ serviceCidr: '10.0.0.0/8' }), 'serviceCidr 10.0.0.0/8 overlaps podCidr 10.128.0.0/16'],
   [

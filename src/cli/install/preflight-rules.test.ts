@@ -79,7 +79,7 @@ describe('each problem is reported in one line that says what to do', () => {
       /apt-get install .*runc nftables/,
     ],
     ['ports in use', portsProblem('10.0.0.11', [2379, 6443]), /ports 2379, 6443 of 10\.0\.0\.11 are in use.*ss -ltnp/],
-    ['a range that is none', net({ podCidr: '10.128.0.0' }), /--pod-cidr.*no range such as/],
+    ['a range that is none', net({ podCidr: '10.128.0.0' }), /--pod-cidr.*not a CIDR range such as/],
     ['ranges that overlap', net({ serviceCidr: '10.128.4.0/24' }), /--service-cidr.*overlaps/],
     ['the range of the machine', net({ podCidr: '10.0.0.0/16' }), /--pod-cidr.*holds the address/],
     [

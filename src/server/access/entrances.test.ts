@@ -107,7 +107,7 @@ describe('a user', () => {
     ['x', { role: 'veiw' }, 'no ClusterRole "veiw"'],
     ['x', { namespaces: ['shpo'] }, 'no namespace "shpo"'],
     ['x', { lifeMs: 1e12 }, 'at most a year'],
-    ['x', { proof: 'AAAA' }, 'does not have the key'],
+    ['x', { proof: 'AAAA' }, 'did not prove that it has the private key'],
     ['alice', {}, '--force'],
   ])('%s with %j is refused', async (name, change, message) => {
     expect((await addUser(name, change)).body.message).toContain(message);

@@ -99,7 +99,7 @@ export class CertificateApi {
       if (!groups.includes(identities.mastersGroup))
         throw new ApiError(
           'Forbidden',
-          `this request is only for administrators: members of ${identities.mastersGroup}`,
+          `only administrators may make this request: members of ${identities.mastersGroup}`,
         );
     };
     switch (`${method} ${path.slice(certificatesPath.length)}`) {

@@ -118,7 +118,7 @@ test('an agent can renew only its own identity', async () => {
   const renewed = new X509Certificate((await renew(worker, 'system:node:worker-1')).certificate);
   const present = new X509Certificate(readFileSync(worker.certFile));
   expect([renewed.subject, renewed.subjectAltName]).toEqual([present.subject, present.subjectAltName]);
-  await expect(renew(worker, 'system:node:worker-2')).rejects.toThrow('does not have the key');
+  await expect(renew(worker, 'system:node:worker-2')).rejects.toThrow('did not prove that it has the private key');
   await expect(renew(pki.files('etcd-client'), 'etcd-client')).rejects.toThrow('only members of the cluster');
   await expect(ask(worker, '/authority', { action: 'replace' })).rejects.toThrow('only administrators');
   await expect(ask(worker, '/authority-key', { authority: '' })).rejects.toThrow('only masters');

@@ -150,7 +150,7 @@ describe('tokens', () => {
     clock.advance(61_000);
     const answer = await enrol(token);
     expect(answer.status).toBe(401);
-    expect(answer.body.message).toMatch(/ended at \d{4}-.*trimast token create --worker/);
+    expect(answer.body.message).toMatch(/expired at \d{4}-.*trimast token create --worker/);
   });
 });
 
@@ -264,7 +264,7 @@ describe('a master', () => {
     expect((await ask({ name: 'm7' })).status).toBe(200);
     expect(members.map(({ id }) => id)).toEqual([1]);
     members.push({ ...member(8, 'm8', '127.0.0.1'), raftAddress: `${ownHost}:${port}` });
-    expect((await ask({ name: 'm8' })).body.message).toMatch(/"m8" cannot be let go of: only 1 answers/);
+    expect((await ask({ name: 'm8' })).body.message).toMatch(/"m8" cannot be removed: only 1 answers/);
     members.pop();
   });
 });
