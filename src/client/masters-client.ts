@@ -33,7 +33,7 @@ const serverName = 'kubernetes';
 /** A master that failed a request is skipped for this long. */
 const restMs = 2_000;
 /** A silent master is skipped for longer, because every request to it wastes seconds. */
-const silentRestMs = 15_000;
+const silentSkipMs = 15_000;
 const probeTimeoutMs = 3_000;
 /** Error codes that mean that the connection was never established. */
 const neverArrived = new Set(['ECONNREFUSED', 'EHOSTUNREACH', 'ENETUNREACH', 'ENOTFOUND', 'EAI_AGAIN', 'ETIMEDOUT']);
@@ -41,7 +41,7 @@ const neverArrived = new Set(['ECONNREFUSED', 'EHOSTUNREACH', 'ENETUNREACH', 'EN
 interface Server {
   readonly client: HttpClient;
   readonly liveness: Liveness;
-  restsUntilMs: number;
+  skipUntilMs: number;
   /** The leader has marked its endpoint as not ready. */
   isWithdrawn: boolean;
 }
@@ -98,9 +98,9 @@ export class MastersClient implements ApiClient {
     }
   }
 
-  #serverOf(client: HttpClient, restsUntilMs = 0): Server {
+  #serverOf(client: HttpClient, skipUntilMs = 0): Server {
     const liveness = new Liveness(() => this.#isDead(server));
-    const server: Server = { client, liveness, restsUntilMs, isWithdrawn: false };
+    const server: Server = { client, liveness, skipUntilMs, isWithdrawn: false };
     return server;
   }
 
@@ -113,7 +113,7 @@ export class MastersClient implements ApiClient {
     if (others.length === 0 || (await responds(server))) return false;
     const probes = others.map(async (other) => (await responds(other)) || Promise.reject());
     const isDead = await Promise.any(probes).catch(() => false);
-    if (isDead) server.restsUntilMs = performance.now() + silentRestMs;
+    if (isDead) server.skipUntilMs = performance.now() + silentSkipMs;
     return isDead;
   }
 
@@ -272,12 +272,12 @@ export class MastersClient implements ApiClient {
     );
     const nowMs = performance.now();
     return (
-      inTurn.find(({ restsUntilMs, isWithdrawn }) => restsUntilMs <= nowMs && !isWithdrawn) ?? inTurn[0] ?? this.#given
+      inTurn.find(({ skipUntilMs, isWithdrawn }) => skipUntilMs <= nowMs && !isWithdrawn) ?? inTurn[0] ?? this.#given
     );
   }
 
   #rest(server: Server): void {
-    server.restsUntilMs = Math.max(server.restsUntilMs, performance.now() + restMs);
+    server.skipUntilMs = Math.max(server.skipUntilMs, performance.now() + restMs);
   }
 }
 

@@ -178,7 +178,7 @@ async function start(
     try {
       return await rejoin(config, reason, logger, signal, tell, mark);
     } catch (error) {
-      if (error instanceof CopyError) standAsideAsCopy(config, error.message, logger);
+      if (error instanceof CopyError) stopServingAsCopy(config, error.message, logger);
       throw error;
     } finally {
       refusal = undefined;
@@ -228,7 +228,7 @@ async function start(
       logger.fatal({ reason }, 'the data of the only master is damaged: restore a backup');
       process.exit(1);
     },
-    onCopy: (reason) => standAsideAsCopy(config, reason, logger),
+    onCopy: (reason) => stopServingAsCopy(config, reason, logger),
     onReplaced: (reason) => restartToRebuild(config, reason, logger),
     onOutdated(reason) {
       const since = new Date().toISOString();
@@ -263,7 +263,7 @@ async function start(
     onRestart() {
       checkNextStart();
       logger.info('restart requested');
-      setTimeout(() => void stopAndBeginAnew(), answerMs);
+      setTimeout(() => void stopAndRestart(), answerMs);
     },
     async onRemoved() {
       const reason = `${self.name} was removed from the cluster; add it with "trimast member add" or stop it`;
@@ -271,7 +271,7 @@ async function start(
       await standAside(() => ({ role: 'removed', reason }));
     },
   });
-  const stopAndBeginAnew = async () => {
+  const stopAndRestart = async () => {
     // The stop may be cut short, because everything acknowledged is already on disk.
     await Promise.race([master?.stop(), new Promise((resolve) => setTimeout(resolve, stopTimeoutMs))]);
     beginAnew();
@@ -318,7 +318,7 @@ function restartToRebuild(config: MasterConfig, reason: string, logger: Logger):
   beginAnew();
 }
 
-function standAsideAsCopy(config: MasterConfig, reason: string, logger: Logger): never {
+function stopServingAsCopy(config: MasterConfig, reason: string, logger: Logger): never {
   writeRebuild(config.dataDir, { phase: 'copy', reason, since: new Date().toISOString() });
   lastWords(logger).error(
     { reason },

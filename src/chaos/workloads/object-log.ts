@@ -101,7 +101,7 @@ export class ObjectLog {
           if (event.type === 'ERROR')
             throw new Error(`${master} cannot resume the watch from revision ${from}: ${event.object.message}`);
           from = Number(event.object.metadata!.resourceVersion);
-          if (event.type !== 'BOOKMARK') this.#told(kind, master, from, event.type === 'DELETED', event.object);
+          if (event.type !== 'BOOKMARK') this.#recordChange(kind, master, from, event.type === 'DELETED', event.object);
         }
       } catch (error) {
         // The master is down or starting. The others report changes meanwhile, and `take` detects missed changes.
@@ -112,7 +112,7 @@ export class ObjectLog {
     }
   }
 
-  #told(kind: Kind, teller: string, revision: number, isGone: boolean, object: TypedObject): void {
+  #recordChange(kind: Kind, teller: string, revision: number, isGone: boolean, object: TypedObject): void {
     // Changes of one transaction share a revision.
     if (revision < kind.revision || (revision === kind.revision && teller !== kind.teller)) return;
     Object.assign(kind, { revision, teller });

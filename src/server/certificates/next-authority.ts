@@ -43,17 +43,17 @@ export async function prepareNext(signing: SigningAuthority, name: string, own?:
   const before = await presentAuthority(signing);
   if (signer.fingerprint256 === before.signer)
     throw new ApiError('BadRequest', "the given CA is already the cluster's signing CA");
-  const wanted = describe(withWay(next.certificatePem, signer));
+  const wanted = describe(withChain(next.certificatePem, signer));
   writeDurably(nextKeyFile(signing, wanted.signer), `${next.keyPem.trimEnd()}\n${await crossSign(old, next)}`, 0o600);
   return { ...wanted, previous: before.fingerprints.filter((one) => !wanted.fingerprints.includes(one)) };
 }
 
 export async function presentAuthority(signing: SigningAuthority): Promise<Authority> {
-  return describe(withWay((await signing.load()).certificatePem, signing.certificate));
+  return describe(withChain((await signing.load()).certificatePem, signing.certificate));
 }
 
 /** Returns the PEM of the signing CA and its chain up to the root. */
-function withWay(pem: string, signer: X509Certificate): string {
+function withChain(pem: string, signer: X509Certificate): string {
   const known = parseCertificates(pem);
   const way = [signer];
   for (let current: X509Certificate | undefined = signer; current && !current.verify(current.publicKey); ) {

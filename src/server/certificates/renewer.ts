@@ -28,7 +28,7 @@ import { frontProxyAuthority, type SigningAuthority } from './signing-authority.
  * After this long, every thread has reloaded a changed file. Reports wait for it, so that they describe the files in
  * use.
  */
-const takenUpMs = 3_000;
+const reloadDelayMs = 3_000;
 
 export interface CertificateRenewerOptions {
   readonly config: Pick<MasterConfig, 'tls' | 'frontProxy'>;
@@ -75,12 +75,12 @@ export class CertificateRenewer {
   async #follow(change: AuthorityChange): Promise<void> {
     const { config, signing } = this.#options;
     // The front proxy CA goes first. Only the cluster CA is reported, so a report then implies that both were updated.
-    if (change.frontProxy && this.#front) await this.#take({ ...change, ...change.frontProxy }, this.#front);
-    await this.#take(change, signing, config.tls.caFile);
+    if (change.frontProxy && this.#front) await this.#applyStep({ ...change, ...change.frontProxy }, this.#front);
+    await this.#applyStep(change, signing, config.tls.caFile);
   }
 
   /** Applies the current rotation step to one CA's files. `alsoTrustedIn` is an additional CA bundle to update. */
-  async #take(change: AuthorityChange, signing: SigningAuthority, alsoTrustedIn?: string): Promise<void> {
+  async #applyStep(change: AuthorityChange, signing: SigningAuthority, alsoTrustedIn?: string): Promise<void> {
     const { logger } = this.#options;
     const nextKey = nextKeyFile(signing, change.signer);
     const signs = () => signing.isHere && signing.certificate.fingerprint256 === change.signer;
@@ -181,7 +181,7 @@ export class CertificateRenewer {
     const { config, registry } = this.#options;
     const { caFile, certFile } = config.tls;
     const nowMs = Date.now();
-    if ([caFile, certFile].some((file) => Math.abs(nowMs - statSync(file).mtimeMs) < takenUpMs)) return;
+    if ([caFile, certFile].some((file) => Math.abs(nowMs - statSync(file).mtimeMs) < reloadDelayMs)) return;
     const ca = readFileSync(caFile);
     const certificate = new X509Certificate(readFileSync(certFile));
     await registry.save(recordOf(certificate, 'master', fingerprintsOf(ca), ca, nowMs));

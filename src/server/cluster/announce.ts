@@ -19,7 +19,7 @@ import type { PeerClients } from './peer-clients.ts';
 
 const checkMs = 1_000;
 const callTimeoutMs = 10_000;
-const toldEveryFailures = 10;
+const failuresPerWarning = 10;
 
 export interface AnnounceOptions {
   readonly config: MasterConfig;
@@ -91,7 +91,7 @@ export async function keepAnnouncing(options: AnnounceOptions): Promise<void> {
         const { code, details: reason = (error as Error).message } = error as Partial<grpc.ServiceError>;
         if (code === grpc.status.DATA_LOSS) return onOutdated(reason);
         // Only repeated failures are logged, because a starting cluster briefly has no leader.
-        if (++failures % toldEveryFailures === 0) logger.warn({ reason }, 'this master could not announce itself');
+        if (++failures % failuresPerWarning === 0) logger.warn({ reason }, 'this master could not announce itself');
       }
     }
     await new Promise((resolve) => setTimeout(resolve, checkMs).unref());
