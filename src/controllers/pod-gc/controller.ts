@@ -12,7 +12,14 @@ import { gone } from '../runtime/gone.ts';
 import { noteDisruption } from '../shared/disruption.ts';
 import { isDeleting } from '../shared/owners.ts';
 import { isFinished } from '../shared/pods.ts';
-import { isOutOfService, isUnassignedAndDeleted, surplusTerminated } from './plan.ts';
+import {
+  agentStopMs,
+  isOutOfService,
+  isUnassignedAndDeleted,
+  stopRequestedMs,
+  surplusTerminated,
+  wasReporting,
+} from './plan.ts';
 
 const workers = 8;
 /** The default of Kubernetes' --terminated-pod-gc-threshold. */
@@ -31,9 +38,12 @@ export function podGcController(context: ControllerContext, options: PodGcOption
   const { terminatedLimit = defaultTerminatedLimit } = options;
   const loop = new ControlLoop<Pod>(context, { resource: resources.pods, kind: 'Pod' });
   loop.objects.addIndexer('node', ({ spec }) => (spec?.nodeName ? [spec.nodeName] : []));
-  const nodes = loop.watches<Node>(resources.nodes, ({ object, isGone }) =>
-    isGone || isOutOfService(object) ? loop.objects.byIndex('node', keyOf(object)) : [],
-  );
+  /** Nodes that were deleted while their agents still reported, each with the monotonic time of the deletion. */
+  const deletedAlive = new Map<string, number>();
+  const nodes = loop.watches<Node>(resources.nodes, ({ object, isGone }) => {
+    if (isGone) noteDeleted(object);
+    return isGone || isOutOfService(object) ? loop.objects.byIndex('node', keyOf(object)) : [];
+  });
   const isLeftBehind = (pod: Pod): boolean => {
     const node = nodes.get(pod.spec?.nodeName ?? '');
     return isUnassignedAndDeleted(pod) || (isDeleting(pod) && node !== undefined && isOutOfService(node));
@@ -50,7 +60,11 @@ export function podGcController(context: ControllerContext, options: PodGcOption
     workers,
     async (pod) => {
       const isOrphan = await hasLostNode(pod);
-      if (isOrphan && !isFinished(pod)) await gone(noteDisruption(client, clock, pod, nodeIsGone, { phase: 'Failed' }));
+      if (isOrphan && !isFinished(pod)) {
+        const requeueAfterMs = await letAgentStop(pod);
+        if (requeueAfterMs > 0) return { requeueAfterMs };
+        await gone(noteDisruption(client, clock, pod, nodeIsGone, { phase: 'Failed' }));
+      }
       if (!isOrphan && !(await isSurelyLeftBehind(pod))) return undefined;
       // A finalizer keeps the pod, and its owner may be waiting for a final phase that no node will report.
       if (!isOrphan && !isFinished(pod) && pod.metadata?.finalizers?.length) await markFailed(pod);
@@ -59,6 +73,30 @@ export function podGcController(context: ControllerContext, options: PodGcOption
     },
     { concerns },
   );
+
+  function noteDeleted(node: Node): void {
+    const nowMs = clock.monotonicMs();
+    for (const [name, atMs] of deletedAlive) if (nowMs - atMs >= agentStopMs) deletedAlive.delete(name);
+    if (wasReporting(node)) deletedAlive.set(keyOf(node), nowMs);
+    else deletedAlive.delete(keyOf(node));
+  }
+
+  /**
+   * Deletes a pod gracefully if its deleted node may still run it, so that no replacement takes its name meanwhile. It
+   * is not kept, because the node may register again with another pod range. Returns the time that the agent has left.
+   */
+  async function letAgentStop(pod: Pod): Promise<number> {
+    const requestedMs = stopRequestedMs(pod);
+    const leftMs =
+      requestedMs === undefined
+        ? (deletedAlive.get(pod.spec!.nodeName!) ?? Number.NEGATIVE_INFINITY) + agentStopMs - clock.monotonicMs()
+        : requestedMs + agentStopMs - loop.nowMs;
+    if (leftMs <= 0) return 0;
+    if (requestedMs === undefined) await gone(noteDisruption(client, clock, pod, nodeIsGone));
+    const { namespace, name = '', uid } = pod.metadata!;
+    if (!isDeleting(pod)) await gone(client.delete(resources.pods, { namespace, name }, { preconditions: { uid } }));
+    return leftMs;
+  }
 
   function checkTerminated(): void {
     cancelCheck = undefined;

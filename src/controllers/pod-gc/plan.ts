@@ -1,7 +1,22 @@
 /** Identifies pods that no other component will remove. Pure. */
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { isDeleting } from '../shared/owners.ts';
-import { isFinished } from '../shared/pods.ts';
+import { isFinished, podCondition } from '../shared/pods.ts';
+
+/** How long the agent of a deleted Node gets to stop its pods. Kubernetes waits as long before it removes them. */
+export const agentStopMs = 40_000;
+
+/** Whether the node's agent was still reporting, so that its containers may be running. */
+export function wasReporting({ status }: Node): boolean {
+  return status?.conditions?.some((one) => one.type === 'Ready' && one.status !== 'Unknown') ?? false;
+}
+
+/** When this controller asked the pod's agent to stop it. The time is in the pod, so that the next leader knows it. */
+export function stopRequestedMs(pod: Pod): number | undefined {
+  const target = podCondition(pod, 'DisruptionTarget');
+  if (target?.status !== 'True' || target.reason !== 'DeletionByPodGC') return undefined;
+  return Date.parse(target.lastTransitionTime ?? '') || 0;
+}
 
 /** Terminated pods beyond the limit: evicted ones first, then the oldest. */
 export function surplusTerminated(pods: readonly Pod[], limit: number): Pod[] {

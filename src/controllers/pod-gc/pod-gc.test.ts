@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
 import { ManualClock } from '../../lib/clock.ts';
-import { type Harness, harness } from '../testing/harness.ts';
+import { contextFor, type Harness, harness } from '../testing/harness.ts';
 import { nodeOf, podOf } from '../testing/objects.ts';
 import { podGcController } from './controller.ts';
 
@@ -16,8 +16,9 @@ beforeEach(() => {
 afterEach(() => h.stop());
 const names = () => h.client.all(resources.pods).map(({ metadata }) => metadata?.name);
 
-it('removes the pods of a node that is deleted, and no others', async () => {
-  for (const name of ['n1', 'n2']) h.client.seed(resources.nodes, nodeOf(name));
+it('removes the pods of a lost node that is deleted, and no others', async () => {
+  h.client.seed(resources.nodes, nodeOf('n1', 'Unknown'));
+  h.client.seed(resources.nodes, nodeOf('n2'));
   h.client.seed(resources.pods, podOf({ name: 'a', node: 'n1', deleting: true }));
   h.client.seed(resources.pods, podOf({ name: 'b', node: 'n1' }));
   h.client.seed(resources.pods, podOf({ name: 'c', node: 'n2' }));
@@ -31,6 +32,51 @@ it('removes the pods of a node that is deleted, and no others', async () => {
     expect.objectContaining({ type: 'DisruptionTarget', reason: 'DeletionByPodGC', observedGeneration: 1 }),
   ];
   expect(told).toEqual(Array(2).fill(expect.objectContaining({ status: { phase: 'Failed', conditions } })));
+});
+
+const deletions = () => h.client.calls.filter(({ verb }) => verb === 'delete').map(({ body }) => body);
+
+async function deleteLiveNode(readiness: 'True' | 'False'): Promise<void> {
+  h.client.seed(resources.nodes, nodeOf('n1', readiness));
+  h.client.seed(resources.pods, podOf({ name: 'db-0', node: 'n1' }));
+  h.client.seed(resources.pods, podOf({ name: 'done', node: 'n1', phase: 'Succeeded' }));
+  await h.client.idle();
+  h.client.remove(resources.nodes, { name: 'n1' });
+  await h.client.idle();
+}
+
+async function expectTerminatingUntilTimeout(): Promise<void> {
+  clock.advance(39_000);
+  await h.client.idle();
+  expect(h.client.all<Pod>(resources.pods)).toMatchObject([
+    { metadata: { name: 'db-0', deletionTimestamp: expect.any(String) }, status: { phase: 'Running' } },
+  ]);
+  clock.advance(1_000);
+  await h.client.until(() => names().length === 0);
+}
+
+it.each(['True', 'False'] as const)('lets the agent of a deleted node with Ready=%s stop its pods', async (ready) => {
+  await deleteLiveNode(ready);
+  await expectTerminatingUntilTimeout();
+});
+
+it('keeps waiting for the agent of a deleted node under a new leader', async () => {
+  await deleteLiveNode('True');
+  h.stop();
+  h = { client: h.client, ...contextFor(h.client, clock) };
+  void podGcController(h.context).run();
+  await h.client.idle();
+  await expectTerminatingUntilTimeout();
+});
+
+it('does not force-delete the pods of a deleted node that registers again', async () => {
+  await deleteLiveNode('True');
+  const before = deletions();
+  h.client.seed(resources.nodes, nodeOf('n1'));
+  await h.client.idle();
+  clock.advance(60_000);
+  await h.client.idle();
+  expect([names(), deletions()]).toEqual([['db-0'], before]);
 });
 
 it('removes terminating pods from an out-of-service node, but not from a silent one', async () => {
