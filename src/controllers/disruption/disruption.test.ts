@@ -114,7 +114,8 @@ describe('expectedReplicas', () => {
     const pods = [podOf({ owner: sets[0]! }), podOf({ owner: sets[1]! }), podOf({ owner: sets[1]! }), podOf()];
     expect(expectedReplicas(pods, scalable)).toEqual({ replicas: 4 });
     expect(expectedReplicas([...pods, podOf({ owner: sets[2]! })], scalable)).toEqual({ replicas: 11 });
-    expect(expectedReplicas([podOf({ owner: replicaSetOf('gone', 2) })], scalable)).toEqual({ replicas: 0 });
+    const leaving = podOf({ owner: replicaSetOf('gone', 2), deleting: true });
+    expect(expectedReplicas([leaving], scalable)).toEqual({ replicas: 0 });
   });
 
   it('names the controller that has no scale', () => {
@@ -145,6 +146,20 @@ describe('disruptionController', () => {
     await h.client.create(budgets, budgetOf({ maxUnavailable: 1 }));
     await h.client.idle(60);
     expect(budget()?.status).toMatchObject({ expectedPods: 4, disruptionsAllowed: 1 });
+  });
+
+  it('allows no eviction while it selects running pods of a deleted controller', async () => {
+    const [live, deleted] = [replicaSetOf('live', 2), replicaSetOf('deleted', 1)];
+    h.client.seed(resources.replicaSets, live);
+    for (const owner of [live, live]) h.client.seed(resources.pods, podOf({ owner, readySinceMs: 0 }));
+    h.client.seed(resources.pods, podOf({ name: 'garbage', owner: deleted, readySinceMs: 0 }));
+    await h.client.create(budgets, budgetOf({ maxUnavailable: 1 }));
+    await h.client.idle(60);
+    expect(budget()?.status).toMatchObject({ disruptionsAllowed: 0, conditions: [{ reason: 'SyncFailed' }] });
+    h.client.remove(resources.pods, { namespace: 'default', name: 'garbage' });
+    await h.client.idle();
+    clock.advance(1_000);
+    await h.client.until(() => budget()?.status?.disruptionsAllowed === 1);
   });
 
   it('withdraws a DisruptionTarget condition that no deletion followed', async () => {

@@ -7,6 +7,7 @@ import type { Pod, ReplicationController } from '../../api/generated/types/core-
 import type { OwnerReference } from '../../api/generated/types/meta-v1.ts';
 import type { TypedObject } from '../../api/types.ts';
 import { controllerOf } from '../shared/owners.ts';
+import { isActive } from '../shared/pods.ts';
 
 /** Looks up cached controllers by `NAMESPACE/NAME`. */
 export interface Scalable {
@@ -20,7 +21,10 @@ export interface Scalable {
 
 export type Expected = { readonly replicas: number } | { readonly problem: string };
 
-/** Ignores pods that have no controller or whose controller no longer exists. */
+/**
+ * Ignores pods that have no controller. An active pod of a deleted controller is a problem: it would count as healthy
+ * but not as expected, and so allow the eviction of other pods just before it is collected.
+ */
 export function expectedReplicas(pods: readonly Pod[], scalable: Scalable): Expected {
   const replicas = new Map<string, number>();
   for (const pod of pods) {
@@ -32,7 +36,11 @@ export function expectedReplicas(pods: readonly Pod[], scalable: Scalable): Expe
       const { kind, name } = reference;
       return { problem: `${kind} "${name}", the controller of pod "${pod.metadata?.name}", has no scale` };
     }
-    if (owner?.metadata?.uid !== reference.uid) continue;
+    if (owner?.metadata?.uid !== reference.uid) {
+      if (!isActive(pod)) continue;
+      const { kind, name } = reference;
+      return { problem: `${kind} "${name}", the controller of pod "${pod.metadata?.name}", does not exist` };
+    }
     const scaled = deploymentOf(owner, scalable) ?? owner;
     replicas.set(scaled.metadata?.uid ?? '', scaled.spec?.replicas ?? 1);
   }
