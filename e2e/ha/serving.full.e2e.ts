@@ -201,7 +201,8 @@ test('a pod has no failed connection in clean restarts, and is kept from masters
 
 test('chaos run judges watches and a pod', { timeout }, async () => {
   const faults = ['--faults', 'partition,restart', '--duration', '15s', '--seed', '1', '--max-gap', '60s'];
-  const output = await cluster.must('chaos', 'run', ...faults, '--rate', '20', '--clients', '4', '--pod-client');
+  const checks = ['--max-stale', '60s', '--pod-client'];
+  const output = await cluster.must('chaos', 'run', ...faults, '--rate', '20', '--clients', '4', ...checks);
   console.log(output);
   expect(output.match(/ok +watches current/g)).toHaveLength(2);
   expect(output).toMatch(/ok +pods reach the API/);

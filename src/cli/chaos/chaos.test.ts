@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { parseDuration } from '../commands/chaos.ts';
+import { parseDuration, parseLimits } from '../commands/chaos.ts';
 import { encodeFaults, writeFaults } from './faults-file.ts';
 
 test('encodes the control file in the layout that the fault library reads', () => {
@@ -32,4 +32,10 @@ test('parseDuration accepts durations with a unit and rejects a bare number', ()
   expect(parseDuration('--duration', '1.5m')).toBe(90_000);
   expect(parseDuration('--duration', '1h')).toBe(3_600_000);
   expect(() => parseDuration('--duration', '10')).toThrow('--duration 10: expected a duration such as 90s, 10m or 1h');
+});
+
+test('watches are checked for staleness only with --max-stale', () => {
+  expect(parseLimits({ rate: 150 })).toEqual({ maxGapMs: 15_000 });
+  expect(parseLimits({ rate: 150, maxGap: '2s' })).toEqual({ maxGapMs: 2_000 });
+  expect(parseLimits({ rate: 150, maxStale: '10s' })).toEqual({ maxGapMs: 15_000, maxStaleMs: 10_000 });
 });

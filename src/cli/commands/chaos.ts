@@ -54,11 +54,7 @@ export async function chaosRun(options: ChaosRunOptions): Promise<void> {
   const masters = await reached.masters();
   const durationMs = parseDuration('--duration', options.duration);
   const everyMs = parseDuration('--every', options.every);
-  const maxGapMs =
-    options.maxGap === undefined
-      ? Math.max(defaultMaxGapMs, Math.ceil((operationsPerGap * 1_000) / Math.max(1, options.rate)))
-      : parseDuration('--max-gap', options.maxGap);
-  const maxStaleMs = options.maxStale === undefined ? maxGapMs : parseDuration('--max-stale', options.maxStale);
+  const limits = parseLimits(options);
   if (everyMs < 1) throw new CliError(`--every ${options.every}: must be at least 1ms`, { exitCode: 2 });
   const local = reached.kind === 'folder' ? new ClusterTarget(reached.cluster, reached.paths) : undefined;
   const target = local ?? new MachinesTarget(masters, reached.identity);
@@ -88,8 +84,7 @@ export async function chaosRun(options: ChaosRunOptions): Promise<void> {
           durationMs,
           faults,
           everyMs,
-          maxGapMs,
-          maxStaleMs,
+          ...limits,
           unavailable,
           clients: options.clients,
           operationsPerSecond: options.rate,
@@ -108,6 +103,18 @@ export async function chaosRun(options: ChaosRunOptions): Promise<void> {
   } finally {
     target.close();
   }
+}
+
+export function parseLimits(options: Pick<ChaosRunOptions, 'maxGap' | 'maxStale' | 'rate'>): {
+  maxGapMs: number;
+  maxStaleMs?: number;
+} {
+  const maxGapMs =
+    options.maxGap === undefined
+      ? Math.max(defaultMaxGapMs, Math.ceil((operationsPerGap * 1_000) / Math.max(1, options.rate)))
+      : parseDuration('--max-gap', options.maxGap);
+  if (options.maxStale === undefined) return { maxGapMs };
+  return { maxGapMs, maxStaleMs: parseDuration('--max-stale', options.maxStale) };
 }
 
 /** Parses a duration such as `90s`, `10m`, `1h` or `500ms`. @throws CliError for anything else */

@@ -9,7 +9,7 @@ export function addChaosCommands(program: Command): void {
     .option('--faults <kinds>', 'fault kinds (comma-separated), all or none; an unknown kind prints the valid ones')
     .option('--every <time>', 'mean time from one fault to the next', '5s')
     .option('--max-gap <time>', 'fail if no write is acknowledged for longer than this (default: 15s)')
-    .option('--max-stale <time>', 'fail if a watch lacks an acknowledged write for longer (default: --max-gap)')
+    .option('--max-stale <time>', 'also fail if a watch lacks an acknowledged write for longer, such as 10s')
     .option('--pod-client [image]', 'also check connections to the API from a pod; the image needs sh and nc')
     .option('--rate <n>', 'total operations per second across all clients', wholeNumber, 150)
     .option('--clients <n>', 'concurrent clients', wholeNumber, 12)
