@@ -130,7 +130,7 @@ test.skipIf(!stock)(
       await untilCurrent();
       createdAtMs.clear();
       writer = setInterval(() => void create(), 400);
-      // A watch that its master's turn has not moved yet is still on that master when the turn comes.
+      // Partitions each master in turn, so that every watch is affected whichever master serves it.
       for (const { name, address } of masters) {
         await cutOff(target, name);
         const before = createdAtMs.size;
