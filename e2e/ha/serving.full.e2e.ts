@@ -155,7 +155,7 @@ test.skipIf(!stock)(
   },
 );
 
-test('a pod has no failed connection in clean restarts, and is kept from masters without power', {
+test("a pod's API connections never fail during clean restarts, and avoid a master that lost power", {
   timeout,
 }, async () => {
   const pod = podClient(loadKubeconfig(cluster.kubeconfig), 'caller', 'trimast.local/busybox');
@@ -199,7 +199,7 @@ test('a pod has no failed connection in clean restarts, and is kept from masters
   await pod.cleanUp();
 });
 
-test('chaos run judges watches and a pod', { timeout }, async () => {
+test("chaos run checks watches and a pod's API connections", { timeout }, async () => {
   const faults = ['--faults', 'partition,restart', '--duration', '15s', '--seed', '1', '--max-gap', '60s'];
   const checks = ['--max-stale', '60s', '--pod-client'];
   const output = await cluster.must('chaos', 'run', ...faults, '--rate', '20', '--clients', '4', ...checks);
