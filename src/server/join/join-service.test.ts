@@ -137,8 +137,8 @@ describe('tokens', () => {
       async () => (await tokenFor('worker')).replace(/(\.[a-z2-7]{8}\.)[a-z2-7]{4}/, '$1aaaa'),
       'mistyped',
     ],
-    ['none', async () => 'K10abc::server:xyz', 'no token'],
-    ['no text', async () => undefined as unknown as string, 'no token'],
+    ['none', async () => 'K10abc::server:xyz', 'not a valid join token'],
+    ['no text', async () => undefined as unknown as string, 'not a valid join token'],
   ])('%s is refused', async (_, make, message) => {
     const answer = await enrol(await make());
     expect(answer.status).toBe(401);
