@@ -16,7 +16,8 @@ export default defineConfig({
           testTimeout: 120_000,
           hookTimeout: 120_000,
           expect: { poll: { timeout: 60_000, interval: 10 } },
-          // Not threads: a program that one test starts would for a moment hold the ports and files that another has closed.
+          // Not threads: a program that one test starts would for a moment hold the ports and files that another has
+          // closed.
           pool: 'forks',
           maxWorkers: 2,
         },

@@ -9,7 +9,10 @@ export interface Scenario {
   readonly replicas: number;
   readonly faultsMs: number;
   readonly network: NetworkFaults;
-  /** Messages go through the production codec and protobuf, byte by byte. Commands count as compressed ones, so they are applied in portions. */
+  /**
+   * Messages go through the production codec and protobuf, byte by byte. Commands count as compressed ones, so they are
+   * applied in portions.
+   */
   readonly framed: boolean;
   readonly limits: { readonly maxMessageBytes: number; readonly maxInflightMessages: number };
   readonly snapshotEveryEntries: number;

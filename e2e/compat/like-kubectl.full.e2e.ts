@@ -1,6 +1,6 @@
 /**
- * `trimast apply`, `get`, `delete`, `scale` and `logs` beside the real kubectl. Each program runs the same commands in a
- * namespace of its own; their output, exit codes and resulting objects must agree.
+ * `trimast apply`, `get`, `delete`, `scale` and `logs` beside the real kubectl. Each program runs the same commands in
+ * a namespace of its own; their output, exit codes and resulting objects must agree.
  */
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';

@@ -31,7 +31,10 @@ const definition = {
   },
 };
 
-/** Pods that have little in common, ConfigMaps that are all metadata, and custom resources that are 20 times their size when decoded. */
+/**
+ * Pods that have little in common, ConfigMaps that are all metadata, and custom resources that are 20 times their size
+ * when decoded.
+ */
 const fillers: readonly [GroupVersionResource, (name: string) => object][] = [
   [
     resources.pods,

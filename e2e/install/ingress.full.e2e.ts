@@ -1,4 +1,7 @@
-/** A website behind the default ingress, on three machines that are master and worker, under load through the virtual address. */
+/**
+ * A website behind the default ingress, on three machines that are master and worker, under load through the virtual
+ * address.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';

@@ -1,4 +1,6 @@
-/** Power cuts that lose unsynced writes, on machines with systemd: after and during `init`, `join` and a pod's start. */
+/**
+ * Power cuts that lose unsynced writes, on machines with systemd: after and during `init`, `join` and a pod's start.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';

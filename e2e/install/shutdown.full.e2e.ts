@@ -1,4 +1,7 @@
-/** A machine with systemd that is master and worker: its shutdown takes pods out of their Services and stops them gracefully, a restart of its services does not. */
+/**
+ * A machine with systemd that is master and worker: its shutdown takes pods out of their Services and stops them
+ * gracefully, a restart of its services does not.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';

@@ -1,4 +1,6 @@
-/** A cluster of the last release, which serves Kubernetes 1.35, with objects of most kinds, upgraded master by master. */
+/**
+ * A cluster of the last release, which serves Kubernetes 1.35, with objects of most kinds, upgraded master by master.
+ */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';

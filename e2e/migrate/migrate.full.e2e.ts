@@ -1,6 +1,7 @@
 /**
  * Moves an application from another cluster. That is a second Trimast cluster, unless TRIMAST_MIGRATE_SOURCE names the
- * kubeconfig of a disposable one. Its only node must be this machine, with the containerd socket TRIMAST_MIGRATE_CONTAINERD.
+ * kubeconfig of a disposable one. Its only node must be this machine, with the containerd socket
+ * TRIMAST_MIGRATE_CONTAINERD.
  */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -91,7 +91,9 @@ function sendDatagram(place: string, host: string, text: string): Promise<string
   return inside(place, process.execPath, '-e', script);
 }
 
-/** The planted texts on a worker's link during `work`. A last datagram between the hosts proves that the capture works. */
+/**
+ * The planted texts on a worker's link during `work`. A last datagram between the hosts proves that the capture works.
+ */
 async function plantedTexts(worker: string, work: () => Promise<unknown>): Promise<string[]> {
   const [end] = await addressesOf('worker-2');
   const command = ['tcpdump', '-i', 'eth0', '--immediate-mode', '-s', '2000', '-B', '16384', '-U', '-w', '-'];

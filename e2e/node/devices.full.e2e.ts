@@ -1,9 +1,9 @@
 /**
  * Pods get devices from Kubernetes' own sample device plugin and DRA test driver, which run unchanged as DaemonSets.
  *
- * TRIMAST_DEVICE_DRIVERS names a directory with static builds of `sample-device-plugin` (test/images/sample-device-plugin
- * in the Kubernetes source) and `dra-test-driver` (test/e2e/dra/test-driver). CDI needs containerd 1.7.2 or later in
- * TRIMAST_CONTAINERD.
+ * TRIMAST_DEVICE_DRIVERS names a directory with static builds of `sample-device-plugin`
+ * (test/images/sample-device-plugin in the Kubernetes source) and `dra-test-driver` (test/e2e/dra/test-driver). CDI
+ * needs containerd 1.7.2 or later in TRIMAST_CONTAINERD.
  */
 import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,6 @@
-/** The built-in registry through a restore, a missing disk, pruning and an upstream outage, with skopeo and containerd. */
+/**
+ * The built-in registry through a restore, a missing disk, pruning and an upstream outage, with skopeo and containerd.
+ */
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';

@@ -1,4 +1,6 @@
-/** State and volume backups in one bucket of a real S3 server (TLS, private CA): changes of its keys, and a rehearsal. */
+/**
+ * State and volume backups in one bucket of a real S3 server (TLS, private CA): changes of its keys, and a rehearsal.
+ */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';

@@ -196,7 +196,8 @@ test('a claim takes all its writes while an emptyDir, the host and image pulls f
     registry.close();
   }
 
-  // The failed download stays in containerd's store, and is removed so that the node works again. `down` unmounts the volume.
+  // The failed download stays in containerd's store, and is removed so that the node works again. `down` unmounts the
+  // volume.
   await cluster.must('down', '--grace-period', '0');
   rmSync(join(disk, 'worker-1-containerd/io.containerd.content.v1.content/ingest'), { recursive: true });
   await up();

@@ -1,4 +1,7 @@
-/** All machines are destroyed. A bucket on a real S3 server (TLS, private CA) and the keys file bring back the cluster and PostgreSQL. */
+/**
+ * All machines are destroyed. A bucket on a real S3 server (TLS, private CA) and the keys file bring back the cluster
+ * and PostgreSQL.
+ */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';

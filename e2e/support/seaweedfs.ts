@@ -12,8 +12,8 @@ export const s3Endpoint = `https://${gateway}:8333`;
 export const s3Keys = { AWS_ACCESS_KEY_ID: 'test-access-key', AWS_SECRET_ACCESS_KEY: 'test-secret-key' } as const;
 
 /**
- * Its CA is `ca.crt` in `folder`. `others` has the actions of more access key IDs, which share the secret. Resolves once
- * the bucket exists, to the function that stops the server.
+ * Its CA is `ca.crt` in `folder`. `others` has the actions of more access key IDs, which share the secret. Resolves
+ * once the bucket exists, to the function that stops the server.
  */
 export async function startSeaweed(
   machines: MachineSet,

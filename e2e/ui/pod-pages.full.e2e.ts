@@ -1,4 +1,7 @@
-/** A page that a pod serves through the API server, in the browser of an administrator who is signed in to the dashboard. */
+/**
+ * A page that a pod serves through the API server, in the browser of an administrator who is signed in to the
+ * dashboard.
+ */
 import { once } from 'node:events';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';

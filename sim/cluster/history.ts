@@ -1,4 +1,6 @@
-/** The truth that invariants judge: every committed write, once and in order, from the replica that applies it first. */
+/**
+ * The truth that invariants judge: every committed write, once and in order, from the replica that applies it first.
+ */
 import { createHash } from 'node:crypto';
 import type { Node, Pod } from '../../src/api/generated/types/core-v1.ts';
 import type { GroupVersionResource, TypedObject } from '../../src/api/types.ts';

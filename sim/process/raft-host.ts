@@ -1,4 +1,7 @@
-/** Hosts the real Raft thread (`src/raft/raft-thread.ts`) on a simulated disk, with the simulated network in place of gRPC. */
+/**
+ * Hosts the real Raft thread (`src/raft/raft-thread.ts`) on a simulated disk, with the simulated network in place of
+ * gRPC.
+ */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { RaftMessageSchema } from '../../src/gen/trimast/raft/v1/raft_pb.ts';
 import { judgeCaller } from '../../src/raft/caller.ts';

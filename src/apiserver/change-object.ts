@@ -25,7 +25,9 @@ import { writeTurn } from './write-turn.ts';
 
 /** How long conflicts are retried before the caller gets a Conflict. Equals kube-apiserver's write timeout. */
 const retryForMs = 34_000;
-/** Attempts before a writer queues for its object. One writer wins each round, so n racing ones would log n² entries. */
+/**
+ * Attempts before a writer queues for its object. One writer wins each round, so n racing ones would log n² entries.
+ */
 const unqueuedAttempts = 2;
 const contended = new KeyedSemaphore();
 

@@ -54,7 +54,10 @@ export function resolve(core: ApiCore, target: Target, verb: string): ResourceDe
   return definition;
 }
 
-/** `/api/v1/namespaces/NAME` is parsed with both a namespace and a name, as upstream does, so that namespace-wide rules cover it. */
+/**
+ * `/api/v1/namespaces/NAME` is parsed with both a namespace and a name, as upstream does, so that namespace-wide rules
+ * cover it.
+ */
 function isNamespaceItself(definition: ResourceDefinition): boolean {
   return definition.group === '' && definition.resource === 'namespaces';
 }

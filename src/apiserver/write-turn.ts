@@ -1,4 +1,7 @@
-/** Spreads bursts of writes over turns of the event loop. Fairness limits only HTTP requests; controllers and agents can start thousands of writes at once. */
+/**
+ * Spreads bursts of writes over turns of the event loop. Fairness limits only HTTP requests; controllers and agents can
+ * start thousands of writes at once.
+ */
 import type { ResourceDefinition } from '../api/definition.ts';
 import { turnQueue } from '../lib/async/turn-queue.ts';
 import { identities, type RequestContext } from './types.ts';

@@ -9,8 +9,8 @@
  * trailer   u32 length, u32 CRC-32, JSON (see Trailer); nothing follows
  * ```
  *
- * Raw chunks one after the other are the store's snapshot, which has checksums and a hash over the state of its own. Each chunk is compressed by
- * itself, so that a damaged one is named and memory stays bounded.
+ * Raw chunks one after the other are the store's snapshot, which has checksums and a hash over the state of its own.
+ * Each chunk is compressed by itself, so that a damaged one is named and memory stays bounded.
  */
 export const magic = Buffer.from('TRIBKUP1');
 /** Snapshots come in chunks of 1 MiB, so a length above this limit means corruption. */

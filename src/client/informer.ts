@@ -195,8 +195,8 @@ export class Informer<T extends TypedObject> {
   }
 
   /**
-   * For a kind that older API servers lack: if it cannot be listed (404, or 403 because their roles do not name it), the
-   * cache counts as synced and empty until a later list succeeds.
+   * For a kind that older API servers lack: if it cannot be listed (404, or 403 because their roles do not name it),
+   * the cache counts as synced and empty until a later list succeeds.
    */
   optional(): this {
     this.#isOptional = true;

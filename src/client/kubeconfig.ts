@@ -1,4 +1,6 @@
-/** Reads and merges kubeconfigs by the rules of client-go. A setting that is not supported is an error, never ignored. */
+/**
+ * Reads and merges kubeconfigs by the rules of client-go. A setting that is not supported is an error, never ignored.
+ */
 
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';

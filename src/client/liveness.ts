@@ -1,6 +1,6 @@
 /**
- * Notices a master that has lost power or is frozen. Its connections stay open and silent, exactly like those of a quiet
- * watch or a slow list, so the client probes a master that it waits for and has not heard from.
+ * Notices a master that has lost power or is frozen. Its connections stay open and silent, exactly like those of a
+ * quiet watch or a slow list, so the client probes a master that it waits for and has not heard from.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 

@@ -19,7 +19,9 @@ export class Replay<Handler> {
     this.#shown.delete(key);
   }
 
-  /** `keys` must be a live iterator. `done` is called in the same turn as the last `show`, so no change falls between. */
+  /**
+   * `keys` must be a live iterator. `done` is called in the same turn as the last `show`, so no change falls between.
+   */
   async run(keys: Iterable<string>, show: (key: string) => boolean, done: () => void): Promise<void> {
     const slices = new Slices();
     for (const key of keys) {

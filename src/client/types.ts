@@ -92,8 +92,8 @@ export interface DeleteOptions {
 }
 
 /**
- * Writes of one turn of the event loop share one round of consensus: issue them together (`Promise.all`) and never one by one in a loop.
- * Objects returned by `list` and `watch` may be shared with other readers: copy before changing.
+ * Writes of one turn of the event loop share one round of consensus: issue them together (`Promise.all`) and never one
+ * by one in a loop. Objects returned by `list` and `watch` may be shared with other readers: copy before changing.
  */
 export interface ApiClient {
   get<T extends TypedObject>(resource: GroupVersionResource, key: ObjectKey, options?: GetOptions): Promise<T>;

@@ -1,4 +1,7 @@
-/** The dispatcher over the real API and the real store: authorization, admission, conflicts and deletion are as in production. */
+/**
+ * The dispatcher over the real API and the real store: authorization, admission, conflicts and deletion are as in
+ * production.
+ */
 import { Server } from '@grpc/grpc-js';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import type { Lease } from '../api/generated/types/coordination-v1.ts';

@@ -385,7 +385,8 @@ describe('resuming', () => {
     const one = await master({ name: 'm1' });
     const two = await master({ name: 'm2' });
     const first = await connect(one.address).hello().synced();
-    // Every resource moves on, so that the first master's agents are up to date with something later than the second's first list.
+    // Every resource moves on, so that the first master's agents are up to date with something later than the second's
+    // first list.
     await connect(two.address, await pki.issue('system:node:n2', ['system:nodes']))
       .hello()
       .synced();

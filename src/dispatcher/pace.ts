@@ -1,6 +1,7 @@
 /**
  * How often the routine messages of a node are due. A heartbeat costs a master far more than its bytes, because it
- * wakes a connection whose state is no longer in the CPU's caches. Larger clusters therefore use longer intervals. Pure.
+ * wakes a connection whose state is no longer in the CPU's caches. Larger clusters therefore use longer intervals.
+ * Pure.
  */
 import { heartbeatIntervalMs, leaseRenewIntervalMs, maxHeartbeatIntervalMs, progressIntervalMs } from './limits.ts';
 

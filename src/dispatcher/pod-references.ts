@@ -1,4 +1,7 @@
-/** What a pod needs on its node: its Secrets, ConfigMaps, claims with their volumes, certificates, and RuntimeClass. Pure. */
+/**
+ * What a pod needs on its node: its Secrets, ConfigMaps, claims with their volumes, certificates, and RuntimeClass.
+ * Pure.
+ */
 import type { Pod } from '../api/generated/types/core-v1.ts';
 import { claimNames } from '../api/meta/pod-claims.ts';
 import { trustQueryName } from '../api/meta/pod-projections.ts';

@@ -38,7 +38,9 @@ export function lacksAllocatable(current: NodeStatus | undefined, reported: Node
   return Object.keys(capacity).some(lags) || Object.keys(allocatable).some(lags);
 }
 
-/** An agent reports the resources of its device plugins even when they are gone, so any others are an administrator's. */
+/**
+ * An agent reports the resources of its device plugins even when they are gone, so any others are an administrator's.
+ */
 function isPatched(name: string, { capacity }: NodeStatus): boolean {
   return isExtendedResource(name) && capacity !== undefined && !(name in capacity);
 }

@@ -1,4 +1,6 @@
-/** Joins a client's connection to a backend, and tries the next backend for as long as the client has had no response. */
+/**
+ * Joins a client's connection to a backend, and tries the next backend for as long as the client has had no response.
+ */
 import { connect, type Socket } from 'node:net';
 import type { Logger } from '../lib/logger.ts';
 import type { Backend, BackendPool } from './backend-pool.ts';

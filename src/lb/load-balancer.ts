@@ -1,9 +1,9 @@
 /**
- * A TCP load balancer in front of the masters: it copies bytes and never looks into TLS. A backend that fails its health
- * check or refuses a connection is ejected at once, and the next one is tried before the client notices.
+ * A TCP load balancer in front of the masters: it copies bytes and never looks into TLS. A backend that fails its
+ * health check or refuses a connection is ejected at once, and the next one is tried before the client notices.
  *
- * A backend whose check is late may be merely busy, so new connections only prefer the others. After `unresponsiveMs` of
- * silence, or of being unready, a backend's connections are closed if another backend can take them.
+ * A backend whose check is late may be merely busy, so new connections only prefer the others. After `unresponsiveMs`
+ * of silence, or of being unready, a backend's connections are closed if another backend can take them.
  */
 import { type AddressInfo, createServer, type Server } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';

@@ -3,8 +3,8 @@ import { type Logger, pino } from 'pino';
 export type { Logger };
 
 /**
- * A structured log: one JSON object per line on standard output, with `level`, `time` (milliseconds), `component` and `msg`.
- * `TRIMAST_LOG_LEVEL` sets the level (trace, debug, info, warn, error, fatal, silent); the default is info.
+ * A structured log: one JSON object per line on standard output, with `level`, `time` (milliseconds), `component` and
+ * `msg`. `TRIMAST_LOG_LEVEL` sets the level (trace, debug, info, warn, error, fatal, silent); the default is info.
  */
 export function createLogger(component: string): Logger {
   output ??= pino.destination({ fd: 1, sync: false });

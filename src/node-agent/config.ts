@@ -79,7 +79,9 @@ export interface AgentSettings extends ReservationSettings, PolicySettings {
   readonly serviceProxy?: boolean;
   /** False leaves NetworkPolicies to other software. Default true. */
   readonly networkPolicy?: boolean;
-  /** Whether the agent adds rules for pods to iptables, ufw and firewalld where they drop by default. Default `auto`. */
+  /**
+   * Whether the agent adds rules for pods to iptables, ufw and firewalld where they drop by default. Default `auto`.
+   */
   readonly hostFirewall?: 'auto' | 'never';
   /** `external`: a cloud provider initializes the Node before pods are scheduled to it. */
   readonly cloudProvider?: 'external';
@@ -97,7 +99,10 @@ export interface AgentConfig extends AgentSettings {
   readonly masters: readonly string[];
   readonly tls: {
     readonly caFile: string;
-    /** Client and server certificate: common name `system:node:NAME`, organization `system:nodes`, the node's address as SAN. */
+    /**
+     * Client and server certificate: common name `system:node:NAME`, organization `system:nodes`, the node's address as
+     * SAN.
+     */
     readonly certFile: string;
     readonly keyFile: string;
   };

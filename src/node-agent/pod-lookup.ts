@@ -29,7 +29,9 @@ export interface PodTarget {
   readonly name: string;
   readonly uid: string;
   readonly hostNetwork: boolean;
-  /** The sandbox's id, which is also the id of its task in containerd's `k8s.io` namespace. Unset while there is none. */
+  /**
+   * The sandbox's id, which is also the id of its task in containerd's `k8s.io` namespace. Unset while there is none.
+   */
   readonly sandboxId?: string;
   readonly podIp?: string;
   /** In the order of the spec: regular containers, then init and ephemeral ones. */

@@ -1,4 +1,7 @@
-/** For tests: members of one cluster in this process, over real TLS on the loopback interface and real disks, replicating a list of strings. */
+/**
+ * For tests: members of one cluster in this process, over real TLS on the loopback interface and real disks,
+ * replicating a list of strings.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

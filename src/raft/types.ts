@@ -130,8 +130,8 @@ export interface Proposer<Result> {
    */
   propose(command: Uint8Array, options?: CallOptions): Promise<Result>;
   /**
-   * Settles once this replica has applied everything that was committed when the call was made (Raft dissertation, section 6.4).
-   * Calls of one turn of the event loop share a round.
+   * Settles once this replica has applied everything that was committed when the call was made (Raft dissertation,
+   * section 6.4). Calls of one turn of the event loop share a round.
    * @throws ProposalError
    */
   readBarrier(options?: CallOptions): Promise<void>;
@@ -234,7 +234,9 @@ export interface RaftNodeOptions {
   readonly snapshotBytesPerSecond?: number;
   /** The pause between two scrubs of the log and the snapshot; default 10 minutes. */
   readonly scrubPauseMs?: number;
-  /** The size of the application's heap. A leader with a large one may pause for longer before it transfers leadership. */
+  /**
+   * The size of the application's heap. A leader with a large one may pause for longer before it transfers leadership.
+   */
   readonly heapBytes?: () => number;
   /**
    * Lets peers detect the exit of this process at once. The caller holds it on the `listen` host, the Raft thread ties

@@ -1,6 +1,6 @@
 /**
- * Reading and writing the store's binary formats. Numbers are unsigned LEB128 varints up to 2^53 - 1 in their shortest form; strings
- * (keys) and byte strings carry their length before them.
+ * Reading and writing the store's binary formats. Numbers are unsigned LEB128 varints up to 2^53 - 1 in their shortest
+ * form; strings (keys) and byte strings carry their length before them.
  */
 import { StoreError } from './types.ts';
 

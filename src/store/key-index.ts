@@ -1,8 +1,9 @@
 /**
- * An ordered map from key to record: a B-tree of two levels. A leaf holds up to `maxLeafKeys` keys in order; the root is the
- * list of leaves. Invariant: no leaf is empty, and every key of a leaf sorts before every key of the next.
+ * An ordered map from key to record: a B-tree of two levels. A leaf holds up to `maxLeafKeys` keys in order; the root
+ * is the list of leaves. Invariant: no leaf is empty, and every key of a leaf sorts before every key of the next.
  *
- * Two levels are enough: a million keys are about 6,000 leaves, and a leaf enters or leaves the root only once in some hundred writes.
+ * Two levels are enough: a million keys are about 6,000 leaves, and a leaf enters or leaves the root only once in some
+ * hundred writes.
  */
 
 interface Leaf<V> {
@@ -61,7 +62,8 @@ export class KeyIndex<V> {
   }
 
   /**
-   * Visits the records of [key, end) in order until `visit` returns false; `end` as in `KeyRange`. The map must not change meanwhile.
+   * Visits the records of [key, end) in order until `visit` returns false; `end` as in `KeyRange`. The map must not
+   * change meanwhile.
    */
   scan(key: string, end: string | undefined, visit: (record: V) => boolean): void {
     if (end === undefined) {

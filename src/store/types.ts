@@ -319,7 +319,8 @@ export interface Store {
   /** Resolves once `this.revision >= revision`. */
   waitForRevision(revision: number, options?: CallOptions): Promise<void>;
   /**
-   * @throws StoreError (by rejection) fenced, unavailable, unknown-outcome, too-large, too-many-operations, duplicate-key, key-not-found,
+   * @throws StoreError (by rejection) fenced, unavailable, unknown-outcome, too-large, too-many-operations,
+   * duplicate-key, key-not-found,
    *   lease-not-found, no-space, compacted, future-revision (of a range in it), invalid
    */
   transact(transaction: Transaction, options?: WriteOptions): Promise<TransactionResult>;

@@ -11,8 +11,8 @@ const imageBytes = 32 * 2 ** 30;
 const releaseTimeoutMs = 60_000;
 
 /**
- * Arguments: PID DEVICE VOLUME_DEVICE... EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH drops the page cache and the
- * open journal transaction. It must precede the kill, because unmounting syncs. A frozen volume would outlive the
+ * Arguments: PID DEVICE VOLUME_DEVICE... EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH drops the page cache and
+ * the open journal transaction. It must precede the kill, because unmounting syncs. A frozen volume would outlive the
  * machine, and its writers could not die, so each gets FITHAW once nothing can reach the disk. Devices are checked on
  * the open descriptors, so the requests can reach no file system of the host.
  */

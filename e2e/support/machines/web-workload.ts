@@ -1,4 +1,6 @@
-/** A Deployment behind a Service, and a client pod on every node that logs the outcome of each request to it by name. */
+/**
+ * A Deployment behind a Service, and a client pod on every node that logs the outcome of each request to it by name.
+ */
 import { setTimeout as delay } from 'node:timers/promises';
 import { waitFor } from '../cluster.ts';
 import type { Machine } from './machine.ts';

@@ -1,4 +1,6 @@
-/** Nothing is deleted under a live owner, orphaned objects survive, and every deletion has a requester with a reason. */
+/**
+ * Nothing is deleted under a live owner, orphaned objects survive, and every deletion has a requester with a reason.
+ */
 import type { PersistentVolumeClaim } from '../../../src/api/generated/types/core-v1.ts';
 import { resources, type TypedObject } from '../../../src/api/types.ts';
 import type { Change, History } from '../history.ts';

@@ -1,4 +1,6 @@
-/** What clients see of a master in trouble: no watch skips an event or is silently stale, and no dead endpoint stays. */
+/**
+ * What clients see of a master in trouble: no watch skips an event or is silently stale, and no dead endpoint stays.
+ */
 import type { EndpointSlice } from '../../../src/api/generated/types/discovery-v1.ts';
 import { ApiError } from '../../../src/api/status.ts';
 import { type GroupVersionResource, resources } from '../../../src/api/types.ts';

@@ -1,4 +1,6 @@
-/** Aggregated discovery: every group, version and resource in one document. Versions v2 and v2beta1 have the same shape. */
+/**
+ * Aggregated discovery: every group, version and resource in one document. Versions v2 and v2beta1 have the same shape.
+ */
 import { type GroupVersion, groupVersions, type ServedResource } from './groups.ts';
 
 export type AggregatedVersion = 'v2' | 'v2beta1';

@@ -30,7 +30,10 @@ export interface GroupVersion {
   readonly resources: readonly ServedResource[];
 }
 
-/** The order in which Kubernetes prefers its own groups; it decides which of two resources of one name a client means. Others follow by name. */
+/**
+ * The order in which Kubernetes prefers its own groups; it decides which of two resources of one name a client means.
+ * Others follow by name.
+ */
 const groupOrder = [
   '',
   'apiregistration.k8s.io',

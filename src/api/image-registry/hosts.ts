@@ -17,7 +17,9 @@ export function publishedHosts(slice: EndpointSlice | undefined): string[] {
   return hosts.filter((host) => hostPattern.test(host));
 }
 
-/** Returns the slice with `hosts` published. Former IP addresses stay, because the images of existing pods carry them. */
+/**
+ * Returns the slice with `hosts` published. Former IP addresses stay, because the images of existing pods carry them.
+ */
 export function withHosts(slice: EndpointSlice, hosts: readonly string[]): EndpointSlice {
   const current = new Set(hosts.filter((host) => hostPattern.test(host)));
   const former = publishedHosts(slice).filter((host) => addressPattern.test(host) && !current.has(host));

@@ -3,7 +3,8 @@
  * `k:{…}`, `v:VALUE`, `i:INDEX`; see `path-element.ts`), and its value is the set below it. `.` marks the path itself
  * as a member, and an empty object is a member without children. At the root, `{}` is the empty set.
  *
- *     {"f:spec": {"f:replicas": {}, "f:selector": {".": {}, "f:app": {}}}}     .spec.replicas, .spec.selector, .spec.selector.app
+ *     {"f:spec": {"f:replicas": {}, "f:selector": {".": {}, "f:app": {}}}}
+ *     holds .spec.replicas, .spec.selector, .spec.selector.app
  *
  * Sets are immutable, and results may share parts with their inputs.
  */

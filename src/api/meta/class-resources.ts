@@ -1,4 +1,6 @@
-/** Extended resources that a DeviceClass provides: a pod requests `example.com/gpu: 1` and gets a ResourceClaim. Pure. */
+/**
+ * Extended resources that a DeviceClass provides: a pod requests `example.com/gpu: 1` and gets a ResourceClaim. Pure.
+ */
 import type { DeviceClass, ResourceClaim } from '../generated/types/resource-v1.ts';
 import { deviceClassResourcePrefix, isExtendedResource } from './extended-resources.ts';
 

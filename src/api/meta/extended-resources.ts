@@ -1,4 +1,6 @@
-/** Extended resources: those with a domain outside `kubernetes.io`, which device plugins or administrators advertise. */
+/**
+ * Extended resources: those with a domain outside `kubernetes.io`, which device plugins or administrators advertise.
+ */
 
 /** Requests one device of the DeviceClass that follows the prefix. */
 export const deviceClassResourcePrefix = 'deviceclass.resource.kubernetes.io/';

@@ -1,6 +1,6 @@
 /**
- * Label selectors, in the string form of query parameters (`app=web,tier in (a, b),!old`) and as `LabelSelector` objects.
- * Both become a list of requirements, all of which must hold.
+ * Label selectors, in the string form of query parameters (`app=web,tier in (a, b),!old`) and as `LabelSelector`
+ * objects. Both become a list of requirements, all of which must hold.
  */
 import type { FieldError } from '../definition.ts';
 import type { LabelSelector } from '../generated/types/meta-v1.ts';

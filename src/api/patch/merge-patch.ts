@@ -1,8 +1,8 @@
 /** JSON merge patch, RFC 7386. */
 
 /**
- * `target` with `patch` applied; neither is changed. Objects merge member by member, null removes, everything else replaces.
- * The result may share parts with both.
+ * `target` with `patch` applied; neither is changed. Objects merge member by member, null removes, everything else
+ * replaces. The result may share parts with both.
  */
 export function applyMergePatch(target: unknown, patch: unknown): unknown {
   if (!isRecord(patch)) return patch;

@@ -17,7 +17,8 @@ import { agreesWithOrder, orderElements } from './strategic-order.ts';
 type Json = Record<string, unknown>;
 
 /**
- * `target` with `patch` applied by the schema named `definition`; neither is changed. The result may share parts with both.
+ * `target` with `patch` applied by the schema named `definition`; neither is changed. The result may share parts with
+ * both.
  *
  * @throws ApiError BadRequest for a malformed patch, Invalid where it contradicts its own `$retainKeys`.
  */

@@ -1,4 +1,7 @@
-/** The OpenAPI schemas of the built-in kinds, as `tools/kinds/generate.ts` wrote them (`$ref` is a bare definition name). */
+/**
+ * The OpenAPI schemas of the built-in kinds, as `tools/kinds/generate.ts` wrote them (`$ref` is a bare definition
+ * name).
+ */
 import { readFileSync } from 'node:fs';
 import { assert } from '../../lib/assert.ts';
 import { apiVersionOf, type GroupVersionKind } from '../types.ts';
@@ -51,7 +54,9 @@ export class SchemaSet {
     return schema;
   }
 
-  /** Name of the definition of a kind, by its `x-kubernetes-group-version-kind`; undefined for a kind that is not known. */
+  /**
+   * Name of the definition of a kind, by its `x-kubernetes-group-version-kind`; undefined for a kind that is not known.
+   */
   definitionOfKind(apiVersion: string, kind: string): string | undefined {
     if (!this.#byKind) {
       this.#byKind = new Map();
@@ -87,7 +92,9 @@ export class SchemaSet {
     return defaults;
   }
 
-  /** Follows `$ref` to the definition's body. Patch and list markers beside a `$ref` stay with the caller's `schema`. */
+  /**
+   * Follows `$ref` to the definition's body. Patch and list markers beside a `$ref` stay with the caller's `schema`.
+   */
   resolve(schema: Schema): Schema {
     return schema.$ref === undefined ? schema : this.get(schema.$ref);
   }

@@ -7,9 +7,10 @@ const daySeconds = 86_400;
 const yearDays = 365;
 
 /**
- * Up to two minutes in seconds, up to ten in minutes and seconds, up to three hours in minutes, up to eight in hours and
- * minutes, up to two days in hours, up to eight days in days and hours, up to two years in days, up to eight in years and
- * days, then years. A zero second unit is left out. Slightly negative durations (clock skew up to 2 s) count as zero.
+ * Up to two minutes in seconds, up to ten in minutes and seconds, up to three hours in minutes, up to eight in hours
+ * and minutes, up to two days in hours, up to eight days in days and hours, up to two years in days, up to eight in
+ * years and days, then years. A zero second unit is left out. Slightly negative durations (clock skew up to 2 s) count
+ * as zero.
  */
 export function humanDuration(durationMs: number): string {
   const seconds = Math.trunc(durationMs / secondMs);

@@ -1,4 +1,7 @@
-/** Kubernetes' "AlwaysPullImages": a pod gets an image only if the registry grants it, also when its node has it already. */
+/**
+ * Kubernetes' "AlwaysPullImages": a pod gets an image only if the registry grants it, also when its node has it
+ * already.
+ */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
 import { forbidden } from '../errors.ts';

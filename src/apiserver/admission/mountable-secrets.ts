@@ -1,4 +1,7 @@
-/** A ServiceAccount with the annotation `kubernetes.io/enforce-mountable-secrets` limits its pods to the Secrets it lists. Pure. */
+/**
+ * A ServiceAccount with the annotation `kubernetes.io/enforce-mountable-secrets` limits its pods to the Secrets it
+ * lists. Pure.
+ */
 import type { Container, PodSpec, ServiceAccount } from '../../api/generated/types/core-v1.ts';
 
 const annotation = 'kubernetes.io/enforce-mountable-secrets';

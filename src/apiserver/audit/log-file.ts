@@ -98,7 +98,9 @@ export class AuditLogFile implements AuditSink {
     this.#writing = undefined;
   }
 
-  /** Another program, such as logrotate, may have moved or deleted the file. The next write then opens the path again. */
+  /**
+   * Another program, such as logrotate, may have moved or deleted the file. The next write then opens the path again.
+   */
   async #closeIfRemoved(): Promise<void> {
     const stream = this.#stream as (WriteStream & { readonly fd: number }) | undefined;
     if (!stream || this.#config.path === '-') return;

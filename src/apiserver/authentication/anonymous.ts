@@ -1,4 +1,6 @@
-/** `anonymous: "health"`: callers without credentials get health checks and the join routes, whatever RBAC grants them. */
+/**
+ * `anonymous: "health"`: callers without credentials get health checks and the join routes, whatever RBAC grants them.
+ */
 import type { Authorizer } from '../types.ts';
 
 /** `rbac`: anonymous callers may do what roles grant them. */

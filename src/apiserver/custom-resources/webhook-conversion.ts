@@ -1,4 +1,7 @@
-/** Conversion between the versions of a custom resource by a webhook: ConversionReview of apiextensions.k8s.io, in v1 or v1beta1. */
+/**
+ * Conversion between the versions of a custom resource by a webhook: ConversionReview of apiextensions.k8s.io, in v1 or
+ * v1beta1.
+ */
 import type { ConvertObjects } from '../../api/custom-resources/custom-kind.ts';
 import type { CustomResourceDefinition, WebhookClientConfig } from '../../api/generated/types/apiextensions-v1.ts';
 import { ApiError } from '../../api/status.ts';

@@ -26,7 +26,9 @@ export interface DataKeysRecord {
   readonly active: string;
   readonly keys: readonly DataKeyEntry[];
   readonly files: Readonly<Record<string, string>>;
-  /** When each wrapping key first wrapped a data key. Earlier versions neither write nor keep this and the next field. */
+  /**
+   * When each wrapping key first wrapped a data key. Earlier versions neither write nor keep this and the next field.
+   */
   readonly firstUsedAt?: Readonly<Record<string, string>> | undefined;
   /** Wrapping keys that a rotation left out. They wrap nothing again, unless they are put first in their file. */
   readonly retired?: readonly string[] | undefined;

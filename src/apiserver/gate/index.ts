@@ -69,7 +69,9 @@ export class Gate {
     this.#clock = clock ?? systemClock;
   }
 
-  /** `connection` is closed if the user is revoked, now or later. @throws ApiError Unauthorized if revoked or expired */
+  /**
+   * `connection` is closed if the user is revoked, now or later. @throws ApiError Unauthorized if revoked or expired
+   */
   admit({ credential }: UserInfo, connection?: Connection): void {
     if (!credential) return;
     if (connection) this.#connections.add(connection, credential);

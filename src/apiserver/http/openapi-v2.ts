@@ -1,11 +1,13 @@
 /**
- * OpenAPI v2 in protobuf, for kubectl 1.28 and older, which refuse to apply and to explain without it. Only what they read of it: the definitions
- * (with kinds and patch strategies), and the query parameters of PATCH operations. Field numbers are those of gnostic's OpenAPIv2.proto:
+ * OpenAPI v2 in protobuf, for kubectl 1.28 and older, which refuse to apply and to explain without it. Only what they
+ * read of it: the definitions (with kinds and patch strategies), and the query parameters of PATCH operations. Field
+ * numbers are those of gnostic's OpenAPIv2.proto:
  *
  *   Document     1 swagger  2 info  8 paths  9 definitions        Info         1 title  2 version
  *   Paths        2 path (name, item)                              PathItem     8 patch
  *   Operation    8 parameters  13 extensions                      Definitions  1 (name, schema)
- *   Schema       1 $ref  2 format  19 required  21 additionalProperties  22 type  23 items  25 properties  31 extensions
+ *   Schema       1 $ref  2 format  19 required  21 additionalProperties  22 type  23 items
+ *                25 properties  31 extensions
  */
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import type { Schema, SchemaSet } from '../../api/schema/schema.ts';

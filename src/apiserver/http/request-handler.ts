@@ -337,7 +337,9 @@ export interface KnownRequest {
   readonly dryRun: boolean;
 }
 
-/** Logs, proxies and aggregated watches write to the response themselves, and flush its head when they start to stream. */
+/**
+ * Logs, proxies and aggregated watches write to the response themselves, and flush its head when they start to stream.
+ */
 function auditStart(response: ServerResponse, { verb }: RequestInfo, trail: AuditTrail): void {
   const flushHeaders = response.flushHeaders?.bind(response);
   response.flushHeaders = () => {

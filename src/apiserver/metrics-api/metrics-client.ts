@@ -39,7 +39,9 @@ export class MetricsClient {
     return list.items ?? [];
   }
 
-  /** GET of `/apis/GROUP/VERSION/PATH` from an aggregated API, in the version that the cluster prefers. @throws ApiError */
+  /**
+   * GET of `/apis/GROUP/VERSION/PATH` from an aggregated API, in the version that the cluster prefers. @throws ApiError
+   */
   async get(group: string, path: string): Promise<unknown> {
     const remote = this.#remoteOf(group);
     if (remote) return this.#fetch(remote, path);

@@ -27,7 +27,9 @@ export function chooseLogProtocol(request: IncomingMessage): string {
   );
 }
 
-/** Accepts the connection. `protocol` as chosen by {@link chooseLogProtocol}. @throws ApiError for a broken handshake */
+/**
+ * Accepts the connection. `protocol` as chosen by {@link chooseLogProtocol}. @throws ApiError for a broken handshake
+ */
 export function acceptLogSocket(
   request: IncomingMessage,
   socket: Duplex,

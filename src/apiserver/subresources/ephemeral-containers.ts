@@ -1,4 +1,7 @@
-/** PUT or PATCH of `pods/NAME/ephemeralcontainers`: adds debug containers to a running pod; they are never changed or removed. */
+/**
+ * PUT or PATCH of `pods/NAME/ephemeralcontainers`: adds debug containers to a running pod; they are never changed or
+ * removed.
+ */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { moveGeneration, sameJson } from '../../api/kinds/strategy.ts';
 import { invalid } from '../../api/meta/field-error.ts';

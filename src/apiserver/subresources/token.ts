@@ -1,4 +1,7 @@
-/** POST to `serviceaccounts/NAME/token`: a token for the account, bound to an audience, a time and perhaps an object (TokenRequest). */
+/**
+ * POST to `serviceaccounts/NAME/token`: a token for the account, bound to an audience, a time and perhaps an object
+ * (TokenRequest).
+ */
 
 import type { FieldError } from '../../api/definition.ts';
 import type { BoundObjectReference, TokenRequest } from '../../api/generated/types/authentication-v1.ts';

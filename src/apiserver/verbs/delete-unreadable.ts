@@ -1,6 +1,7 @@
 /**
- * DELETE with `ignoreStoreReadErrorWithClusterBreakingPotential`: removes an object that cannot be decrypted or decoded.
- * Its finalizers are unknown and admission cannot see it, so this needs a permission of its own. A readable object stays.
+ * DELETE with `ignoreStoreReadErrorWithClusterBreakingPotential`: removes an object that cannot be decrypted or
+ * decoded. Its finalizers are unknown and admission cannot see it, so this needs a permission of its own. A readable
+ * object stays.
  */
 import { fieldInvalid, invalid } from '../../api/meta/field-error.ts';
 import type { KeyValue } from '../../store/types.ts';

@@ -1,4 +1,6 @@
-/** PATCH of an object or of a subresource that is a view of it: JSON patch, merge patch, strategic merge patch, apply. */
+/**
+ * PATCH of an object or of a subresource that is a view of it: JSON patch, merge patch, strategic merge patch, apply.
+ */
 import { fieldForbidden, invalid } from '../../api/meta/field-error.ts';
 import type { WriteRequestOptions } from '../body.ts';
 import type { ApiCore } from '../core.ts';

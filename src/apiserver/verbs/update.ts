@@ -1,4 +1,7 @@
-/** PUT of an object or of one of the subresources that are views of the object itself (status, finalize, ephemeralcontainers). */
+/**
+ * PUT of an object or of one of the subresources that are views of the object itself (status, finalize,
+ * ephemeralcontainers).
+ */
 import type { ResourceDefinition, Strategy } from '../../api/definition.ts';
 import { fieldInvalid, invalid } from '../../api/meta/field-error.ts';
 import { ApiError, isReason } from '../../api/status.ts';

@@ -59,8 +59,8 @@ function isRunning({ status }: Pod, container: Container): boolean {
 }
 
 /**
- * Removes what a failed hook printed from a problem. The output can hold the pod's secrets, so it belongs in the claim's
- * status only, not in logs or support bundles.
+ * Removes what a failed hook printed from a problem. The output can hold the pod's secrets, so it belongs in the
+ * claim's status only, not in logs or support bundles.
  */
 export function withoutHookOutput(problem: string): string {
   return problem.replace(/((?:pre|post) hook in pod "[^"]*", container "[^"]*"): .*/s, '$1 failed');

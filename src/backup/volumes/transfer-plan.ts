@@ -1,4 +1,6 @@
-/** The decisions of a restore or move: whether it may begin or go on, and the PersistentVolume that it ends with. Pure. */
+/**
+ * The decisions of a restore or move: whether it may begin or go on, and the PersistentVolume that it ends with. Pure.
+ */
 import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
 import type { StorageClass } from '../../api/generated/types/storage-v1.ts';
 import { formatQuantity, unitValue } from '../../api/meta/quantity.ts';

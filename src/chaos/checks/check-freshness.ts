@@ -12,7 +12,8 @@ export const peerFaults: readonly FaultKind[] = ['partition', 'one-way-loss', 'm
 
 /**
  * A watch through the load balancer must deliver every write within the limit, not counting faults that left no quorum
- * or dropped its packets. A watch on one master must deliver it or end, while that master may be cut off from its peers.
+ * or dropped its packets. A watch on one master must deliver it or end, while that master may be cut off from its
+ * peers.
  */
 export function checkFreshness(
   operations: readonly RecordedOperation[],

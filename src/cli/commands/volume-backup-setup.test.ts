@@ -1,4 +1,6 @@
-/** `volume backup enable` against a test bucket and a fake API, whose node opens the repository with one password only. */
+/**
+ * `volume backup enable` against a test bucket and a fake API, whose node opens the repository with one password only.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

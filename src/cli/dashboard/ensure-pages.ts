@@ -17,7 +17,9 @@ export async function ensurePages(): Promise<void> {
 
 let preparation: Promise<void> | undefined;
 
-/** Runs once per process. A failure is only a warning, because a master serves everything else without the dashboard. */
+/**
+ * Runs once per process. A failure is only a warning, because a master serves everything else without the dashboard.
+ */
 export function prepareDashboard(): Promise<void> {
   preparation ??= ensurePages().catch((error: Error) => {
     process.stderr.write(`trimast: cannot build the dashboard, so it is missing or outdated: ${error.message}\n`);

@@ -21,14 +21,20 @@ export function clusterCommand(program: Command, nameAndArgs: string, descriptio
   return program.command(nameAndArgs).description(description).option('--dir <directory>', 'local cluster directory');
 }
 
-/** A command that also works on a master of a cluster of machines, and from anywhere with a kubeconfig (`src/cli/reach`). */
+/**
+ * A command that also works on a master of a cluster of machines, and from anywhere with a kubeconfig
+ * (`src/cli/reach`).
+ */
 export function anywhereCommand(program: Command, nameAndArgs: string, description: string): Command {
   return clusterCommand(program, nameAndArgs, description)
     .option('--kubeconfig <file>', kubeconfigHelp)
     .addHelpText('after', whichClusterHelp);
 }
 
-/** A command that begins with a master's disk: on a machine it is about that machine. A kubeconfig is taken only to say so. */
+/**
+ * A command that begins with a master's disk: on a machine it is about that machine. A kubeconfig is taken only to say
+ * so.
+ */
 export function diskCommand(program: Command, nameAndArgs: string, description: string): Command {
   return clusterCommand(program, nameAndArgs, description).addOption(new Option('--kubeconfig <file>').hideHelp());
 }

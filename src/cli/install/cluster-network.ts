@@ -1,4 +1,7 @@
-/** The network settings of a cluster that `init` creates: the options, else those of the restored cluster, else defaults. Pure. */
+/**
+ * The network settings of a cluster that `init` creates: the options, else those of the restored cluster, else
+ * defaults. Pure.
+ */
 import { rangeContains } from '../../network/range.ts';
 import type { MasterConfig } from '../../server/config.ts';
 import { chooseRanges, nodeMaskSize } from './preflight-rules.ts';

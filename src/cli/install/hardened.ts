@@ -1,4 +1,7 @@
-/** What `init --hardened` sets, for the CIS Kubernetes Benchmark (docs/security/cis.md). All of it is ordinary configuration. */
+/**
+ * What `init --hardened` sets, for the CIS Kubernetes Benchmark (docs/security/cis.md). All of it is ordinary
+ * configuration.
+ */
 import { chmodSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { defaultTlsPolicy } from '../../lib/tls/server-policy.ts';

@@ -1,4 +1,6 @@
-/** The label by which manifests and `get nodes` recognize a node that is also a master. A node may not set it itself. */
+/**
+ * The label by which manifests and `get nodes` recognize a node that is also a master. A node may not set it itself.
+ */
 import { HttpsTransport } from '../../client/https-transport.ts';
 import { knownMembers } from '../../server/cluster/member-directory.ts';
 import { loadMasterConfig } from '../../server/load-config.ts';

@@ -1,4 +1,7 @@
-/** Reads the backup that a restore starts from: the one that is named, or the newest intact one in a directory or bucket. */
+/**
+ * Reads the backup that a restore starts from: the one that is named, or the newest intact one in a directory or
+ * bucket.
+ */
 import { statSync } from 'node:fs';
 import { basename } from 'node:path';
 import {

@@ -1,4 +1,7 @@
-/** Kubernetes' credential plugins (`exec` in a kubeconfig): a program prints an ExecCredential, valid until it expires or is rejected. */
+/**
+ * Kubernetes' credential plugins (`exec` in a kubeconfig): a program prints an ExecCredential, valid until it expires
+ * or is rejected.
+ */
 import { spawn } from 'node:child_process';
 import { resolve } from 'node:path';
 import { isatty } from 'node:tty';

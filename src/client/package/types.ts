@@ -16,7 +16,10 @@ import type {
 import type { Kind } from './kinds.ts';
 
 export interface ConnectOptions {
-  /** Path of a kubeconfig. Default: the files in `KUBECONFIG`, merged, then `~/.kube/config`; in a pod its service account. */
+  /**
+   * Path of a kubeconfig. Default: the files in `KUBECONFIG`, merged, then `~/.kube/config`; in a pod its service
+   * account.
+   */
   readonly kubeconfig?: string | undefined;
   /** The kubeconfig context to use. Defaults to the current context. */
   readonly context?: string | undefined;

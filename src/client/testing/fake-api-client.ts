@@ -1,10 +1,10 @@
 /**
- * An `ApiClient` over a map, for tests of controllers, scheduler and others: one revision sequence, optimistic concurrency, finalizers,
- * graceful deletion of assigned pods, status isolation, list and watch with selectors. Objects handed out are frozen, so that a
- * consumer that changes a shared object fails its test.
+ * An `ApiClient` over a map, for tests of controllers, scheduler and others: one revision sequence, optimistic
+ * concurrency, finalizers, graceful deletion of assigned pods, status isolation, list and watch with selectors. Objects
+ * handed out are frozen, so that a consumer that changes a shared object fails its test.
  *
- * `calls` records every request; `intercept` may throw or delay one; `holdWatches` makes watchers fall behind; `compact` makes old
- * resourceVersions expire. Garbage collection and other controllers are not here.
+ * `calls` records every request; `intercept` may throw or delay one; `holdWatches` makes watchers fall behind;
+ * `compact` makes old resourceVersions expire. Garbage collection and other controllers are not here.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { LabelSelector } from '../../api/generated/types/meta-v1.ts';

@@ -1,4 +1,7 @@
-/** The rules of an aggregated ClusterRole: those of all roles that its selectors match. Pure (Kubernetes, "Aggregated ClusterRoles"). */
+/**
+ * The rules of an aggregated ClusterRole: those of all roles that its selectors match. Pure (Kubernetes, "Aggregated
+ * ClusterRoles").
+ */
 import type { ClusterRole, PolicyRule } from '../../api/generated/types/rbac-v1.ts';
 import { selectorMatches } from '../../api/meta/label-selector.ts';
 

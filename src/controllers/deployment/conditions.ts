@@ -1,4 +1,6 @@
-/** A Deployment's conditions, with upstream's reasons and messages: `kubectl rollout status` and `wait` read them. Pure. */
+/**
+ * A Deployment's conditions, with upstream's reasons and messages: `kubectl rollout status` and `wait` read them. Pure.
+ */
 import type {
   Deployment,
   DeploymentCondition,

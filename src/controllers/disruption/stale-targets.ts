@@ -1,6 +1,6 @@
 /**
- * Withdraws the DisruptionTarget condition of a pod that was not deleted after all, for example because the leader changed
- * in between. A Job's failure policy would otherwise excuse a later failure of the pod.
+ * Withdraws the DisruptionTarget condition of a pod that was not deleted after all, for example because the leader
+ * changed in between. A Job's failure policy would otherwise excuse a later failure of the pod.
  */
 import type { Pod, PodCondition } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';

@@ -7,7 +7,9 @@ export interface MetricsApi {
    * @throws ApiError
    */
   podMetrics(namespace: string): Promise<readonly PodMetrics[]>;
-  /** GET of `/apis/GROUP/VERSION/PATH` from an aggregated API, in the version that the cluster prefers. @throws ApiError */
+  /**
+   * GET of `/apis/GROUP/VERSION/PATH` from an aggregated API, in the version that the cluster prefers. @throws ApiError
+   */
   get(group: string, path: string): Promise<unknown>;
 }
 

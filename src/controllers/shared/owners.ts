@@ -21,7 +21,10 @@ export function isDeleting(object: TypedObject): boolean {
   return object.metadata?.deletionTimestamp !== undefined;
 }
 
-/** Indexers for informers that several controllers share: objects by the uid of their controller, and those without one by namespace. */
+/**
+ * Indexers for informers that several controllers share: objects by the uid of their controller, and those without one
+ * by namespace.
+ */
 export const ownerIndexers = {
   controller: (object: TypedObject): string[] => {
     const uid = controllerOf(object)?.uid;

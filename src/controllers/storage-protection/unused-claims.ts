@@ -1,4 +1,6 @@
-/** Keeps the `Unused` condition of bound claims. Its transition time says since when no pod has referred to the claim. */
+/**
+ * Keeps the `Unused` condition of bound claims. Its transition time says since when no pod has referred to the claim.
+ */
 import type { PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';

@@ -1,4 +1,6 @@
-/** An agent that does not project certificates skips such sources, and would start the pod without their files. Pure. */
+/**
+ * An agent that does not project certificates skips such sources, and would start the pod without their files. Pure.
+ */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { projectsCertificates } from '../../api/meta/pod-projections.ts';
 

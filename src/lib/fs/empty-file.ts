@@ -1,4 +1,6 @@
-/** Earlier versions did not sync keys and configuration, so a power cut soon after they were written left them empty. */
+/**
+ * Earlier versions did not sync keys and configuration, so a power cut soon after they were written left them empty.
+ */
 import { statSync } from 'node:fs';
 
 /** Missing files are left to the code that reads them. @throws Error that names every empty file */

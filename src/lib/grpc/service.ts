@@ -218,7 +218,10 @@ export interface TlsFiles {
   readonly keyFile: string;
 }
 
-/** Mutual TLS, from PEM files. The server's certificate must name the host or the IP address that {@link GrpcClient} was given. */
+/**
+ * Mutual TLS, from PEM files. The server's certificate must name the host or the IP address that {@link GrpcClient} was
+ * given.
+ */
 export function clientCredentials(tls: TlsFiles): grpc.ChannelCredentials {
   const [ca, key, cert] = [readFileSync(tls.caFile), readFileSync(tls.keyFile), readFileSync(tls.certFile)];
   const credentials = grpc.credentials.createSsl(ca, key, cert, { checkServerIdentity: checkDialledIdentity });

@@ -1,7 +1,8 @@
 /**
- * The one list of Node.js flags and allocator settings for long-running processes. Flags are only ever set on the command
- * line. `up` and the supervisor pass them directly. The launcher, which systemd runs, only names a profile, and the
- * process then re-executes itself with that profile's flags. So does a process that was restarted into a new version.
+ * The one list of Node.js flags and allocator settings for long-running processes. Flags are only ever set on the
+ * command line. `up` and the supervisor pass them directly. The launcher, which systemd runs, only names a profile, and
+ * the process then re-executes itself with that profile's flags. So does a process that was restarted into a new
+ * version.
  */
 
 /** `hollow` is an agent that simulates many nodes. */
@@ -44,7 +45,9 @@ const retiredFlags = [
   '--invocation-count-for-turbofan',
 ];
 
-/** glibc returns free memory to the system, instead of keeping an arena per thread and large blocks among small ones. */
+/**
+ * glibc returns free memory to the system, instead of keeping an arena per thread and large blocks among small ones.
+ */
 export const allocatorEnvironment = {
   MALLOC_ARENA_MAX: '2',
   MALLOC_MMAP_THRESHOLD_: String(64 << 10),

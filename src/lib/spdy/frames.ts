@@ -147,7 +147,10 @@ export class FrameReader {
   }
 }
 
-/** Builds frames; keeps the compression state of one direction, so frames must be sent in the order in which they were built. */
+/**
+ * Builds frames; keeps the compression state of one direction, so frames must be sent in the order in which they were
+ * built.
+ */
 export class FrameWriter {
   readonly #compressor = new HeaderCompressor();
 

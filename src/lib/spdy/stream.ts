@@ -1,6 +1,6 @@
 /**
- * One SPDY stream as a Node.js duplex. `end()` sends FIN and leaves the other direction open; `destroy()` before both directions have
- * ended sends RST_STREAM. A reset by the peer is the stream's `error`.
+ * One SPDY stream as a Node.js duplex. `end()` sends FIN and leaves the other direction open; `destroy()` before both
+ * directions have ended sends RST_STREAM. A reset by the peer is the stream's `error`.
  */
 import { Duplex } from 'node:stream';
 import { resetStatus } from './frames.ts';

@@ -1,4 +1,6 @@
-/** Nodes have server certificates of the cluster CA too, so a matching address does not prove that a server is a master. */
+/**
+ * Nodes have server certificates of the cluster CA too, so a matching address does not prove that a server is a master.
+ */
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 
 const mastersOrganization = 'trimast:masters';

@@ -32,7 +32,10 @@ interface ProviderCredentials {
   getLatestSecureContext(): SecureContext | null;
 }
 
-/** grpc-js parses key and certificates into a new context several times per connection, which costs as much as the handshake. */
+/**
+ * grpc-js parses key and certificates into a new context several times per connection, which costs as much as the
+ * handshake.
+ */
 function shareSecureContext(credentials: ProviderCredentials): void {
   const make = credentials.getLatestSecureContext.bind(credentials);
   let last: { readonly ca: unknown; readonly identity: unknown; readonly context: SecureContext | null } | undefined;

@@ -13,7 +13,10 @@ import type { NetworkView } from '../view.ts';
 import { type End, judge, type Packet } from './judge.ts';
 
 export interface Question {
-  /** `NAME`, `pod/NAME`, `service/NAME` (each `NAMESPACE/…` too), or an address; with `:PORT`, a number or a Service port's name. */
+  /**
+   * `NAME`, `pod/NAME`, `service/NAME` (each `NAMESPACE/…` too), or an address; with `:PORT`, a number or a Service
+   * port's name.
+   */
   readonly to: string;
   /** The source pod. Undefined means a client outside the cluster. */
   readonly from?: string | undefined;

@@ -1,4 +1,6 @@
-/** Joins adjacent CIDR ranges, so that thousands of nodes need few rules. The result covers the same addresses. Pure. */
+/**
+ * Joins adjacent CIDR ranges, so that thousands of nodes need few rules. The result covers the same addresses. Pure.
+ */
 import { isIP, SocketAddress } from 'node:net';
 
 /** Anything that is not a range with a zero host part is left out. */

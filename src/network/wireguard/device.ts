@@ -1,4 +1,6 @@
-/** The WireGuard device: the kernel's, or else that of `wireguard-go`. `wg` configures both, and both outlive the agent. */
+/**
+ * The WireGuard device: the kernel's, or else that of `wireguard-go`. `wg` configures both, and both outlive the agent.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { isMissingTool, runTool } from '../../lib/process/run-tool.ts';

@@ -1,4 +1,6 @@
-/** The pod-resources API (v1), from which monitoring agents and network plugins learn which container has which device. */
+/**
+ * The pod-resources API (v1), from which monitoring agents and network plugins learn which container has which device.
+ */
 import type { Container } from '../../api/generated/types/core-v1.ts';
 import { PodResourcesLister } from '../../gen/kubernetes/podresources/v1/api_pb.ts';
 import { GrpcError, grpcStatus } from '../../lib/lean-grpc/index.ts';

@@ -1,6 +1,7 @@
 /**
- * Imports an image archive into containerd through its gRPC API: blobs into the content store under a lease (so that garbage collection
- * leaves them alone until an image refers to them), then the images, which are unpacked. Importing the same archive twice changes nothing.
+ * Imports an image archive into containerd through its gRPC API: blobs into the content store under a lease (so that
+ * garbage collection leaves them alone until an image refers to them), then the images, which are unpacked. Importing
+ * the same archive twice changes nothing.
  */
 import { randomUUID } from 'node:crypto';
 import * as grpc from '@grpc/grpc-js';
@@ -22,8 +23,8 @@ const CRI_VISIBLE_TIMEOUT_MS = 5_000;
 const CRI_VISIBLE_POLL_MS = 20;
 
 /**
- * Imports every image of an OCI or Docker archive (gzipped or not) so that pods can use it, and returns the images' names.
- * `names` replaces the names in the archive; allowed only when the archive has one image.
+ * Imports every image of an OCI or Docker archive (gzipped or not) so that pods can use it, and returns the images'
+ * names. `names` replaces the names in the archive; allowed only when the archive has one image.
  *
  * @throws Error when the archive is not readable, an image has no name, or containerd refuses.
  */

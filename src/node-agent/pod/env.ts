@@ -40,7 +40,10 @@ export class MissingObjectError extends Error {
 /** Kubernetes allows any printable ASCII character except `=`, even if a shell could not use the name. */
 const ENV_NAME = /^[ -<>-~]+$/;
 
-/** @throws MissingObjectError for a ConfigMap, Secret or key that is not there and not optional, and while Services are not known. */
+/**
+ * @throws MissingObjectError for a ConfigMap, Secret or key that is not there and not optional, and while Services are
+ * not known.
+ */
 export function containerEnv(
   container: Container,
   context: FieldContext,

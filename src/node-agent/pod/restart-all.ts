@@ -2,9 +2,9 @@
  * The restart rule action RestartAllContainers. Pure.
  *
  * Each container records the round in which it was created. An exit that matches such a rule ends the round. The
- * containers of ended rounds are superseded: they are killed, and the pod starts again with its first init container, in
- * the same sandbox and with the same volumes. All of this follows from what the runtime holds, so it survives a restart
- * of the agent, and the previous logs stay.
+ * containers of ended rounds are superseded: they are killed, and the pod starts again with its first init container,
+ * in the same sandbox and with the same volumes. All of this follows from what the runtime holds, so it survives a
+ * restart of the agent, and the previous logs stay.
  */
 import type { RuntimeContainer } from '../runtime/runtime.ts';
 import { isComplete, isOutdated, type PlanInput } from './plan.ts';

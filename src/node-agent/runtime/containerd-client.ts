@@ -17,7 +17,10 @@ export interface ContainerdChannelOptions {
   readonly leaseId?: string;
 }
 
-/** Options for a channel to containerd: headers on each call, message limits, and quick reconnects after containerd restarts. */
+/**
+ * Options for a channel to containerd: headers on each call, message limits, and quick reconnects after containerd
+ * restarts.
+ */
 export function containerdClientOptions(options: ContainerdChannelOptions = {}): grpc.ClientOptions {
   const addHeaders: grpc.Interceptor = (callOptions, nextCall) =>
     new grpc.InterceptingCall(nextCall(callOptions), {

@@ -32,7 +32,9 @@ export function stopTermsOf({ annotations }: RuntimeContainer): StopTerms {
   return { graceSeconds: defaultGraceSeconds, isCritical: false, ...(stored && JSON.parse(stored)) };
 }
 
-/** The containers of one pod in groups that stop one after the other: sidecars last, in reverse order of their start. */
+/**
+ * The containers of one pod in groups that stop one after the other: sidecars last, in reverse order of their start.
+ */
 export function stopOrder(containers: readonly RuntimeContainer[]): RuntimeContainer[][] {
   const isSidecar = ({ annotations }: RuntimeContainer) => annotations[annotationKeys.kind] === 'sidecar';
   const sidecars = containers.filter(isSidecar).sort((a, b) => b.createdAtMs - a.createdAtMs);

@@ -1,6 +1,7 @@
 /**
- * Runs a command in a running container through containerd's tasks service, with FIFOs as its standard streams. Unlike the CRI's Exec this
- * can close the command's standard input alone (`CloseIO`), which `tar xf -` and every filter wait for.
+ * Runs a command in a running container through containerd's tasks service, with FIFOs as its standard streams. Unlike
+ * the CRI's Exec this can close the command's standard input alone (`CloseIO`), which `tar xf -` and every filter wait
+ * for.
  *
  * The command is killed when its client goes away.
  */

@@ -3,7 +3,8 @@
  *
  *   2026-01-02T03:04:05.123456789Z stdout F the message
  *
- * The tag is F for a full line (or the last part of one) and P for a part: the runtime splits at 16 KiB, and at output without a line feed.
+ * The tag is F for a full line (or the last part of one) and P for a part: the runtime splits at 16 KiB, and at output
+ * without a line feed.
  */
 
 /** A longer line cannot be a CRI line. It is passed on in chunks of about this size. */

@@ -11,7 +11,9 @@ export const freezeGuardName = 'trimast-freeze';
 /** The part of the limit that is left for starting the guard and for the thaw. */
 const thawAllowanceMs = 500;
 
-/** The working directory keeps the volume mounted, so the script cannot freeze the file system below the mount point. */
+/**
+ * The working directory keeps the volume mounted, so the script cannot freeze the file system below the mount point.
+ */
 const guarding = `
 timeout --foreground -s KILL "$4" cat <&3 >/dev/null 2>&1 3>&- &
 cd "$2" && [ "$(stat -c %d .)" = "$3" ] || { echo "the volume is not mounted at $2"; echo refused; exit; }

@@ -1,7 +1,7 @@
 /**
  * Protects the volumes of a disk from a temporary reflink snapshot whose full size could not be reserved. Each block
- * that the volume overwrites takes new space, and on a full disk the volume's writes would fail. A guard process empties
- * the snapshot well before that, and also when the agent dies.
+ * that the volume overwrites takes new space, and on a full disk the volume's writes would fail. A guard process
+ * empties the snapshot well before that, and also when the agent dies.
  */
 import { statfs } from 'node:fs/promises';
 import { dirname } from 'node:path';

@@ -161,7 +161,9 @@ async function chooseDisk({ pool, volumes }: SnapshotParts, found: Found<VolumeR
   return { disk: disks[rooms.findIndex((room) => room >= bytes)]!, isShared: false };
 }
 
-/** Discards the blocks of deleted files, if the snapshot could then fit. Resolves to whether the image may have holes. */
+/**
+ * Discards the blocks of deleted files, if the snapshot could then fit. Resolves to whether the image may have holes.
+ */
 async function trimFor(roomBytes: number, mountPoint: string, disk: Disk): Promise<boolean> {
   const { blocks, bfree, bsize } = await statfs(mountPoint);
   // The holes must be allocated again, which a disk that is nearly full might not allow.

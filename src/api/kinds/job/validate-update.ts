@@ -37,7 +37,9 @@ function isIdle(job: Job): boolean {
   return !job.status?.startTime || (hasSuspendedCondition(job, 'True') && !job.status.active);
 }
 
-/** The old template. For an idle Job, it takes the new one's metadata, scheduling directives and container resources. */
+/**
+ * The old template. For an idle Job, it takes the new one's metadata, scheduling directives and container resources.
+ */
 function comparableTemplate(old: Job, wanted: PodTemplateSpec | undefined): PodTemplateSpec | undefined {
   const template = old.spec?.template;
   if (!isIdle(old) || !template) return template;

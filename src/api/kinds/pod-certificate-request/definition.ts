@@ -1,4 +1,6 @@
-/** certificates.k8s.io/v1 PodCertificateRequest: a node asks a signer for a pod's certificate. Admission checks `sign`. */
+/**
+ * certificates.k8s.io/v1 PodCertificateRequest: a node asks a signer for a pod's certificate. Admission checks `sign`.
+ */
 import type { PodCertificateRequest } from '../../generated/types/certificates-v1.ts';
 import { column, nameColumn } from '../../table/column.ts';
 import { formatLabels } from '../../table/format.ts';

@@ -1,4 +1,6 @@
-/** Modes and paths of the files in Secret, ConfigMap, downward API and projected volumes. The agent writes them as root. */
+/**
+ * Modes and paths of the files in Secret, ConfigMap, downward API and projected volumes. The agent writes them as root.
+ */
 import type { FieldError } from '../../definition.ts';
 import type { Volume } from '../../generated/types/core-v1.ts';
 import { fieldInvalid } from '../../meta/field-error.ts';

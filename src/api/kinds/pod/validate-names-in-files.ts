@@ -10,7 +10,9 @@ export function isOneLine(text: string): boolean {
   return !/[^\P{Cc}\t]/u.test(text);
 }
 
-/** The text without trailing white space, such as the line break that ends a YAML block. Empty if it has several lines. */
+/**
+ * The text without trailing white space, such as the line break that ends a YAML block. Empty if it has several lines.
+ */
 export function asOneLine(text: string): [string] | [] {
   const line = text.trimEnd();
   return isOneLine(line) ? [line] : [];

@@ -1,4 +1,7 @@
-/** The names of seccomp and AppArmor profiles. Pod Security trusts `Localhost` to mean a profile that an administrator installed. */
+/**
+ * The names of seccomp and AppArmor profiles. Pod Security trusts `Localhost` to mean a profile that an administrator
+ * installed.
+ */
 import type { FieldError } from '../../definition.ts';
 import type { SecurityContext } from '../../generated/types/core-v1.ts';
 import { fieldInvalid, fieldRequired } from '../../meta/field-error.ts';

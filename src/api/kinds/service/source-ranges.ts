@@ -1,4 +1,6 @@
-/** Which clients a Service's load balancer admits. As upstream, the field takes precedence over the annotation. Pure. */
+/**
+ * Which clients a Service's load balancer admits. As upstream, the field takes precedence over the annotation. Pure.
+ */
 import type { Service } from '../../generated/types/core-v1.ts';
 import { parseCidr } from '../../meta/ip.ts';
 

@@ -1,6 +1,6 @@
 /**
- * The client of an OpenID Connect provider: discovery, token grants and revocation. oauth4webapi implements the protocol;
- * its requests go through OutgoingClient, so that the configured CA, proxies and size limits apply.
+ * The client of an OpenID Connect provider: discovery, token grants and revocation. oauth4webapi implements the
+ * protocol; its requests go through OutgoingClient, so that the configured CA, proxies and size limits apply.
  */
 import { readFileSync } from 'node:fs';
 import * as oauth from 'oauth4webapi';

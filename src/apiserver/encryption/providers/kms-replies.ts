@@ -1,4 +1,6 @@
-/** Checks a KMS plugin's replies by Kubernetes' rules (`kmsv2/envelope.go`) before stored data depends on them. Pure. */
+/**
+ * Checks a KMS plugin's replies by Kubernetes' rules (`kmsv2/envelope.go`) before stored data depends on them. Pure.
+ */
 import type { EncryptResponse, StatusResponse } from '../../../gen/kubernetes/kms/v2/kms_pb.ts';
 
 const versions = ['v2', 'v2beta1'];

@@ -11,7 +11,9 @@ import { localVolumeOf } from '../local-volume.ts';
 import { transferSteps } from '../transfer-steps.ts';
 import { claim, node, pod, volume } from './objects.ts';
 
-/** `refused` has no effect. `lost` has its effect, but no response. With `crash`, the leader dies before the response. */
+/**
+ * `refused` has no effect. `lost` has its effect, but no response. With `crash`, the leader dies before the response.
+ */
 export const faultKinds = ['refused', 'lost', 'crash'] as const;
 export interface Fault {
   readonly effect: number;
@@ -174,7 +176,9 @@ export class FakeTransfer {
     return done();
   }
 
-  /** Takes two calls. Like the real agent, it never replaces a volume, and serves only one that is sealed and unused. */
+  /**
+   * Takes two calls. Like the real agent, it never replaces a volume, and serves only one that is sealed and unused.
+   */
   #copy(key: string, source: string | undefined): JobAnswer {
     const isServed = !source || (this.disks.has(source) && this.seals.has(source) && this.#mounted !== source);
     if (this.copiesFail || !isServed) return { state: 'failed', message: 'cannot copy' };

@@ -5,9 +5,11 @@
  *
  *   file    = meta(0) meta(1) freelist pages*                         pages of 4096 bytes, numbered from 0
  *   page    = id (8) flags (2) count (2) overflow (4) content         overflow: pages that follow and belong to it
- *   meta    = magic (4) version (4) page size (4) flags (4) root bucket (16) freelist (8) pages (8) transaction (8) FNV-1a of it (8)
+ *   meta    = magic (4) version (4) page size (4) flags (4) root bucket (16) freelist (8) pages (8)
+ *             transaction (8) FNV-1a of the preceding fields (8)
  *   branch  = element* key*       element = position (4) key size (4) page (8)
- *   leaf    = element* (key value)*  element = flags (4) position (4) key size (4) value size (4); position counts from the element
+ *   leaf    = element* (key value)*  element = flags (4) position (4) key size (4) value size (4)
+ *             position is relative to the element
  *   bucket  = root page (8) sequence (8), as the value of an element with flag 1 in the root bucket
  *
  * The keys of a page are sorted, and a branch holds the first key of each child page.

@@ -1,7 +1,9 @@
 /**
  * Writes each batch as an object. The name is derived from the batch, so a resent batch overwrites its own object:
  *
- *     PREFIX/2026/12/23/04/worker-1-042640-3f9a0c5d8b1c7f11.ndjson.gz     (hour, node, and time of the first event; a hash)
+ *     PREFIX/2026/12/23/04/worker-1-042640-3f9a0c5d8b1c7f11.ndjson.gz
+ *
+ * It has the hour, the node, the time of the first event, and a hash.
  */
 import { createHash } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';

@@ -1,5 +1,6 @@
 /**
- * The DRA drivers of this node. During a rolling update a driver has two instances, and the newest connected one is used.
+ * The DRA drivers of this node. During a rolling update a driver has two instances, and the newest connected one is
+ * used.
  *
  * The ResourceSlices of a driver that stays away are deleted, so that no more pods are scheduled for its devices. Only
  * drivers that have registered here are affected: slices that others publish for this node are left alone.
