@@ -67,6 +67,10 @@ export interface BackupFacts {
   readonly newestMs?: number | undefined;
   /** The due time of the first scheduled backup. */
   readonly notBefore?: string | undefined;
+  /** How many backups do not count, because they are damaged or belong to another epoch. */
+  readonly ignored?: number | undefined;
+  /** About damaged or foreign backups in the place. */
+  readonly warning?: string | undefined;
 }
 
 /** Sent as JSON between versions: a part may be absent, and fields are only ever added. It holds no secrets. */

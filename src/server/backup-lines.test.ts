@@ -16,12 +16,14 @@ function createWorld() {
   vi.useFakeTimers({ toFake: ['Date'], now: Date.UTC(2027, 0, 1) });
   const files = new Map<string, { readonly writer: Cluster; readonly content: Uint8Array[] }>();
   const removed: { readonly by: Cluster; readonly writer: Cluster | undefined }[] = [];
+  const damage = (name: string) => void files.get(name)!.content.unshift(Buffer.from('garbage'));
   onTestFinished(() => void vi.useRealTimers());
 
   class Cluster {
     revision: number;
     written = 0;
     readError: Error | undefined;
+    damagesWrites = false;
     readonly epoch: number;
 
     constructor(isRestored: boolean) {
@@ -40,6 +42,7 @@ function createWorld() {
         list: async () => [...files.keys()].sort().map((name) => ({ name, bytes: 1 })),
         write: async (name, content) => {
           files.set(name, { writer: this, content: await Array.fromAsync(content) });
+          if (this.damagesWrites) damage(name);
           this.written++;
         },
         read: async (name) => {
@@ -69,7 +72,7 @@ function createWorld() {
     }
   }
   const pass = (hours: number) => vi.setSystemTime(Date.now() + hours * hourMs);
-  return { Cluster, removed, pass };
+  return { Cluster, removed, pass, damage };
 }
 
 test.each([1, 2, 3, 4, 5, 6])(
@@ -131,4 +134,40 @@ test('a cluster that may not read still expires its own backups, and one whose r
   expect(await rounds(Object.assign(new Error('permission denied'), { code: 'EACCES' }))).toEqual([keep, keep]);
   expect(await rounds(new BackupError('unavailable', 'no response'))).toEqual([keep + 5, keep + 5]);
   expect(backupWarning(await both[0]!.lead(), Date.now())).toContain('cannot be read');
+});
+
+test('a damaged backup is reported and replaced, and expires only behind enough intact ones', async () => {
+  const { Cluster, pass, damage } = createWorld();
+  const cluster = new Cluster(false);
+  const after = (hours: number) => {
+    pass(hours);
+    return cluster.lead();
+  };
+  for (const hours of [0, 6, 6]) await after(hours);
+  const [, second, third] = cluster.names;
+  damage(third!);
+  expect(backupWarning(await after(0.1), Date.now())).toMatch(new RegExp(`${third}.* is damaged`));
+  expect([cluster.written, cluster.names.length]).toEqual([4, 4]);
+  await after(6);
+  expect(cluster.names.slice(0, 2)).toEqual([second, third]);
+  expect(backupWarning(await after(6), Date.now())).toBeUndefined();
+  expect(cluster.names).toHaveLength(keep);
+});
+
+test('a destination that damages every backup keeps the intact ones, and is retried ever more slowly', async () => {
+  const { Cluster, pass, removed } = createWorld();
+  const cluster = new Cluster(false);
+  const { lastAt } = await cluster.lead();
+  cluster.damagesWrites = true;
+  const writtenInDay = async () => {
+    const before = cluster.written;
+    for (let round = 0; round < 96; round++) {
+      pass(0.25);
+      expect((await cluster.lead()).lastAt?.slice(0, 19)).toBe(lastAt!.slice(0, 19));
+    }
+    return cluster.written - before;
+  };
+  expect(await writtenInDay()).toBeLessThan(15);
+  expect(await writtenInDay()).toBe(4);
+  expect(removed).toEqual([]);
 });

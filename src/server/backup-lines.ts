@@ -16,16 +16,22 @@ export interface LineBackup extends NamedBackup {
   readonly epoch: number | 'damaged' | 'denied' | 'unavailable';
 }
 
-/** Reads only the manifests. `known` caches the epochs by name, and keeps only those of `backups`. */
+/**
+ * Reads only the manifests. `known` caches the epochs by name, and keeps only those of `backups`. The backups in
+ * `reread` are read despite the cache, but only damage overrides it.
+ */
 export async function readEpochs(
   target: Pick<BackupTarget, 'read'>,
   backups: readonly NamedBackup[],
   known = new Map<string, number>(),
+  reread: ReadonlySet<string> = new Set(),
 ): Promise<LineBackup[]> {
-  const read = async (backup: NamedBackup): Promise<LineBackup> => ({
-    ...backup,
-    epoch: known.get(backup.name) ?? (await readEpoch(target, backup.name)),
-  });
+  const read = async (backup: NamedBackup): Promise<LineBackup> => {
+    const cached = known.get(backup.name);
+    if (cached !== undefined && !reread.has(backup.name)) return { ...backup, epoch: cached };
+    const epoch = await readEpoch(target, backup.name);
+    return { ...backup, epoch: epoch === 'damaged' ? epoch : (cached ?? epoch) };
+  };
   const all: LineBackup[] = [];
   for (let from = 0; from < backups.length; from += concurrentReads)
     all.push(...(await Promise.all(backups.slice(from, from + concurrentReads).map(read))));
@@ -49,13 +55,17 @@ async function readEpoch(target: Pick<BackupTarget, 'read'>, name: string): Prom
 
 /** Whether the cluster at `own` schedules by this backup, and may expire it. Pure. */
 export function isOwnBackup(backup: LineBackup, own: { readonly epoch: number; readonly revision: number }): boolean {
-  // A damaged backup cannot be restored by any cluster, so it may expire.
-  if (backup.epoch === 'damaged') return true;
   // Backups must expire even if the credentials cannot read them, so the revision decides. A restore raises the
   // revision by at least `revisionBump`.
   if (backup.epoch === 'denied')
     return backup.revision <= own.revision && (own.epoch === 1 || own.revision - backup.revision < revisionBump);
   return backup.epoch === own.epoch;
+}
+
+/** The names of the damaged backups that are older than all of the newest `keep` of `own`, if it has that many. Pure. */
+export function expiredDamaged(damaged: readonly LineBackup[], own: readonly LineBackup[], keep: number): string[] {
+  const oldestKeptAt = own.map(({ takenAt }) => takenAt).sort()[own.length - keep];
+  return damaged.flatMap(({ name, takenAt }) => (oldestKeptAt !== undefined && takenAt < oldestKeptAt ? name : []));
 }
 
 /** The newest backup of each line, the highest revision first. Pure. */
@@ -84,8 +94,22 @@ export function rivalLines(backups: readonly LineBackup[], epoch: number): LineB
 
 export const describeLine = ({ name, epoch }: LineBackup): string => `${name} (epoch ${epoch})`;
 
-/** Returns the warning in `trimast status` about foreign or unreadable backups in the destination `place`. Pure. */
+/** Returns the warning about damaged, foreign or unreadable backups in the destination `place`. Pure. */
 export function placeWarning(backups: readonly LineBackup[], epoch: number, place: string): string | undefined {
+  const warnings = [damageWarning(backups, place), otherLinesWarning(backups, epoch, place)];
+  return warnings.filter((text) => text !== undefined).join('; ') || undefined;
+}
+
+function damageWarning(backups: readonly LineBackup[], place: string): string | undefined {
+  const [newest, ...older] = backups
+    .filter(({ epoch }) => epoch === 'damaged')
+    .sort((a, b) => b.takenAt.localeCompare(a.takenAt));
+  if (!newest) return undefined;
+  const more = older.length > 0 ? ` (and ${older.length} more)` : '';
+  return `the state backup ${newest.name} in ${place} is damaged${more}. Check the storage, and delete the file`;
+}
+
+function otherLinesWarning(backups: readonly LineBackup[], epoch: number, place: string): string | undefined {
   const rivals = rivalLines(backups, epoch);
   if (rivals.length > 0)
     return (

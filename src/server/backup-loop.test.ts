@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { backupWarning } from '../backup/health.ts';
-import { openTarget } from '../backup/index.ts';
-import { systemClock } from '../lib/clock.ts';
+import { encodeBackup, type Manifest, openTarget } from '../backup/index.ts';
+import { type Clock, systemClock } from '../lib/clock.ts';
 import { silentLogger } from '../lib/logger.ts';
 import { metrics } from '../lib/metrics/registry.ts';
 import { createMemoryStore } from '../store/testing/memory-proposer.ts';
@@ -21,7 +21,10 @@ async function firstRound(schedule: string, existing: readonly string[], more: P
     stop.abort();
     rmSync(dir, { recursive: true });
   });
-  for (const name of existing) writeFileSync(join(dir, name), '');
+  const position = { clusterId: 'c1', epoch: 1, revision: 5, appliedIndex: 1, takenAt: '2020-01-01T00:00:00Z' };
+  const manifest: Manifest = { format: 1, ...position, version: '1', compression: 'none' };
+  const content = await Array.fromAsync(encodeBackup(manifest, ReadableStream.from([Buffer.from('state')])));
+  for (const name of existing) writeFileSync(join(dir, name), Buffer.concat(content));
   const identity = { clusterId: 'c1' } as ClusterIdentity;
   const source = { store: createMemoryStore().store, takeSnapshot: () => [Buffer.from('state')], identity };
   const target = openTarget(dir, undefined);
@@ -36,7 +39,7 @@ async function firstRound(schedule: string, existing: readonly string[], more: P
   });
   const hasSettled = () => status.problem !== undefined || Date.parse(status.nextAt ?? '') > Date.now();
   await expect.poll(hasSettled, { timeout: 20_000 }).toBe(true);
-  return { made: status.lastName, files: new Set(readdirSync(dir)), status, stop };
+  return { made: status.lastName, files: new Set(readdirSync(dir)), status, stop, dir };
 }
 
 test.each(['6h', '30 3 * * *'])(
@@ -79,4 +82,18 @@ test('a backup that hangs becomes overdue', () => {
   const state = { nextAt: '2030-01-01T00:00:00Z' };
   expect(backupWarning(state, Date.parse('2030-01-01T00:10:00Z'))).toBeUndefined();
   expect(backupWarning(state, Date.parse('2030-01-01T00:20:00Z'))).toContain('overdue');
+});
+
+test('a running leader notices that its backup was overwritten', async () => {
+  let nextRound = () => {};
+  const setTimer = (_ms: number, run: () => void) => {
+    nextRound = run;
+    return () => undefined;
+  };
+  const clock = { nowMs: () => Date.now(), setTimer } as unknown as Clock;
+  const { made, status, dir } = await firstRound('6h', [], { clock });
+  writeFileSync(join(dir, made!), 'garbage');
+  nextRound();
+  await expect.poll(() => status.warning, { timeout: 5_000 }).toContain(made);
+  expect(status.lastAt).toBeUndefined();
 });

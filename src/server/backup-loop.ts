@@ -1,6 +1,6 @@
 /**
  * Scheduled backups, taken by the leader. The loop reads its history from the destination, so a new leader continues
- * the schedule and an emptied destination is filled at once. Only the backups of the cluster's own epoch count.
+ * the schedule and an emptied destination is filled at once. Only undamaged backups of the cluster's epoch count.
  */
 import {
   type BackupTarget,
@@ -16,7 +16,7 @@ import type { LeaderContext } from '../client/types.ts';
 import { type Clock, isFromFuture } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { metrics } from '../lib/metrics/registry.ts';
-import { isOwnBackup, type LineBackup, placeWarning, readEpochs } from './backup-lines.ts';
+import { expiredDamaged, isOwnBackup, type LineBackup, placeWarning, readEpochs } from './backup-lines.ts';
 import { addBackupMetrics } from './backup-metrics.ts';
 import { type SnapshotSource, takeSnapshot } from './cluster/snapshot-source.ts';
 import { writeBackup } from './cluster/write-backup.ts';
@@ -43,7 +43,7 @@ export interface BackupLoopStatus {
   nextAt?: string;
   /** The error of the last attempt, if it failed. */
   problem?: string;
-  /** A warning about foreign or unreadable backups in the destination. */
+  /** A warning about damaged, foreign or unreadable backups in the destination. */
   warning?: string;
 }
 
@@ -57,6 +57,8 @@ export function startBackupLoop(
   const status: BackupLoopStatus = {};
   const { clusterId, epoch = 1 } = source.identity;
   const epochs = new Map<string, number>();
+  /** The backups that count. Each survey reads their manifests again, to notice damage. */
+  let counted = new Set<string>();
   let cancel = () => {};
   let hasWarned = false;
 
@@ -78,31 +80,46 @@ export function startBackupLoop(
   const survey = async () => {
     const named = (await options.target.list()).flatMap(({ name }) => parseBackupName(name) ?? []);
     const ofCluster = named.filter((backup) => backup.clusterId === clusterId);
-    const all = await readEpochs(target, ofCluster, epochs);
+    const all = await readEpochs(target, ofCluster, epochs, counted);
     const warning = placeWarning(all, epoch, target.description);
     if (warning === undefined) delete status.warning;
     else status.warning = warning;
     const { revision } = source.store.stateHash();
     const past = withoutFuture(all.filter(({ scheduled }) => scheduled || !options.keepManual));
-    return { past, own: past.filter((backup) => isOwnBackup(backup, { epoch, revision })) };
+    const own = past.filter((backup) => isOwnBackup(backup, { epoch, revision }));
+    counted = new Set(own.map(({ name }) => name));
+    return { past, own, damaged: past.filter((backup) => backup.epoch === 'damaged') };
   };
   const makeOne = async (): Promise<void> => {
     const { name: plainName, manifest, trailer } = await writeBackup(target, await takeSnapshot(source), compression);
     const name = target.storedName(plainName);
     epochs.set(name, epoch);
+    counted.add(name);
     status.lastName = name;
     status.lastAt = manifest.takenAt;
     logger.info({ backup: name, target: target.description, bytes: trailer.storedBytes }, 'backup made');
-    for (const surplus of surplusBackups((await survey()).own, clusterId, keep)) await target.remove(surplus);
+    const { own, damaged } = await survey();
+    for (const surplus of [...surplusBackups(own, clusterId, keep), ...expiredDamaged(damaged, own, keep)])
+      await target.remove(surplus);
+  };
+  /** The wait doubles with each damaged backup since the last good one, until it reaches the schedule's interval. */
+  const earliestRetryMs = (damaged: readonly LineBackup[], lastMs = 0): number => {
+    const timesMs = damaged.map(({ takenAt }) => Date.parse(takenAt)).filter((takenMs) => takenMs > lastMs);
+    if (timesMs.length === 0) return 0;
+    const newestMs = timesMs.reduce((a, b) => Math.max(a, b));
+    return Math.min(newestMs + retryMs * 2 ** (timesMs.length - 1), nextDueMs(schedule, newestMs, newestMs));
   };
   /** Returns the time at which the next backup is due. It is in the past if the backup is late. */
   const plan = async (): Promise<number> => {
-    const { past, own } = await survey();
+    const { past, own, damaged } = await survey();
     const lastMs = own.length === 0 ? undefined : Math.max(...own.map(({ takenAt }) => Date.parse(takenAt)));
     // A restored cluster may have the `notBefore` of the original.
     const notBefore = past.length === 0 ? options.notBefore : undefined;
     if (lastMs !== undefined) status.lastAt = new Date(lastMs).toISOString();
-    const nextMs = lastMs === undefined ? firstDueMs(notBefore, clock.nowMs()) : nextDueMs(schedule, lastMs, lastMs);
+    else if (damaged.length > 0) delete status.lastAt;
+    if (damaged.some(({ name }) => name === status.lastName)) delete status.lastName;
+    const dueMs = lastMs === undefined ? firstDueMs(notBefore, clock.nowMs()) : nextDueMs(schedule, lastMs, lastMs);
+    const nextMs = Math.max(dueMs, earliestRetryMs(damaged, lastMs));
     if (!Number.isFinite(nextMs)) throw new Error(`the schedule "${options.schedule}" names no day that exists`);
     status.nextAt = new Date(nextMs).toISOString();
     return nextMs;

@@ -1,15 +1,16 @@
 /** What `trimast doctor` measures on a master. It reads only local state, so it works without a leader. */
 import { basename, dirname, join } from 'node:path';
 import type { Node } from '../api/generated/types/core-v1.ts';
-import { openTarget } from '../backup/index.ts';
+import { openTarget, parseBackupName } from '../backup/index.ts';
 import { readBackups } from '../doctor/checks/backups.ts';
 import { type Host, nodeTargets, targetAt } from '../doctor/inspect-host.ts';
+import { placeWarning, readEpochs } from './backup-lines.ts';
 import { knownMembers } from './cluster/member-directory.ts';
 import type { MasterConfig } from './config.ts';
 
 /** `current` returns the configuration with the current cluster settings applied. */
 export function masterHost(config: MasterConfig, nodes: () => Promise<readonly Node[]>, current = () => config): Host {
-  const { name, dataDir, tls, clusterId, memberId } = config;
+  const { name, dataDir, tls, clusterId, memberId, epoch = 1 } = config;
   return {
     role: 'master',
     name,
@@ -26,7 +27,17 @@ export function masterHost(config: MasterConfig, nodes: () => Promise<readonly N
     async backups() {
       const { backup } = current();
       const target = openTarget(backup?.to ?? defaultBackupsDir(dataDir), backup?.s3);
-      return { ...(await readBackups(target, clusterId, backup?.schedule)), notBefore: backup?.notBefore };
+      const named = (await target.list()).flatMap((stored) => parseBackupName(stored.name) ?? []);
+      const ofCluster = named.filter((one) => one.clusterId === clusterId);
+      const all = await readEpochs(target, ofCluster);
+      const ignored = all.filter(
+        (one) => one.epoch === 'damaged' || (typeof one.epoch === 'number' && one.epoch !== epoch),
+      );
+      return {
+        ...(await readBackups(target, clusterId, backup?.schedule, new Set(ignored.map((one) => one.name)))),
+        notBefore: backup?.notBefore,
+        warning: placeWarning(all, epoch, target.description),
+      };
     },
   };
 }
