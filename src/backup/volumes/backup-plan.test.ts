@@ -253,3 +253,21 @@ test('removed backups of deleted claims are a note until their records are gone'
   expect(health(noted)).toMatchObject({ problems: [], notes: [expect.stringContaining('4f1c09ab')] });
   expect(health(afterReport({ removed: '' }, noted.policy))?.notes).toBeUndefined();
 });
+
+test('maintenance on a node that was deleted is no failure of the repository', async () => {
+  const lastPatch = async (present: object | undefined) => {
+    let elapsedMs = 0;
+    const patches: object[] = [];
+    const context = {
+      ...{ signal: new AbortController().signal, logger: { warn: () => undefined } },
+      clock: { nowMs: () => nowMs, monotonicMs: () => (elapsedMs += 100_000) },
+      client: { get: async () => ({ ...policy, data: { RESTIC_PASSWORD: 'eA==' } }) },
+      informers: { of: () => ({ get: () => present }) },
+      call: () => Promise.reject(new Error('no response')),
+    };
+    await runMaintenance(context as never, policy, expiring, async (_kind, _object, one) => void patches.push(one));
+    return patches.at(-1);
+  };
+  expect(await lastPatch(undefined)).toEqual({ node: null });
+  expect(await lastPatch(node('n1'))).toMatchObject({ problem: 'no response', failures: 1 });
+});

@@ -2,7 +2,7 @@
  * The leader's side of one backup, trial restore or maintenance run: it starts the job, polls it and records the
  * result.
  */
-import type { PersistentVolume, Pod } from '../../api/generated/types/core-v1.ts';
+import type { Node, PersistentVolume, Pod } from '../../api/generated/types/core-v1.ts';
 import { resources, type TypedObject } from '../../api/types.ts';
 import { backupResources, type VolumeBackup, type VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
 import { claimClass } from '../../api/volume-binding/facts.ts';
@@ -128,6 +128,11 @@ export async function runMaintenance(
     ({ message }: Error) => ({ problem: message }),
   );
   if (context.signal.aborted) return;
+  // The failure of a deleted node says nothing about the repository. Maintenance stays due, and another node runs it.
+  if (report.problem && !('owner' in report) && !context.informers.of<Node>(resources.nodes).get(node)) {
+    context.logger.warn({ node, reason: report.problem }, 'node was deleted during volume backup maintenance');
+    return patchStatus('policies', policy, { node: null });
+  }
   if (report.problem) context.logger.warn({ reason: report.problem }, 'volume backup repository failed');
   await patchStatus('policies', policy, statusAfterMaintenance(policy, node, order, report, nowText(context)));
 }

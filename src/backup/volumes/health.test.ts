@@ -10,3 +10,10 @@ test('notes a leader that predates records, because upgraded agents expire no ba
   expect(notes({ observedGeneration: 1, cluster: 'a#1', owner: 'a#1' })).toBeUndefined();
   expect(notes({})).toBeUndefined();
 });
+
+test('a restored cluster notes that the repository may hold backups that its state does not record', () => {
+  const notesOf = (cluster: string) =>
+    healthOf({ policy: { spec, status: { cluster } }, backups: [{ metadata: { name: 'a' } }] }, 0)?.notes;
+  expect(notesOf('a#2/r')).toEqual([expect.stringContaining('trimast volume backup list -A')]);
+  expect(notesOf('a#1')).toBeUndefined();
+});

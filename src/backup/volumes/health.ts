@@ -6,7 +6,7 @@ import type { MetricsRegistry } from '../../lib/metrics/registry.ts';
 import { longPauseNote } from './consistency.ts';
 import { followProblemAnnotation } from './follow-problem.ts';
 import { isHeld } from './hold.ts';
-import { isInRepository, mayWrite, ownershipProblem } from './ownership.ts';
+import { isInRepository, isRestored, mayWrite, ownershipProblem } from './ownership.ts';
 import { hourMs } from './times.ts';
 
 /** The check is daily, but it waits for running backups and restores. */
@@ -17,6 +17,9 @@ const inheritedNote =
 const removedNote =
   'the data of these backups of deleted or skipped claims is gone. If you removed it, run "restic forget" with the ' +
   'IDs of their records';
+const unrecordedNote =
+  'only backups that are recorded in this cluster are counted, and its state was restored. ' +
+  '"trimast volume backup list -A" shows what the repository holds';
 const outdatedLeaderNote =
   'until the masters are upgraded, the repository is not checked, and upgraded agents expire no backups';
 
@@ -60,6 +63,7 @@ export function healthOf({ policy, backups }: BackupObjects, nowMs: number): Vol
   const here = backups.filter((backup) => isInRepository(backup, policy));
   const verifiedAt = here.flatMap(({ status }) => status?.verifiedAt ?? []).sort();
   const notes = [
+    ...(here.length < backups.length && isRestored(policy.status?.cluster ?? '') ? [unrecordedNote] : []),
     ...(hasOutdatedLeader(policy) ? [outdatedLeaderNote] : []),
     ...(isOwner(policy) && policy.status?.isInherited ? [inheritedNote] : []),
     ...(policy.status?.removed ? [`${removedNote}: ${policy.status.removed}`] : []),

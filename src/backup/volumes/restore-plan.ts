@@ -39,6 +39,12 @@ export interface RestorePlan {
 
 const claimKey = ({ namespace, name }: StoredVolume) => `${namespace}/${name}`;
 
+/** `restic tag` and `restic copy` change IDs, so an original ID matches if no current one does. */
+function withId(backups: readonly StoredVolume[], prefix: string): StoredVolume[] {
+  const current = backups.filter(({ id }) => id.startsWith(prefix));
+  return current.length > 0 ? current : backups.filter(({ originalId }) => originalId?.startsWith(prefix));
+}
+
 /** `stored` is newest first. @throws Error */
 export function planRestores(
   request: RestoreRequest,
@@ -54,7 +60,7 @@ export function planRestores(
   const keys = new Set(named.length > 0 ? named : [...series.keys(), ...volumes.keys()].filter(isInScope));
   const notes: string[] = [];
   const chosen = [...keys].sort().flatMap((key) => {
-    const all = (series.get(key) ?? []).filter(({ id }) => id.startsWith(snapshot));
+    const all = withId(series.get(key) ?? [], snapshot);
     // Without a namespace the user has not named the claims, and a name may have passed to another tenant, so the UID
     // must match.
     const backup = namespace === undefined ? all.find(({ uid }) => uid === claims.get(key)?.metadata?.uid) : all[0];

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { ApiError } from '../../api/status.ts';
 import { node } from './testing/objects.ts';
 import { transferSteps } from './transfer-steps.ts';
 
@@ -32,4 +33,23 @@ test.each([
     left: ['new'],
     message: expect.stringContaining('trimast volume adopt'),
   });
+});
+
+test("rebinding accepts a PersistentVolume that appeared meanwhile only if it is the transfer's own", async () => {
+  const rebind = (volumeHandle: string, deletionTimestamp?: string) => {
+    let present: object | undefined;
+    const client = {
+      get: async () => present ?? Promise.reject(new ApiError('NotFound', 'not found')),
+      create: async () => {
+        present = { metadata: { deletionTimestamp }, spec: { csi: { volumeHandle } } };
+        throw new ApiError('AlreadyExists', 'already exists');
+      },
+    };
+    const status = { volume: { metadata: { name: 'pv' } }, source: { volumeId: 'old' } };
+    const transfer = { metadata: { uid: 'new' }, spec: {}, status };
+    return transferSteps.Rebinding!({ client } as never, { transfer, pods: [] } as never);
+  };
+  expect(await rebind('new')).toMatchObject({ phase: 'Cleaning' });
+  await expect(rebind('foreign')).rejects.toThrow('already exists');
+  await expect(rebind('old', '2026-01-01T00:00:00Z')).rejects.toThrow('waiting for the deletion');
 });

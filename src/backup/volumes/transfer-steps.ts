@@ -100,7 +100,8 @@ const rebind: Step = async (context, facts) => {
   const key = { name: wanted!.metadata!.name! };
   const present = await orMissing(client.get<PersistentVolume>(resources.persistentVolumes, key));
   const handle = present?.spec?.csi?.volumeHandle;
-  if (handle === transfer.metadata!.uid) return { phase: 'Cleaning', message: 'waiting for the claim to be bound' };
+  const rebound: TransferStatus = { phase: 'Cleaning', message: 'waiting for the claim to be bound' };
+  if (handle === transfer.metadata!.uid) return rebound;
   if (transfer.spec.restore?.holdBackups) await annotateClaim(context, facts, holdAnnotations);
   // These pods were scheduled for the old volume. Their replacements wait in the scheduler.
   for (const { metadata } of claim?.metadata?.uid === claimUid ? pods.filter(hasController) : []) {
@@ -115,8 +116,18 @@ const rebind: Step = async (context, facts) => {
     await client.patch(resources.persistentVolumes, key, 'merge', released);
     await orMissing(client.delete(resources.persistentVolumes, key, { preconditions: { uid } }));
   }
-  await client.create(resources.persistentVolumes, wanted!);
-  return {};
+  try {
+    await client.create(resources.persistentVolumes, wanted!);
+    return {};
+  } catch (cause) {
+    if (!isReason(cause, 'AlreadyExists')) throw cause;
+    const existing = await orMissing(client.get<PersistentVolume>(resources.persistentVolumes, key));
+    const existingHandle = existing?.spec?.csi?.volumeHandle;
+    if (existingHandle === transfer.metadata!.uid) return rebound;
+    if (!existing || (existingHandle === source?.volumeId && existing.metadata?.deletionTimestamp))
+      throw new Error(`waiting for the deletion of the old PersistentVolume object "${key.name}"`, { cause });
+    throw cause;
+  }
 };
 
 const clean: Step = async (context, facts) => {

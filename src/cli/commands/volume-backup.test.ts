@@ -13,7 +13,7 @@ import type { ResticOptions } from '../../backup/volumes/restic.ts';
 import { claim, hoursAgo, node, stored, volume } from '../../backup/volumes/testing/objects.ts';
 import { confirmRecovery } from '../recovery/confirm.ts';
 import { readBackupHealth, renderBackupHealth } from '../volume-backups/health.ts';
-import { volumeBackupList } from './volume-backup.ts';
+import { volumeBackupList, volumeBackupVerify } from './volume-backup.ts';
 import { volumeBackupRestore } from './volume-backup-restore.ts';
 
 vi.mock('../api/api-session.ts', () => ({
@@ -278,3 +278,17 @@ test.each(['annotation', 'other backup'])(
     expect(world.patches).toHaveLength(1);
   },
 );
+
+test('verify points to list if the cluster has no record of a backup', async () => {
+  backUp(1);
+  for (const names of [[], ['a']])
+    await expect(volumeBackupVerify(names, {})).rejects.toThrow(/recorded in this cluster.*volume backup list/);
+});
+
+test('restore --snapshot accepts the ID that a backup had before "restic tag"', async () => {
+  const id = backUp(2);
+  world.snapshots[0] = { ...world.snapshots[0]!, original: '0123abcd' };
+  backUp(1);
+  await volumeBackupRestore(['a'], { snapshot: '0123abcd' });
+  expect(restored()).toEqual([id]);
+});

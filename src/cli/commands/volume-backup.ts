@@ -136,8 +136,11 @@ export async function volumeBackupVerify(names: readonly string[], options: Sele
       (one) => isSelected(one.metadata!) && local.has(keyOf(one)) && isInRepository(one, policy),
     );
     const unknown = names.find((name) => !chosen.some(({ metadata }) => metadata?.name === name));
-    if (unknown !== undefined) throw new CliError(`"${unknown}" is not a claim with a local volume and a backup`);
-    if (chosen.length === 0) throw new CliError('nothing to verify: no claim with a local volume has a backup');
+    const seeList = 'recorded in this cluster. "trimast volume backup list -A" shows what the repository holds';
+    if (unknown !== undefined)
+      throw new CliError(`"${unknown}" is not a claim with a local volume and a backup that is ${seeList}`);
+    if (chosen.length === 0)
+      throw new CliError(`nothing to verify: no backup of a claim with a local volume is ${seeList}`);
     const open = new Set(chosen.map(keyOf));
     const verifyRequestedAt = new Date().toISOString();
     for (const key of open) {
