@@ -40,8 +40,9 @@ export function exportWarning(
 ): string | undefined {
   if (!exported && record.tracksExports && lastBackupAt !== undefined)
     return (
-      'no export of the keys is recorded, and the Secrets in state backups cannot be read without them. ' +
-      'Run "trimast backup keys FILE" on a master, and keep the file off the hosts'
+      'no export of the keys is recorded (a restored state does not record exports made after its backup), and the ' +
+      'Secrets in state backups cannot be read without them. Unless you have a current keys file, ' +
+      'run "trimast backup keys FILE" on a master, and keep the file off the hosts'
     );
   // Earlier versions recorded no export, so a missing record does not mean that there is no file.
   if (!exported)

@@ -144,7 +144,7 @@ describe('the exported keys', () => {
   it('are reported as missing once there is a backup, unless an earlier version may have exported them', async () => {
     const { start, record } = await createCluster();
     const lastBackupAt = '2026-01-02T00:00:00Z';
-    expect(start('a').exportWarning(lastBackupAt)).toContain('no export');
+    expect(start('a').exportWarning(lastBackupAt)).toMatch(/no export.*restored.*Unless you have/);
     const { format, active, keys, files } = record();
     expect(exportWarning({ format, active, keys, files }, undefined, lastBackupAt)).toBeUndefined();
     await start('a').recordExport(idsOf(oldKey));

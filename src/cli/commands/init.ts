@@ -42,7 +42,7 @@ import { type NodeOptions, nodeSettings, unusedNodeOptionsProblem } from '../nod
 import { Progress } from '../progress.ts';
 import { backupAdvice, type ScheduleOptions } from '../recovery/backup-schedule.ts';
 import { afterRestoreAdvice } from '../recovery/find-backup.ts';
-import { type FromBackup, readFromBackup } from '../recovery/from-backup.ts';
+import { type BackupOrigin, type PlacedBackup, readFromBackup, resumeFromBackup } from '../recovery/from-backup.ts';
 
 const startTimeoutMs = 120_000;
 
@@ -74,6 +74,7 @@ export interface InitOptions extends ScheduleOptions, NodeOptions {
 interface InitPlan {
   readonly place: Place;
   readonly addons: AddonChoice;
+  readonly origin?: BackupOrigin | undefined;
 }
 
 interface InitRun {
@@ -153,7 +154,7 @@ export async function init(options: InitOptions): Promise<void> {
       ...(cloud && { cloud }),
       ...(schedule.config && { backup: schedule.config }),
     };
-    const plan = { place, addons };
+    const plan = { place, addons, origin: backup?.origin };
     let epoch: number | undefined;
     await undoOnFailure(paths, services, async () => {
       makeDirectorySync(paths.masterData);
@@ -186,12 +187,16 @@ async function resume(run: InitRun, plan: InitPlan): Promise<void> {
   const read = () => readConfigObject(paths.masterConfig) as unknown as MasterConfig;
   progress.line(`Continuing the interrupted setup of cluster ${read().clusterId}.`);
   const { fromBackup, key } = options;
-  const backup = fromBackup === undefined ? undefined : await readFromBackup(fromBackup, key, progress, options);
-  // The last step of a restore removes `found`, so the restore is unfinished. Data from an earlier attempt is moved
-  // aside.
-  if (backup && read().found !== undefined) {
+  let backup: PlacedBackup | undefined;
+  // The last step of a restore removes `found`. Until then it starts over, and moves an earlier attempt's data aside.
+  if (fromBackup !== undefined && read().found !== undefined) {
+    const unplaced = await readFromBackup(fromBackup, key, progress, options);
     await services.end('master');
-    await backup.begin(paths, progress);
+    await unplaced.begin(paths, progress);
+    backup = unplaced;
+  } else if (fromBackup !== undefined) {
+    backup = await resumeFromBackup(plan.origin ?? { file: fromBackup }, options);
+    progress.done("the backup's state is already in place");
   }
   await services.start('master');
   await waitForMaster(paths, plan.place.address, services);
@@ -203,7 +208,7 @@ async function finish(
   run: InitRun,
   { place, addons }: InitPlan,
   config: MasterConfig,
-  backup: FromBackup | undefined,
+  backup: PlacedBackup | undefined,
   epoch?: number,
 ): Promise<void> {
   const { paths, services, progress, options, settings } = run;

@@ -33,8 +33,12 @@ export function checkLine(
     throw choose(`this cluster has epoch ${ownEpoch}, and a restored or recovered copy of it wrote to ${place}`);
   if (unread) throw choose(`${unread.name} has a later date than ${candidate.name}, and cannot be read`);
   if (lines.length === 1 || epoch === ownEpoch) return undefined;
+  const older = lines[1]!;
+  const hours = (Date.parse(candidate.takenAt) - Date.parse(older.takenAt)) / 3_600_000;
+  const gap = hours < 48 ? `${hours.toFixed(1)} hours` : `${Math.round(hours / 24)} days`;
   return (
     `${describeLine(candidate)} was written after a restore or recovery. If that was a rehearsal, restore ` +
-    `${describeLine(lines[1]!)} instead`
+    `${describeLine(older)} instead, which was taken ${older.takenAt}, ${gap} earlier, and lacks all later changes. ` +
+    'After a real recovery, ignore this warning'
   );
 }

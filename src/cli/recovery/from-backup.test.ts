@@ -9,7 +9,7 @@ import { emptySnapshot } from '../../server/offline/testing/empty-snapshot.ts';
 import { backupRestore } from '../commands/backup-restore.ts';
 import { Progress } from '../progress.ts';
 import { findBackup } from './find-backup.ts';
-import { findBackupAndKeys, readFromBackup } from './from-backup.ts';
+import { findBackupAndKeys, readFromBackup, resumeFromBackup } from './from-backup.ts';
 import { s3Access } from './s3-access.ts';
 
 const s3 = new TestS3Server();
@@ -84,6 +84,7 @@ test('a restore does not choose between a cluster and a copy that wrote at the s
   // At this point a rehearsal looks like a real restore, except to the original's masters.
   expect(await revisionIn(dir)).toBe(2e9);
   expect(lines).toContainEqual(expect.stringContaining(`If that was a rehearsal, restore ${original}`));
+  expect(lines).toContainEqual(expect.stringMatching(/taken 2026-01-01.*, 1096 days earlier/));
   await expect(findBackup(dir, { s3: {}, epoch: 1 }, progress)).rejects.toThrow('this cluster has epoch 1');
 
   const later = await write(target, 'a', 11, 2028);
@@ -169,4 +170,15 @@ test("a restore warns if its state backups will go to the original's bucket", as
   };
   expect([await warns({}), await warns({ backupTo: 's3://bucket/prod/' })]).toEqual([true, true]);
   expect([await warns({ backup: false }), await warns({ backupTo: 's3://bucket/test' })]).toEqual([false, false]);
+});
+
+test('a restore whose state is in place continues without the backup', async () => {
+  const file = join(dir, await write(openTarget(dir), 'a', 5, 2020));
+  const keys = join(dir, 'keys');
+  const config = { backup: { to: 's3://bucket/prod', schedule: '12h' } };
+  writeFileSync(keys, JSON.stringify({ format: 1, clusterId: 'a', config, files: [] }));
+  const { origin } = await readFromBackup(dir, undefined, progress, { keys });
+  expect(origin).toEqual({ file, scheduledTo: 's3://bucket/prod' });
+  rmSync(file);
+  expect(await resumeFromBackup(origin!, { keys })).toHaveProperty('adaptVolumeBackups');
 });

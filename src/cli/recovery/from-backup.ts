@@ -21,7 +21,17 @@ import { planRestoredSettings, sharedBucketWarning } from './restored-settings.t
 import { adaptVolumeBackups } from './restored-volume-backups.ts';
 import { s3Access } from './s3-access.ts';
 
+/** What `resumeFromBackup` needs to know about the backup. It is stored as JSON, and holds no secrets. */
+export interface BackupOrigin {
+  readonly file: string;
+  /** Where the original cluster scheduled its state backups, if that is known. */
+  readonly scheduledTo?: string | undefined;
+}
+
+export type PlacedBackup = Pick<FromBackup, 'adaptVolumeBackups'>;
+
 export interface FromBackup {
+  readonly origin?: BackupOrigin | undefined;
   readonly keys?: KeysFile | undefined;
   /** The old cluster's ID if its keys are available. Otherwise undefined, and the cluster gets a new ID. */
   readonly clusterId: string | undefined;
@@ -89,6 +99,10 @@ export async function readFromBackup(
   const settings = planRestoredSettings(stored, keys?.config, options);
   const warning = keys && sharedBucketWarning(stored, keys.config, options);
   if (warning !== undefined) progress.line(warning);
+  const origin = {
+    file,
+    scheduledTo: (stored['backup.to'] as string | null | undefined) ?? settings.config.backup?.to,
+  };
   return {
     keys,
     clusterId: keys?.clusterId,
@@ -108,28 +122,44 @@ export async function readFromBackup(
       steps.done(`${config.name} begins with the backup's state, at revision ${revision}`);
       return epoch;
     },
-    async adaptVolumeBackups(access) {
-      const client = new HttpClient(access);
-      try {
-        const given = s3Options(options);
-        // Keys that come with --backup-to alone are those of the new destination.
-        const hasKeys = givesKeys(given) && (isBucket(file) || options.backupTo === undefined);
-        const s3 =
-          isBucket(file) || hasKeys ? s3Access(given, options.keys === undefined ? undefined : keys) : undefined;
-        return await adaptVolumeBackups(client, {
-          bucket: s3 && isBucket(file) ? { to: dirname(file), s3 } : undefined,
-          credentials: hasKeys ? s3?.credentials : undefined,
-          scheduledTo: (stored['backup.to'] as string | null | undefined) ?? settings.config.backup?.to,
-          isOff: options.backup === false,
-        });
-      } catch (error) {
-        const why = (error as Error).message;
-        return [`Warning: the options were not applied to volume backups, which stay read-only: ${why}`];
-      } finally {
-        client.close();
-      }
-    },
+    origin,
+    adaptVolumeBackups: (access) => applyOptions(access, origin, keys, options),
   };
+}
+
+/** Returns the remaining step of a restore whose state is in place. It does not read the backup. @throws CliError */
+export async function resumeFromBackup(
+  origin: BackupOrigin,
+  options: SourceOptions & ScheduleOptions,
+): Promise<PlacedBackup> {
+  const keys = options.keys === undefined ? undefined : await readKeysFile(options.keys, s3Options(options));
+  return { adaptVolumeBackups: (access) => applyOptions(access, origin, keys, options) };
+}
+
+async function applyOptions(
+  access: ClusterAccess,
+  { file, scheduledTo }: BackupOrigin,
+  keys: KeysFile | undefined,
+  options: SourceOptions & ScheduleOptions,
+): Promise<string[]> {
+  const client = new HttpClient(access);
+  try {
+    const given = s3Options(options);
+    // Keys that come with --backup-to alone are those of the new destination.
+    const hasKeys = givesKeys(given) && (isBucket(file) || options.backupTo === undefined);
+    const s3 = isBucket(file) || hasKeys ? s3Access(given, options.keys === undefined ? undefined : keys) : undefined;
+    return await adaptVolumeBackups(client, {
+      bucket: s3 && isBucket(file) ? { to: dirname(file), s3 } : undefined,
+      credentials: hasKeys ? s3?.credentials : undefined,
+      scheduledTo,
+      isOff: options.backup === false,
+    });
+  } catch (error) {
+    const why = (error as Error).message;
+    return [`Warning: the options were not applied to volume backups, which stay read-only: ${why}`];
+  } finally {
+    client.close();
+  }
 }
 
 /** Returns the contents of the key files that encrypt Secrets, as named in the configuration. */
