@@ -62,7 +62,7 @@ export function isOwnBackup(backup: LineBackup, own: { readonly epoch: number; r
   return backup.epoch === own.epoch;
 }
 
-/** The names of the damaged backups that are older than all of the newest `keep` of `own`, if it has that many. Pure. */
+/** Names the damaged backups that are older than the newest `keep` of `own`, if there are that many. Pure. */
 export function expiredDamaged(damaged: readonly LineBackup[], own: readonly LineBackup[], keep: number): string[] {
   const oldestKeptAt = own.map(({ takenAt }) => takenAt).sort()[own.length - keep];
   return damaged.flatMap(({ name, takenAt }) => (oldestKeptAt !== undefined && takenAt < oldestKeptAt ? name : []));
