@@ -192,7 +192,7 @@ function endOfMetadata(stored: Buffer): number {
     at = endOfMember(stored, at);
     if (stored[at] === comma) at++;
   }
-  assert(stored[at] === closingBrace, 'stored bytes are no API object');
+  assert(stored[at] === closingBrace, 'stored bytes are not an API object');
   return at + 1;
 }
 
@@ -302,7 +302,7 @@ export function writeWithResourceVersion(target: Buffer, at: number, bytes: Uint
   const stored = asBuffer(bytes);
   // Quotes inside JSON strings are escaped, so the first occurrence is the member itself.
   const start = stored.indexOf(metadataStart);
-  assert(start > 0, 'stored bytes are no API object');
+  assert(start > 0, 'stored bytes are not an API object');
   const split = start + metadataStart.length;
   const separator = stored[split] === closingBrace ? '' : ',';
   let end = at + stored.copy(target, at, 0, split);

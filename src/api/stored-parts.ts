@@ -30,7 +30,7 @@ const closing = 0x7d;
 export function splitStored(bytes: Uint8Array, revision: number, omitted: readonly string[] = []): StoredParts {
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString();
   const start = text.indexOf(metadataName) + metadataName.length;
-  assert(start > metadataName.length, 'stored bytes are no API object', { head: text.slice(0, 80) });
+  assert(start > metadataName.length, 'stored bytes are not an API object', { head: text.slice(0, 80) });
   const cuts: Cut[] = [];
   const end = endOfObject(text, start, managedFields, cuts);
   const inner = text.slice(start, end);
@@ -97,7 +97,7 @@ function withComma(text: string, from: number, to: number, taken: number): Cut {
 /** Returns the index of the string's closing quote. */
 function endOfString(text: string, start: number): number {
   for (let at = text.indexOf('"', start + 1); ; at = text.indexOf('"', at + 1)) {
-    assert(at > 0, 'stored bytes are no JSON', { head: text.slice(0, 80) });
+    assert(at > 0, 'stored bytes are not JSON', { head: text.slice(0, 80) });
     let before = at - 1;
     while (text.charCodeAt(before) === backslash) before--;
     if ((at - before) % 2 === 1) return at;

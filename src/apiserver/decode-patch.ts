@@ -30,7 +30,7 @@ export function decodePatch(
       'the body of the request was in an unknown format - accepted media types include: application/json-patch+json, application/merge-patch+json, application/apply-patch+yaml',
     );
   }
-  if (kind === 'apply') throw new ApiError('UnsupportedMediaType', 'apply patches are not taken here');
+  if (kind === 'apply') throw new ApiError('UnsupportedMediaType', 'apply patches are not supported for this resource');
   if ('patch' in body) {
     const parsed = { value: body.patch, duplicates: [] };
     const options = { fieldValidation: 'Ignore' } as const;

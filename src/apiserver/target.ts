@@ -26,7 +26,7 @@ export function findDefinition(core: ApiCore, target: Target): ResourceDefinitio
   const definition = core.registry.find(target.resource);
   if (!definition) throw resourceNotServed();
   if (definition.namespaced && target.name !== undefined && !target.namespace) {
-    throw new ApiError('BadRequest', `a namespace is required to name one of ${definition.resource}`);
+    throw new ApiError('BadRequest', `a namespace is required to address ${definition.resource} by name`);
   }
   if (!definition.namespaced && target.namespace && !isNamespaceItself(definition)) throw resourceNotServed();
   // Names become parts of keys: a slash would reach into another namespace.

@@ -78,7 +78,7 @@ async function* readChunks(
     throw damaged(
       `${chunks} chunks with ${rawBytes} bytes, but its trailer says ${trailer.chunks} with ${trailer.rawBytes}`,
     );
-  if (hash.digest('hex') !== trailer.sha256) throw damaged('the SHA-256 over all chunks is not that of the trailer');
+  if (hash.digest('hex') !== trailer.sha256) throw damaged('the SHA-256 over all chunks does not match the trailer');
   if (!(await input.atEnd())) throw damaged('bytes follow its trailer');
   return trailer;
 }

@@ -10,7 +10,7 @@ try {
   if (kind === 'agent') await (await import('./commands/agent.ts')).agent({ config });
   else if (kind === 'master') await (await import('./commands/master.ts')).master({ config });
   else if (kind === 'lb') await (await import('./commands/lb.ts')).lb({ config });
-  else throw new Error(`there is no member of the kind "${kind}"`);
+  else throw new Error(`unknown member kind "${kind}"`);
 } catch (error) {
   process.stderr.write(`trimast: ${describeError(error)}\n`);
   process.exitCode = 1;

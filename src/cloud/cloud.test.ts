@@ -90,9 +90,7 @@ describe('the bare-metal provider', () => {
     expect(await ips(service('a'))).toBe('192.0.2.1');
     expect(await ips(service('b'))).toBe('192.0.2.2');
     expect(await ips(service('a'))).toBe('192.0.2.1');
-    await expect(ips(service('c'))).rejects.toThrow(
-      'the pools of load balancers have no address of the family IPv4 left',
-    );
+    await expect(ips(service('c'))).rejects.toThrow('the load balancer pools have no IPv4 address left');
     await provider.release('ns/a');
     expect(await ips(service('c'))).toBe('192.0.2.1');
   });
@@ -112,8 +110,8 @@ describe('the bare-metal provider', () => {
     };
     expect((await wish('a', '192.0.2.2')).ingress[0]!.ip).toBe('192.0.2.2');
     await expect(wish('b', '192.0.2.2')).rejects.toThrow('the address 192.0.2.2 belongs to another Service');
-    await expect(wish('b', '192.0.2.9')).rejects.toThrow('is in none of the pools');
-    await expect(wish('b', 'nonsense')).rejects.toThrow('"nonsense" is no address');
+    await expect(wish('b', '192.0.2.9')).rejects.toThrow('is not in any load balancer pool');
+    await expect(wish('b', 'nonsense')).rejects.toThrow('"nonsense" is not an IP address');
   });
 });
 

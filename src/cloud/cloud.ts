@@ -51,7 +51,7 @@ export function createCloud(provider: CloudProvider, calls: CloudCalls): Cloud {
       atOnce: loadBalancers.atOnce,
       holdsServices: loadBalancers.holdsServices,
       ensure: (service, surroundings) =>
-        calls.run('making a load balancer', (signal) => loadBalancers.ensure(service, surroundings, signal)),
+        calls.run('creating a load balancer', (signal) => loadBalancers.ensure(service, surroundings, signal)),
       release: (key, service) =>
         calls.run('removing a load balancer', (signal) => loadBalancers.release(key, service, signal)),
     },
@@ -84,7 +84,7 @@ function machineFinder(machines: Machines, calls: CloudCalls): MachineFinder {
   async function ask(batch: readonly Question[]): Promise<void> {
     const nodes = batch.map(({ node }) => node);
     try {
-      const answers = await calls.run('asking for machines', (signal) => machines.get(nodes, signal));
+      const answers = await calls.run('looking up machines', (signal) => machines.get(nodes, signal));
       const byNode = new Map(answers.map((machine) => [machine.node, machine]));
       for (const { node, settle } of batch) settle(byNode.get(node.name));
     } catch (error) {
@@ -109,7 +109,7 @@ function wholeRoutes(routes: Routes, calls: CloudCalls): WholeRoutes {
         const { routes: items, nextPage } = await routes.list(page, signal);
         return { items, nextPage };
       }),
-    create: (route) => calls.run('making a route', (signal) => routes.create(route, signal)),
+    create: (route) => calls.run('creating a route', (signal) => routes.create(route, signal)),
     delete: (route) => calls.run('removing a route', (signal) => routes.delete(route, signal)),
   };
 }

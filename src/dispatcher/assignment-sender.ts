@@ -38,7 +38,10 @@ export class AssignmentSender {
     this.#pending.add(item);
     if (this.#pending.size > maxPendingItems)
       this.#options.fail(
-        new DispatchError(status.RESOURCE_EXHAUSTED, `the agent does not keep up: ${this.#pending.size} changes wait`),
+        new DispatchError(
+          status.RESOURCE_EXHAUSTED,
+          `the agent does not keep up: ${this.#pending.size} changes are pending`,
+        ),
       );
     else this.#wake();
   }

@@ -34,7 +34,7 @@ export async function watchIsolation(options: IsolationWatchOptions): Promise<vo
       if (failingMs < (isBusy?.() ? busyIsolationMs : isolationMs)) return arm(failingMs);
       logger.warn(
         { isolationMs: failingMs },
-        'no majority of the masters can be reached: the agents are sent to others',
+        'no majority of the masters can be reached: redirecting agents to other masters',
       );
       onIsolated();
     });

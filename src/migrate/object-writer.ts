@@ -112,7 +112,7 @@ export class ObjectWriter {
     const hasOwnStatus = isJob ? isJobFinished(object as Job) : item.type === cronJobType && !specOf(object).suspend;
     if (status && !hasOwnStatus) object = await this.#client.update(item.resource, { ...object, status }, 'status');
     if (isJob && resume && !isJobFinished(object as Job))
-      throw new MigrationError('the target did not accept that it has finished, so it stays suspended');
+      throw new MigrationError('the target rejected its finished status, so it stays suspended');
     // Restore the field managers. Otherwise server-side apply, as used by Helm 4 or Flux, would conflict with the
     // migration on every field.
     const managedFields = item.object.metadata?.managedFields?.filter(({ subresource }) => subresource !== 'status');

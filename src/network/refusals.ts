@@ -87,7 +87,7 @@ export class Refusals<T extends TypedObject> {
     };
     const requireAccepted = async (some: readonly T[]) => {
       const reason = await check(some);
-      if (reason !== undefined) throw new Error(`rules are refused with no object at fault: ${reason}`);
+      if (reason !== undefined) throw new Error(`rules are refused and no single object is the cause: ${reason}`);
     };
     await requireAccepted([]);
     const before = this.#reasons;

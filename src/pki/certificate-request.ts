@@ -75,7 +75,7 @@ export async function signCertificateRequest(
   options: { readonly usages: readonly string[]; readonly durationMs: number; readonly nowMs: number },
 ): Promise<string> {
   const request = new x509.Pkcs10CertificateRequest(pem);
-  if (!(await request.verify())) throw new Error('the signature of the certificate request is not that of its key');
+  if (!(await request.verify())) throw new Error('the signature of the certificate request does not match its key');
   const { usages, durationMs, nowMs } = options;
   const bits = usages.reduce((sum, usage) => sum | (keyUsages[usage] ?? 0), 0);
   const extended = [...new Set(usages.flatMap((usage) => purposes[usage] ?? []))];

@@ -571,7 +571,7 @@ export class NodeLoop {
     if (first?.kind !== 'change') return this.core.propose(proposals);
     const change = decodeChange(first.command);
     if (!change)
-      return { ok: false, reason: 'refused', message: 'the leader is of a version that does not know this change' };
+      return { ok: false, reason: 'refused', message: 'the leader runs a version that does not support this change' };
     return this.core.changeMembership(change, first.origin, first.sequence);
   }
 

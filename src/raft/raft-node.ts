@@ -138,7 +138,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
     this.#onFatal =
       options.onFatal ??
       ((error) => {
-        logger.fatal({ err: error }, 'consensus cannot go on; the process ends');
+        logger.fatal({ err: error }, 'consensus cannot continue; the process exits');
         process.exit(1);
       });
     this.#sweeper = setInterval(() => this.#sweep(), sweepIntervalMs);
@@ -295,15 +295,15 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
       if (outcome === 'complete' || (this.#removed && leaves(change, this.#options.memberId))) resolve();
       else if (outcome === 'cancelled')
         reject(new ProposalError('refused', 'the new member was removed again before it could take its place'));
-      else if (this.#stopped) reject(new ProposalError('unknown', 'this member has stopped; the change goes on'));
+      else if (this.#stopped) reject(new ProposalError('unknown', 'this member has stopped; the change continues'));
     };
     const done = this.onMembers(check);
     const late = new ProposalError(
       'unknown',
-      `the change has started but did not complete within ${timeoutMs} ms; it goes on`,
+      `the change has started but did not complete within ${timeoutMs} ms; it continues`,
     );
     const timer = setTimeout(() => reject(late), Math.max(0, untilMs - performance.now()));
-    const abort = () => reject(new ProposalError('unknown', 'the caller gave up; the change goes on'));
+    const abort = () => reject(new ProposalError('unknown', 'the caller gave up; the change continues'));
     options.signal?.addEventListener('abort', abort, { once: true });
     try {
       check();

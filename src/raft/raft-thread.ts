@@ -165,7 +165,7 @@ export class RaftThread<Network extends ThreadTransport> {
     const { transferring } = core;
     const stalled = this.loop.checkProgress(this.#silence.asked(performance.now()), this.#stallMs);
     if (stalled && core.transferring && !transferring)
-      this.#log.error({ stalled }, 'no progress on this leader: it gives leadership away');
+      this.#log.error({ stalled }, 'no progress on this leader: transferring leadership');
   }
 
   #receive(message: ToWorker): void {
@@ -239,7 +239,7 @@ export class RaftThread<Network extends ThreadTransport> {
         fail(
           new StorageError(
             'replaced',
-            `member ${memberId} has been taken in anew, with another disk than ${dataDir}, since entry ${configurationIndex}`,
+            `member ${memberId} has rejoined with a disk other than ${dataDir}, as of entry ${configurationIndex}`,
           ),
         ),
       onCorrupt: fail,

@@ -39,7 +39,7 @@ test('mismatched bytes from two senders are discarded', async () => {
   const other = Buffer.from(sent);
   other[100]! ^= 1;
   const part = await bring(3_000, sent.length);
-  await expect(part.finish(sent.length, crc32(other))).rejects.toThrow('the next attempt begins anew');
+  await expect(part.finish(sent.length, crc32(other))).rejects.toThrow('the next attempt starts over');
   expect(readdirSync(dir)).toEqual([]);
 });
 

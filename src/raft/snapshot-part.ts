@@ -84,7 +84,7 @@ export class SnapshotPart {
     if (this.#bytes !== fileBytes || this.#checksum !== fileChecksum) {
       await this.discard();
       throw new Error(
-        `what arrived is not what was sent: ${this.#bytes} bytes of ${fileBytes}; the next attempt begins anew`,
+        `the received snapshot differs from the one sent: ${this.#bytes} bytes of ${fileBytes}; the next attempt starts over`,
       );
     }
     try {

@@ -13,8 +13,12 @@ export function parseQuota(text: string): number {
   try {
     return Number(parseQuantity(text).nanos / nanosPerUnit);
   } catch (cause) {
-    throw new RegistryError('DENIED', `the quota of this namespace's images, "${text}", is no amount such as 10Gi`, {
-      cause,
-    });
+    throw new RegistryError(
+      'DENIED',
+      `the quota of this namespace's images, "${text}", is not a quantity such as 10Gi`,
+      {
+        cause,
+      },
+    );
   }
 }

@@ -12,6 +12,6 @@ test.each([
   ['team//app', 'lower-case'],
   ['../app', 'lower-case'],
   ['my_team/app', '"my_team" can be none'],
-  [`${'a'.repeat(64)}/app`, 'can be none'],
+  [`${'a'.repeat(64)}/app`, 'not a valid namespace name'],
   [`team/${'a'.repeat(300)}`, '200 characters'],
 ])('%s is refused', (text, why) => expect(() => parseRepository(text)).toThrow(why));

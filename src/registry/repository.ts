@@ -21,14 +21,15 @@ export interface Repository {
  */
 export function parseRepository(text: string): Repository {
   const refuse = (why: string) =>
-    new RegistryError('NAME_INVALID', `"${text.slice(0, 300)}" names no repository: ${why}`);
+    new RegistryError('NAME_INVALID', `"${text.slice(0, 300)}" is not a valid repository name: ${why}`);
   if (text.length > maxNameLength) throw refuse(`it has more than ${maxNameLength} characters`);
   if (!namePattern.test(text))
     throw refuse('names have lower-case letters, digits, and single ".", "_", "-" or "/" between them');
   const slash = text.indexOf('/');
   if (slash < 0) return { namespace: defaultNamespace, name: text };
   const namespace = text.slice(0, slash);
-  if (!namespacePattern.test(namespace)) throw refuse(`its first part is a namespace, and "${namespace}" can be none`);
+  if (!namespacePattern.test(namespace))
+    throw refuse(`its first part must be a namespace, and "${namespace}" is not a valid namespace name`);
   return { namespace, name: text.slice(slash + 1) };
 }
 

@@ -246,7 +246,7 @@ export class SchedulingCore {
   /** Resumes with the preemption candidates that the extenders accepted, best first. */
   judgedWays({ pod }: Question, diagnosis: Diagnosis, [way]: readonly Way[]): Unplaced | undefined {
     if (!this.#isStillPending(pod)) return undefined;
-    const message = way ? undefined : 'preemption: the extenders agree to none.';
+    const message = way ? undefined : 'preemption: the extenders rejected all candidates.';
     return this.#conclude(pod, diagnosis, { nodeName: way?.node.name, victims: way?.victims, message });
   }
 

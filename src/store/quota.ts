@@ -47,7 +47,7 @@ export function defaultQuota(): Quota {
 
 export function alarmReason({ alarm, bytes, quotaBytes }: StoreUsage): string | undefined {
   if (!alarm) return undefined;
-  return `the store holds ${bytes} bytes of the ${quotaBytes} it may: delete keys or compact, it goes on by itself then. For more space, add memory or raise storeQuotaBytes`;
+  return `the store holds ${bytes} bytes of the ${quotaBytes} it may hold: delete keys or compact, and writes resume automatically. For more space, add memory or raise storeQuotaBytes`;
 }
 
 export function usageOf(state: State, quota: Quota): StoreUsage {

@@ -19,7 +19,9 @@ export class RevisionWaiters {
       const onAbort = (): void => waiter.settle(aborted(revision, signal));
       const timer = setTimeout(
         () =>
-          waiter.settle(new StoreError('future-revision', `revision ${revision} did not come within ${timeoutMs} ms`)),
+          waiter.settle(
+            new StoreError('future-revision', `revision ${revision} was not reached within ${timeoutMs} ms`),
+          ),
         timeoutMs,
       );
       const waiter: Waiter = {

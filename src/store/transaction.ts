@@ -64,9 +64,12 @@ function check(state: State, { operations, nested }: Decided): void {
 
 function checkPut(state: State, put: PutOperation): void {
   if ((put.ignoreValue || put.ignoreLease) && !state.current(put.key))
-    throw new StoreError('key-not-found', `key ${JSON.stringify(put.key)} is not there, so nothing of it can be kept`);
+    throw new StoreError(
+      'key-not-found',
+      `key ${JSON.stringify(put.key)} does not exist, so its value or lease cannot be kept`,
+    );
   if (put.leaseId && !state.leases.get(put.leaseId))
-    throw new StoreError('lease-not-found', `lease ${put.leaseId} is not there`);
+    throw new StoreError('lease-not-found', `lease ${put.leaseId} does not exist`);
 }
 
 interface Run {

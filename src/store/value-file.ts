@@ -127,7 +127,7 @@ export class ValueFile {
     try {
       for (let at = 0; at < target.length; ) {
         const count = readSync(this.#descriptor!, target, at, target.length - at, start + offset + at);
-        if (count === 0) throw new Error('the file ends before it');
+        if (count === 0) throw new Error('the file is truncated');
         at += count;
       }
     } catch (error) {

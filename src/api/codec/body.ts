@@ -128,7 +128,7 @@ export function decodeValue(
         const shown = typeof name === 'string' ? name : '';
         throw invalid(expected, shown, [fieldInvalid('kind', kind, `must be ${expected.kind}`)]);
       }
-      throw cannotBeHandled(kind, expected, `no kind "${kind}" is taken here`);
+      throw cannotBeHandled(kind, expected, `no kind "${kind}" is accepted here`);
     }
   }
   let decoded: Decoded;

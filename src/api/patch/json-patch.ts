@@ -92,7 +92,7 @@ function applyOperation(root: unknown, { op, path, from, value }: JsonPatchOpera
       return;
     case 'test': {
       const found = peek(find(root, path)) ?? null;
-      if (!isDeepStrictEqual(found, value)) throw new OtherValue('the value there is another');
+      if (!isDeepStrictEqual(found, value)) throw new OtherValue('the value at that path is different');
       return;
     }
   }
@@ -155,7 +155,7 @@ function take(place: Place): unknown {
 
 /** `last` is the highest valid index. Negative indexes count back from it, with -1 meaning `last`. */
 function indexOf(container: readonly unknown[], key: string, last: number): number {
-  if (!/^[+-]?[0-9]+$/.test(key)) throw new Misfit(`${JSON.stringify(key)} is no index`);
+  if (!/^[+-]?[0-9]+$/.test(key)) throw new Misfit(`${JSON.stringify(key)} is not an array index`);
   const index = Number(key);
   if (index > last || index < -(last + 1)) {
     throw new Misfit(`there is no index ${key} in a list of ${container.length}`);

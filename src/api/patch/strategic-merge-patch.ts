@@ -117,7 +117,7 @@ function mergeList(schemas: SchemaSet, schema: Schema, target: unknown[], patch:
   let result = [...target];
   let replaces = false;
   for (const element of patch) {
-    if (!isRecord(element)) throw new ApiError('BadRequest', `list ${name}: an element of the patch is no object`);
+    if (!isRecord(element)) throw new ApiError('BadRequest', `list ${name}: an element of the patch is not an object`);
     const directive = element[patchDirective];
     if (directive === undefined) elements.push(element);
     // A single `replace` element applies to the whole list.

@@ -112,9 +112,13 @@ class Turns {
     const waiting = (before?.waiting ?? 0) + 1;
     if (waiting > maxWaiting) {
       const what = `${definition.resource} "${name}"`;
-      throw new ApiError('TooManyRequests', `${what}: too many writes wait for the quotas of namespace ${namespace}`, {
-        retryAfterSeconds: 1,
-      });
+      throw new ApiError(
+        'TooManyRequests',
+        `${what}: too many writes are waiting for the quotas of namespace ${namespace}`,
+        {
+          retryAfterSeconds: 1,
+        },
+      );
     }
     const { promise, resolve } = Promise.withResolvers<void>();
     const own = { done: promise, waiting };

@@ -50,5 +50,5 @@ export function olderKeyWarning(record: DataKeysRecord, firstId: string): string
   const active = record.keys.find(({ id }) => id === record.active);
   const others = Object.keys(active?.sealed ?? {}).filter((id) => id !== firstId);
   if (others.length === 0) return undefined;
-  return `another key than the current one opens new backups (${others.join(', ')}). To end that, run "trimast encryption rotate"`;
+  return `a key other than the current one opens new backups (${others.join(', ')}). To end that, run "trimast encryption rotate"`;
 }

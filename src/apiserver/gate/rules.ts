@@ -35,7 +35,7 @@ const requirements: Readonly<Record<AccessRule, { readonly who: string; readonly
  * @throws ApiError Forbidden
  */
 export function requireRule(user: UserInfo, rule: AccessRule | undefined, route: string): void {
-  if (rule === undefined) throw new ApiError('Forbidden', `${route} has no access rule, so nobody may use it`);
+  if (rule === undefined) throw new ApiError('Forbidden', `${route} has no access rule, so all requests are denied`);
   const needed = requirements[rule];
   if (!needed || needed.groups.some((group) => user.groups.includes(group))) return;
   throw new ApiError('Forbidden', `"${user.name}" is no ${needed.who}: a member of ${needed.groups[0]} is needed`);

@@ -47,7 +47,7 @@ export class CreateMany {
     const request = this.#call.body;
     const reader = new MessageReader();
     const onClosing = () =>
-      this.#end(new ApiError('ServiceUnavailable', 'this master is shutting down: continue at another'));
+      this.#end(new ApiError('ServiceUnavailable', 'this master is shutting down: continue on another master'));
     const guarded = (read: () => void) => {
       try {
         read();

@@ -43,7 +43,7 @@ export async function handleUpgrade(
   }
   if (info.kind !== 'resource' || info.name === undefined || !upgradable.has(info.subresource)) {
     if (info.kind !== 'resource') throw resourceNotServed();
-    throw new ApiError('BadRequest', `${url.pathname} does not take upgraded connections`);
+    throw new ApiError('BadRequest', `${url.pathname} does not accept upgraded connections`);
   }
   const { resource, subresource, namespace, name } = info;
   // Since 1.35, Kubernetes also authorizes WebSocket GETs as create: read permission must not allow running commands.

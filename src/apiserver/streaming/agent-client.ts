@@ -128,7 +128,7 @@ export class AgentClient {
       ...this.#certificates.current,
       checkServerIdentity: (host, certificate) => {
         if (certificate.subject.CN !== `system:node:${endpoint.nodeName}`) {
-          return new Error(`certificate is of "${certificate.subject.CN}", not of node "${endpoint.nodeName}"`);
+          return new Error(`certificate belongs to "${certificate.subject.CN}", not to node "${endpoint.nodeName}"`);
         }
         return checkServerIdentity(host, certificate);
       },

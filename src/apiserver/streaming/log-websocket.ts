@@ -23,7 +23,7 @@ export function chooseLogProtocol(request: IncomingMessage): string {
   if (chosen !== undefined) return chosen;
   throw new ApiError(
     'BadRequest',
-    `no common WebSocket subprotocol: offered "${offered.join(', ')}", spoken here ${binaryProtocol}, ${base64Protocol}`,
+    `no common WebSocket subprotocol: offered "${offered.join(', ')}", supported: ${binaryProtocol}, ${base64Protocol}`,
   );
 }
 

@@ -286,7 +286,7 @@ describe('the node', () => {
     pod = { ...pod, spec: { nodeName: 'worker-2', containers: [{ name: 'main' }] } };
     const [code, why] = await message();
     expect(code).toBe(503);
-    expect(why).toContain('certificate is of "system:node:worker-1", not of node "worker-2"');
+    expect(why).toContain('certificate belongs to "system:node:worker-1", not to node "worker-2"');
   });
 });
 

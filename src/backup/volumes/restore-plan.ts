@@ -68,7 +68,7 @@ export function planRestores(
     const newestOfEach = [...Map.groupBy(isOpen ? all : [], ({ uid }) => uid).values()].map(([newest]) => newest!);
     if (backup) return [{ backup, key: request.as ?? key, rivals: newestOfEach.slice(1) }];
     if (named.length > 0) throw new Error(`the repository has no backup ${snapshot && `${snapshot} `}of claim ${key}`);
-    const why = all.length > 0 ? 'its backups are of a deleted claim; name it to restore them' : 'it has no backup';
+    const why = all.length > 0 ? 'its backups belong to a deleted claim; name it to restore them' : 'it has no backup';
     notes.push(`${key} is left out: ${why}`);
     return [];
   });

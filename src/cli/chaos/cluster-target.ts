@@ -57,7 +57,7 @@ export class ClusterTarget implements ChaosTarget {
       if (process.platform !== 'linux') return 'it needs Linux';
       if (!hasCompiler()) return 'it needs a C compiler, and cc is missing (Debian package gcc)';
     }
-    if (this.masters.length === 1 && peerFaults.includes(kind)) return 'there is one master only';
+    if (this.masters.length === 1 && peerFaults.includes(kind)) return 'the cluster has only one master';
     return undefined;
   }
 

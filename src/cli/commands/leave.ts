@@ -143,6 +143,6 @@ async function emptyNode(
 async function refuseIfNeeded(config: MasterConfig): Promise<void> {
   if ((await listMembers(config)).some(({ record }) => record?.id !== BigInt(config.memberId))) return;
   throw new CliError(
-    'this is the only master: without it there is no cluster. "trimast reset --force" ends the cluster and removes its state',
+    'this is the only master: it cannot leave. "trimast reset --force" destroys the cluster and removes its state',
   );
 }

@@ -46,10 +46,7 @@ export interface MasterOptions extends PkiOptions {
 }
 
 export async function pkiIssueMaster(name: string, options: MasterOptions): Promise<void> {
-  const { ips, dnsNames } = splitAddresses(
-    options,
-    `the addresses under which ${name} and its load balancer are reached`,
-  );
+  const { ips, dnsNames } = splitAddresses(options, `the addresses at which ${name} and its load balancer are reached`);
   // Pods reach the API at the first address of the Service range.
   const addresses = [...ips, ...options.serviceCidr.split(',').map((range) => hostAt(range.trim(), 1))];
   await issue(name, masterCertificate({ name, addresses, dnsNames, clusterDomain: options.clusterDomain }), options);
@@ -89,7 +86,7 @@ export async function pkiIssueUser(name: string, options: UserOptions): Promise<
 
 async function issue(name: string, request: CertificateRequest, options: PkiOptions): Promise<PkiDirectory> {
   if (!/^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(name)) {
-    throw new CliError(`"${name}" cannot name a file: use letters, digits, "-", "." and "_"`, { exitCode: 2 });
+    throw new CliError(`"${name}" is not a valid file name: use letters, digits, "-", "." and "_"`, { exitCode: 2 });
   }
   if (options.days !== undefined && options.days < 1)
     throw new CliError(`--days ${options.days}: a certificate must be valid for at least one day`, { exitCode: 2 });
@@ -102,7 +99,7 @@ async function issue(name: string, request: CertificateRequest, options: PkiOpti
   process.stdout.write(
     isNew
       ? `Wrote ${certFile} and its key for ${request.commonName}.\n`
-      : `${certFile} exists and is not about to expire; nothing was changed (--force makes it anew).\n`,
+      : `${certFile} exists and is not about to expire; nothing was changed (--force reissues it).\n`,
   );
   return pki;
 }

@@ -101,7 +101,7 @@ async function refuseLivingQuorum(cluster: Cluster, paths: ClusterPaths): Promis
     const leader = leaderOf(answers.values());
     // A leader whose followers have just died still reports itself as leader, so a read confirms the quorum.
     if (leader && (await client.servesReads(leader.name)))
-      throw new CliError(`${leader.name} leads: a quorum lives and nothing needs recovery`);
+      throw new CliError(`${leader.name} leads and has a quorum: nothing needs recovery`);
     const running = masters.filter(
       ({ name }) => runningProcess(paths.runDir, name) && answers.get(name)?.role !== 'rebuilding',
     );

@@ -44,7 +44,7 @@ export async function volumeSnapshot(
     const name = made.metadata!.name!;
     const { status } = await untilTaken(client, made);
     if (status?.readyToUse) {
-      print(`volumesnapshot/${name} is there: "trimast volume restore ${name} NEW-CLAIM" makes a volume of it\n`);
+      print(`volumesnapshot/${name} is there: "trimast volume restore ${name} NEW-CLAIM" creates a volume from it\n`);
       return;
     }
     const why = status?.error?.message ?? 'its driver has not reported it as ready yet';

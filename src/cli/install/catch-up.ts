@@ -34,7 +34,7 @@ export async function catchUp(
   try {
     const before = readFileSync(paths.containerdConfig, 'utf8');
     const after = withRegistries(before, paths.registriesDir, folder);
-    if (after === undefined) throw new Error(`${paths.containerdConfig} has settings of its own for registries`);
+    if (after === undefined) throw new Error(`${paths.containerdConfig} has custom registry settings`);
     makeDirectorySync(paths.registriesDir);
     if (after !== before) {
       writeAtomically(paths.containerdConfig, after, 0o600);

@@ -64,11 +64,11 @@ test('sends no secret to another cluster, or to a node that poses as a master', 
   received.length = 0;
   const other = await serve('m1', introduction);
   await expect(contactMaster({ host: '127.0.0.1', port: other }, tokenOf(theirs))).rejects.toThrow(
-    /not of the cluster at 127\.0\.0\.1.*trimast token create/,
+    /not belong to the cluster at 127\.0\.0\.1.*trimast token create/,
   );
   const node = await serve('w1', introduction);
   const contact = await contactMaster({ host: '127.0.0.1', port: node }, tokenOf(ours));
-  await expect(contact.ask('/trimast/join/worker', {})).rejects.toThrow('not that of a master');
+  await expect(contact.ask('/trimast/join/worker', {})).rejects.toThrow('not a master certificate');
   expect(received).toEqual([]);
 });
 
@@ -88,12 +88,16 @@ test('reports a peer that is not a master, and a closed port', async () => {
     /does not speak TLS|127\.0\.0\.1/,
   );
   await new Promise((resolve) => silent.close(resolve));
-  await expect(contactMaster({ host: '127.0.0.1', port }, tokenOf(ours))).rejects.toThrow(/nobody listens on port \d+/);
+  await expect(contactMaster({ host: '127.0.0.1', port }, tokenOf(ours))).rejects.toThrow(
+    /nothing is listening on port \d+/,
+  );
   const web = await serve('m1', () => ({ hello: 'world' }));
   await expect(contactMaster({ host: '127.0.0.1', port: web }, tokenOf(ours))).rejects.toThrow(
     'not a master that accepts joins',
   );
-  await expect(contactMaster({ host: '127.0.0.1', port }, 'abcdef.0123456789abcdef')).rejects.toThrow('no whole token');
+  await expect(contactMaster({ host: '127.0.0.1', port }, 'abcdef.0123456789abcdef')).rejects.toThrow(
+    'the token is incomplete',
+  );
 });
 
 test.each([
@@ -105,7 +109,7 @@ test.each([
 
 test('rejects invalid addresses', () => {
   for (const text of ['', 'a b', '10.0.0.11:99999', 'http://x/y'])
-    expect(() => parseTarget(text)).toThrow('no address of a master');
+    expect(() => parseTarget(text)).toThrow('not a master address');
 });
 
 test.each([

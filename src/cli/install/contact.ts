@@ -29,7 +29,7 @@ export function parseTarget(text: string): Target {
   const [, bracketed, plain, port] = /^(?:\[([0-9a-fA-F:.]+)\]|([\w.-]+))(?::(\d+))?$/.exec(bare) ?? [];
   const host = bracketed ?? plain;
   if (host === undefined || Number(port ?? 1) > 65_535)
-    throw new CliError(`"${text}" is no address of a master, such as 10.0.0.11 or master-1.example:6443`, {
+    throw new CliError(`"${text}" is not a master address, such as 10.0.0.11 or master-1.example:6443`, {
       exitCode: 2,
     });
   return { host, port: Number(port ?? machinePorts.api) };
@@ -50,7 +50,7 @@ export async function contactMaster(target: Target, tokenText: string, nowMs = D
   const token = parseJoinToken(tokenText.trim());
   if (!token)
     throw new CliError(
-      'this is no whole token: it begins with "worker." or "master." and has four parts; copy it again, or make one on a master with "trimast token create"',
+      'the token is incomplete: a token begins with "worker." or "master." and has four parts; copy it again, or make one on a master with "trimast token create"',
       { exitCode: 2 },
     );
   const { value, localAddress } = await send<Partial<Introduction>>(target, 'GET', '/trimast/join', undefined, {
@@ -61,7 +61,7 @@ export async function contactMaster(target: Target, tokenText: string, nowMs = D
   const authority = parseCertificates(value.authorities).find((one) => authorityHash(one) === token.authority);
   if (!authority)
     throw new CliError(
-      `the token is not of the cluster at ${nameOf(target)}: use one that a master there made ("trimast token create"). Nothing secret was sent`,
+      `the token does not belong to the cluster at ${nameOf(target)}: use one created on a master there ("trimast token create"). Nothing secret was sent`,
     );
   checkClock(value.nowMs, nowMs, nameOf(target));
   const trust: RequestOptions = {
@@ -91,7 +91,7 @@ function checkClock(theirsMs: number, oursMs: number, master: string): void {
 function masterProblem(certificate: PeerCertificate): Error | undefined {
   const { O: organizations } = certificate.subject as { readonly O?: string | readonly string[] };
   if ([organizations].flat().includes(mastersOrganization)) return undefined;
-  return new Error('its certificate is not that of a master');
+  return new Error('its certificate is not a master certificate');
 }
 
 const nameOf = ({ host, port }: Target) => `${host.includes(':') ? `[${host}]` : host}:${port}`;
@@ -166,7 +166,7 @@ export function explainConnection(target: Target, cause: Error): CliError {
   const reasons: Readonly<Record<string, string>> = {
     ENOTFOUND: `the name ${host} is not known here: give the master's IP address, or put the name into DNS or /etc/hosts`,
     EAI_AGAIN: `no name server answers for ${host}: give the master's IP address`,
-    ECONNREFUSED: `nobody listens on port ${port} of ${host}: check the address, and on that machine that the master runs`,
+    ECONNREFUSED: `nothing is listening on port ${port} of ${host}: check the address, and on that machine that the master runs`,
     ETIMEDOUT: `no answer from port ${port} of ${host}: is the host up, and does its firewall allow this machine?`,
     EHOSTUNREACH: `${host} is unreachable from here: check address and network`,
     ENETUNREACH: `there is no route from here to ${host}: check address and network`,

@@ -131,13 +131,13 @@ export function networkProblem(request: NetworkRequest, occupied: readonly strin
   if (wrong) return `${options[wrong.field as keyof typeof options]}: ${wrong.problem}`;
   const found = findOverlap(request, occupied);
   if (found)
-    return `${options[found.kind]} ${found.range} overlaps ${found.taken}, which this machine reaches already: choose another range`;
+    return `${options[found.kind]} ${found.range} overlaps ${found.taken}, to which this machine already has a route: choose another range`;
   if (!domainName.test(clusterDomain))
     return `--cluster-domain "${clusterDomain}" is not a domain name such as cluster.local`;
   if (virtualAddress !== undefined && isIP(virtualAddress) === 0)
     return `--virtual-address "${virtualAddress}" is not an IP address`;
   if (virtualAddress === address)
-    return `--virtual-address ${virtualAddress} is this machine's own: choose a free one of the same network, which moves to whichever master leads`;
+    return `--virtual-address ${virtualAddress} is this machine's own: choose a free one in the same subnet; the address moves to the current leader`;
   const noName = names.find((name) => isIP(name) === 0 && !domainName.test(name));
   return noName === undefined ? undefined : `--san "${noName}" is neither a host name nor an IP address`;
 }
@@ -152,7 +152,7 @@ export function overlapProblem(ranges: Ranges, occupied: readonly string[]): str
   );
   if (!found) return undefined;
   return (
-    `the cluster's ${found.kind === 'podCidr' ? 'pod' : 'Service'} range ${found.range} overlaps ${found.taken}, which this machine reaches already and would lose: ` +
+    `the cluster's ${found.kind === 'podCidr' ? 'pod' : 'Service'} range ${found.range} overlaps ${found.taken}, to which this machine already has a route that it would lose: ` +
     'remove or renumber that address or route ("ip route show table all" lists them)'
   );
 }

@@ -39,14 +39,14 @@ export async function replaceRemote(cluster: Elsewhere, name: string, by: string
   const { record, active } = await findMember(cluster, name);
   if (active)
     throw new CliError(
-      `${record!.name} answers, so its place is not free: "trimast leave" on its machine, then "trimast member add"`,
+      `${record!.name} answers, so it cannot be replaced: run "trimast leave" on its machine, then "trimast member add"`,
     );
   if (by !== undefined && by !== record!.name) {
     await changeMembership(cluster, { case: 'remove', value: record!.id });
     say(`${record!.name} is no member any more.`);
   }
   say(rotationAdvice(record!.name));
-  say('Run this on the new machine, as root. It takes the place as soon as it has caught up:');
+  say('Run this on the new machine, as root. It replaces the old member as soon as it has caught up:');
   say(await joinLine(cluster, by ?? record!.name));
 }
 

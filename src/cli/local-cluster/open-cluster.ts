@@ -19,8 +19,8 @@ export function openCluster(options: DirOption): { cluster: Cluster; paths: Clus
   const reached = reachCluster(options);
   if (reached.kind === 'folder') return { cluster: reached.cluster, paths: reached.paths };
   throw new CliError(
-    `this command is for clusters that "trimast up" made, and ${reached.description} is on machines of its own: there a master is the service ` +
-      'trimast-master and a worker trimast-agent, for "systemctl start|stop|restart|kill" and "journalctl -u"',
+    `this command is for clusters that "trimast up" created, but ${reached.description} is installed on hosts: there, manage the service ` +
+      'trimast-master or trimast-agent with "systemctl start|stop|restart|kill" and "journalctl -u"',
     { exitCode: 2 },
   );
 }

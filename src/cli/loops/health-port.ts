@@ -74,7 +74,10 @@ async function answer({ unready, mayReadMetrics }: HealthPortOptions, request: I
     case '/metrics': {
       const status = await mayReadMetrics(request.headers.authorization);
       if (status === 200) return [200, metrics.text(), textContentType];
-      return [status, status === 401 ? 'a token of the cluster is needed\n' : 'this user may not get /metrics\n'];
+      return [
+        status,
+        status === 401 ? 'a bearer token for this cluster is required\n' : 'this user may not get /metrics\n',
+      ];
     }
     default:
       return [404, 'there are /healthz, /livez, /readyz and /metrics\n'];

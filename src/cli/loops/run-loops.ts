@@ -75,7 +75,7 @@ export async function runLoops(program: LoopProgram, options: LoopOptions): Prom
     };
     void startLoop({ name, start: () => program.start(context, clients, logger) }, context, logger);
     await election.hold(end.signal);
-    if (!end.signal.aborted) logger.warn({ holder: election.holder }, 'leadership is lost: loops stop');
+    if (!end.signal.aborted) logger.warn({ holder: election.holder }, 'leadership lost: stopping the control loops');
     leadership.abort();
     await clients.close();
   }
@@ -87,7 +87,7 @@ export async function runLoops(program: LoopProgram, options: LoopOptions): Prom
 
 /** @throws CliError when there is no usable kubeconfig */
 export function accessOf({ kubeconfig = process.env.KUBECONFIG }: LoopOptions): ClusterAccess {
-  if (!kubeconfig) throw new CliError('which cluster? Give --kubeconfig, or set KUBECONFIG', { exitCode: 2 });
+  if (!kubeconfig) throw new CliError('no cluster is selected: give --kubeconfig, or set KUBECONFIG', { exitCode: 2 });
   try {
     return loadKubeconfig(kubeconfig);
   } catch (cause) {

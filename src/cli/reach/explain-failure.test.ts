@@ -22,7 +22,7 @@ test('explains a rejected client certificate as expired or from another cluster'
   const { certificatePem: cert } = await issueCertificate(await createCa('test'), request);
   const refused = new ApiError('Unauthorized', 'Unauthorized');
   expect(isRefusal(refused)).toBe(true);
-  expect(explainFailure(refused, { cert })).toContain('of another cluster');
+  expect(explainFailure(refused, { cert })).toContain('belongs to another cluster');
   vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 2 * 86_400_000 });
   expect(explainFailure(refused, { cert })).toContain('our certificate expired on');
 });

@@ -51,5 +51,5 @@ function explainRefusal(cert: string | undefined): string {
   const { validTo } = new X509Certificate(cert);
   return Date.parse(validTo) < Date.now()
     ? `our certificate expired on ${validTo}`
-    : 'our certificate is of another cluster';
+    : 'our certificate belongs to another cluster';
 }

@@ -46,7 +46,7 @@ async function askForMasters(access: ClusterAccess, file: string): Promise<reado
   } catch (cause) {
     if (cause instanceof CliError) throw cause;
     const advice = isRefusal(cause)
-      ? "take an administrator's kubeconfig of that cluster, such as /etc/trimast/kubeconfig of its masters"
+      ? "use an administrator's kubeconfig of that cluster, such as /etc/trimast/kubeconfig of its masters"
       : 'if another master works, name it there as "server"';
     throw new CliError(`${access.server}, which ${file} names: ${explainFailure(cause, access)}; ${advice}`);
   } finally {

@@ -73,7 +73,7 @@ export async function findBackupAndKeys(
   const found = await findBackup(place, { s3, clusterId: given?.clusterId ?? clusterId, epoch }, progress);
   if (given && given.clusterId !== found.manifest.clusterId)
     throw new CliError(
-      `${options.keys} has the keys of cluster ${given.clusterId}, but the backup is of cluster ${found.manifest.clusterId}`,
+      `${options.keys} has the keys of cluster ${given.clusterId}, but the backup belongs to cluster ${found.manifest.clusterId}`,
     );
   return { ...found, keys: given ?? (clusterId === undefined ? await readKeys(found.file, s3) : undefined) };
 }
@@ -92,7 +92,7 @@ export async function readFromBackup(
   requireKeys(state, keys ? keysForSecrets(keys) : [], file, key);
   progress.done(
     keys
-      ? 'read its keys: settings, certificates, kubeconfigs and tokens of the old cluster stay good'
+      ? 'read its keys: settings, certificates, kubeconfigs and tokens of the old cluster stay valid'
       : 'no keys file (--keys): the cluster gets new keys and default settings, and rejects old workers and kubeconfigs',
   );
   const stored = storedSettingsOf(state);

@@ -46,7 +46,7 @@ test('refuses data that is gone, damaged or of another cluster', () => {
   };
   expect(reasonOf({ state: 'missing' })).toContain('backup');
   expect(reasonOf({ state: 'damaged', problem: 'entry 4 fails its checksum' })).toContain('entry 4');
-  expect(reasonOf({ identity: { clusterId: 'c', memberId: 3 } })).toContain('is of "c"');
+  expect(reasonOf({ identity: { clusterId: 'c', memberId: 3 } })).toContain('belongs to "c"');
 });
 
 test('a master that has set its data aside may recover, unless the others are a quorum', () => {

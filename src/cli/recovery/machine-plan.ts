@@ -59,7 +59,7 @@ export function planOnMachine({ name, raftClusterId, report, others }: Omit<Mach
   if (report.state === 'damaged') return refuse(`the data in ${report.dataDir} cannot be used: ${report.problem}`);
   if (report.identity?.clusterId !== raftClusterId)
     return refuse(
-      `the data in ${report.dataDir} is of "${report.identity?.clusterId}", but the configuration of "${raftClusterId}": one of them is not this machine's`,
+      `the data in ${report.dataDir} belongs to "${report.identity?.clusterId}", but the configuration names "${raftClusterId}": one of them is not this machine's`,
     );
   const ahead = others.find(({ answer }) => answer && answer.lastIndex > report.lastIndex);
   const uncertain = report.lastIndex - report.commitIndex;
@@ -74,10 +74,10 @@ export function planOnMachine({ name, raftClusterId, report, others }: Omit<Mach
         : []),
       ...(gone.length > 0
         ? [
-            `Writes that were acknowledged by ${gone.join(' and ')} and had not reached ${name} are lost; nobody can tell how many. ` +
+            `Writes that were acknowledged by ${gone.join(' and ')} and had not reached ${name} are lost; their number is unknown. ` +
               `${name} ends at log entry ${report.lastIndex} of term ${report.lastTerm}.`,
             `${gone.join(' and ')} must not start again with the data that ${gone.length === 1 ? 'it has' : 'they have'}: ` +
-              'together they could go on as the old cluster beside this one. Run "trimast reset --master-only" there before they join again.',
+              'together they could keep running as the old cluster alongside this one. Run "trimast reset --master-only" there before they join again.',
           ]
         : []),
       ...(uncertain > 0

@@ -66,13 +66,13 @@ function doubtsOf(restore: PlannedRestore, stored: readonly StoredVolume[], opti
   const own = signed.find((one) => cluster !== undefined && !isForeign(one, cluster));
   const other = signed.find(({ record }) => record!.cluster !== backup.record?.cluster);
   if (own && isForeign(backup, cluster))
-    add(`is of ${writerOf(backup)}. This cluster's newest is ${describe(own)}`, true);
+    add(`was written by ${writerOf(backup)}. This cluster's newest is ${describe(own)}`, true);
   // An earlier epoch may be a recovered copy that ran beside this cluster.
   else if (other && signed.includes(backup) && backup.record!.cluster !== cluster)
-    add(`is of ${writerOf(backup)}, but ${describe(other)} is of ${writerOf(other)}`, false);
+    add(`was written by ${writerOf(backup)}, but ${describe(other)} by ${writerOf(other)}`, false);
   const fuller = fullerBackup(backup, series);
   if (fuller) add(`has far less data than ${describe(fuller)}`, wasJustEmptied(backup, series));
-  if (looksEmptied(restore, sizes)) add('may be of a claim that was created again empty', true);
+  if (looksEmptied(restore, sizes)) add('may belong to a claim that was recreated empty', true);
   return doubts;
 }
 
@@ -85,7 +85,7 @@ export function unrecordedWarnings(
   return [...Map.groupBy(unrecorded.filter(isWanted), claimKey)].flatMap(([key, [data]]) => {
     if (series.get(key)?.some(({ takenMs }) => takenMs >= data!.takenMs)) return [];
     return [
-      `${key}: the newest data, ${describe(data!)}, is no backup: its attempt is running or was interrupted, or its ` +
+      `${key}: the newest data, ${describe(data!)}, is not a complete backup: its attempt is running or was interrupted, or its ` +
         `completion record is damaged. --snapshot ${data!.id.slice(0, 8)} --allow-damaged restores it`,
     ];
   });

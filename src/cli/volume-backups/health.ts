@@ -25,7 +25,7 @@ export async function readBackupHealth(reached: ReachedCluster): Promise<VolumeB
     // A skipped claim has no VolumeBackup.
     const held = await client.list<PersistentVolumeClaim>(resources.persistentVolumeClaims, options).then(
       ({ items }) => items.filter(isHeld).map((claim) => holdAdvice(keyOf(claim))),
-      ({ message }: Error) => [`claims whose backups a restore holds could not be listed: ${message}`],
+      ({ message }: Error) => [`claims whose backups are on hold after a restore could not be listed: ${message}`],
     );
     return { ...health, problems: [...health.problems, ...held] };
   } catch {

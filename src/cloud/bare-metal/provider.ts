@@ -91,8 +91,7 @@ function give(
       (address) => familyOf(address) === family && isInPools(pools, address) && !used.has(address),
     );
     if (wish !== undefined) {
-      if (!isInPools(pools, wish))
-        throw new CloudError(`the address ${wish} is in none of the pools of load balancers`);
+      if (!isInPools(pools, wish)) throw new CloudError(`the address ${wish} is not in any load balancer pool`);
       if (used.has(wish)) throw new CloudError(`the address ${wish} belongs to another Service`);
       addresses.push(wish);
     } else {
@@ -104,7 +103,7 @@ function give(
     throw new CloudError(
       pools.length === 0
         ? 'the cluster has no pool of addresses for load balancers: set network.loadBalancerPools with "trimast config set"'
-        : `the pools of load balancers have no address of the family ${families.join(' or ')} left`,
+        : `the load balancer pools have no ${families.join(' or ')} address left`,
     );
   return addresses;
 }
@@ -118,7 +117,7 @@ function wishesOf({ metadata, spec }: Service): string[] {
       try {
         return canonicalAddress(text);
       } catch (cause) {
-        throw new CloudError(`"${text}" is no address`, { cause });
+        throw new CloudError(`"${text}" is not an IP address`, { cause });
       }
     });
 }

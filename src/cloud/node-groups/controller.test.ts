@@ -66,8 +66,8 @@ it('falls back to another group when one cannot grow, and records events for bot
   await pass(1_000, 5);
   expect(calls).toEqual(['spot grows to 1', 'sure grows to 1']);
   expect(events()).toEqual([
-    'FailedToScaleUpGroup: spot does not grow: no machines of this type left',
-    'TriggeredScaleUp: The pod waits for room: sure grows to 1',
+    'FailedToScaleUpGroup: spot cannot be scaled up: no machines of this type left',
+    'TriggeredScaleUp: The pod does not fit on any node: sure grows to 1',
   ]);
 });
 

@@ -118,7 +118,7 @@ export function nodeGroupController(
     const hopeless = new Set(view.pods.filter((pod) => waitsForRoom(pod) && isHopeless(pod)));
     const plan = await planGrowth(known, { ...view, pods: view.pods.filter((pod) => !hopeless.has(pod)) }, slices);
     for (const pod of hopeless)
-      news.tell(pod, 'NotTriggerScaleUp', `Machines came ${maxTries} times, and the pod waits`);
+      news.tell(pod, 'NotTriggerScaleUp', `Machines were added ${maxTries} times, but the pod is still pending`);
     const hasFailed = await grow(plan, view.pods);
     const data = await dataOn(listed, view.nodes);
     if (find) await removeLost({ groups, find, nodes: view.nodes, data, logger }, listed, history.lostMachines(nowMs));
@@ -167,7 +167,7 @@ export function nodeGroupController(
     for (const [pod, group] of helped) {
       const failure = failures.get(group);
       if (failure !== undefined) {
-        recorder.record(pod, 'Warning', 'FailedToScaleUpGroup', `${group} does not grow: ${failure}`);
+        recorder.record(pod, 'Warning', 'FailedToScaleUpGroup', `${group} cannot be scaled up: ${failure}`);
         continue;
       }
       tries.set(pod.metadata!.uid!, [...tries.get(pod.metadata!.uid!)!, clock.monotonicMs()]);
@@ -175,7 +175,7 @@ export function nodeGroupController(
         pod,
         'Normal',
         'TriggeredScaleUp',
-        `The pod waits for room: ${group} grows to ${sizes.get(group)}`,
+        `The pod does not fit on any node: ${group} grows to ${sizes.get(group)}`,
       );
     }
     for (const [pod, why] of refused)

@@ -55,19 +55,24 @@ it('drains at once as many nodes as the remaining nodes have capacity for', asyn
   const pods = nodes.map(({ metadata }, i) => pod(metadata!.name!, `p${i}`));
   const { goes, stays } = await planOf(nodes, pods);
   expect(goes).toHaveLength(3);
-  expect(Object.values(stays)).toEqual([expect.stringMatching(/^pod default\/p\d has no place elsewhere: 0\/4 nodes/)]);
+  expect(Object.values(stays)).toEqual([expect.stringMatching(/^pod default\/p\d fits on no other node: 0\/4 nodes/)]);
   expect((await planOf(nodes, pods, [], 1)).goes).toHaveLength(1);
 });
 
 it.each([
-  ['a budget that is spent', {}, [budget('strict', 0)], 'PodDisruptionBudget strict does not let pod default/p go'],
+  [
+    'a budget that is spent',
+    {},
+    [budget('strict', 0)],
+    'PodDisruptionBudget strict does not allow evicting pod default/p',
+  ],
   ['two budgets', {}, [budget('x', 1), budget('y', 1)], 'pod default/p has more than one PodDisruptionBudget'],
   ['no controller', { ownerReferences: [] }, [], 'pod default/p has no controller that would recreate it'],
   [
     'a wish of its own',
     { annotations: { 'cluster-autoscaler.kubernetes.io/safe-to-evict': 'false' } },
     [],
-    'pod default/p is not to be moved (cluster-autoscaler.kubernetes.io/safe-to-evict)',
+    'pod default/p must not be evicted (cluster-autoscaler.kubernetes.io/safe-to-evict)',
   ],
 ])('does not drain a node whose pod has %s, and reports the reason', async (_, metadata, budgets, why) => {
   const pods = [pod('a', 'p', metadata), pod('b', 'q', { cpu: '2', labels: {} })];

@@ -95,26 +95,26 @@ export async function planEmptying(
       left.set(group, left.get(group)! - 1);
     } else {
       forecast.reopen(node);
-      stays.set(node, `pod ${stuck.key} has no place elsewhere: ${why}`);
+      stays.set(node, `pod ${stuck.key} fits on no other node: ${why}`);
     }
   }
   return { nodes, stays };
 }
 
-export const leastSize = (group: string): string => `${group} has no more machines than it must have`;
+export const leastSize = (group: string): string => `${group} is at its minimum size`;
 
 /** Returns the reason why the pod cannot be moved, or undefined if it can. */
 function holds(pod: Pod, budgets: readonly PodDisruptionBudget[], hasBegun: boolean): string | undefined {
   if (isDeleting(pod)) return undefined;
   const key = podKey(pod);
   const wish = pod.metadata?.annotations?.[safeToEvict];
-  if (wish === 'false') return `pod ${key} is not to be moved (${safeToEvict})`;
+  if (wish === 'false') return `pod ${key} must not be evicted (${safeToEvict})`;
   if (!controllerOf(pod) && wish !== 'true') return `pod ${key} has no controller that would recreate it`;
   const its = budgetsOf(pod, budgets);
   if (its.length > 1) return `pod ${key} has more than one PodDisruptionBudget`;
   const [budget] = its;
   if (!budget || hasBegun || (budget.status?.disruptionsAllowed ?? 0) > 0) return undefined;
-  return `PodDisruptionBudget ${budget.metadata!.name} does not let pod ${key} go`;
+  return `PodDisruptionBudget ${budget.metadata!.name} does not allow evicting pod ${key}`;
 }
 
 function budgetsOf({ metadata }: Pod, budgets: readonly PodDisruptionBudget[]): PodDisruptionBudget[] {

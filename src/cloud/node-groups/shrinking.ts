@@ -120,12 +120,7 @@ export class Shrinking {
     if (waitMs > 0) return waitMs;
     try {
       await this.#groups.remove(id, node.spec!.providerID!);
-      this.#recorder.record(
-        node,
-        'Normal',
-        'ScaleDown',
-        `The node is empty: its machine has gone, and ${id} is smaller`,
-      );
+      this.#recorder.record(node, 'Normal', 'ScaleDown', `The node is empty: its machine was removed from ${id}`);
       this.#idle.delete(node.metadata!.uid!);
       return Number.POSITIVE_INFINITY;
     } catch (error) {
@@ -171,7 +166,7 @@ export class Shrinking {
       }
       idle.closedAtMs ??= nowMs;
       if (nowMs - (idle.movedAtMs ?? idle.closedAtMs) < patienceMs) emptied.push(node);
-      else await stay(node, `its pods could not leave within ${patienceMs / 60_000} minutes`);
+      else await stay(node, `its pods could not be evicted within ${patienceMs / 60_000} minutes`);
     }
     const leaving = nextToLeave(emptied, view.pods, view.budgets, view.nowMs);
     await Promise.all(leaving.map((pod) => this.#evict(pod, emptied, nowMs)));
@@ -184,7 +179,7 @@ export class Shrinking {
     try {
       await this.#context.client.evict({ namespace, name, uid });
       this.#idle.get(node.metadata!.uid!)!.movedAtMs = nowMs;
-      const message = `${node.metadata!.name} is little used, and other nodes have room: the pod makes way for its removal`;
+      const message = `${node.metadata!.name} is underutilized, and other nodes have capacity: the pod is evicted so that the node can be removed`;
       this.#recorder.record(pod, 'Normal', 'ScaleDown', message);
     } catch (error) {
       // The disruption budget was used up meanwhile, or the pod was deleted or replaced.
@@ -195,7 +190,7 @@ export class Shrinking {
   }
 
   #stays(node: Node, why: string): void {
-    this.#news.tell(node, 'NoScaleDown', `The node is little used, and its machine stays: ${why}`);
+    this.#news.tell(node, 'NoScaleDown', `The node is underutilized, but is not removed: ${why}`);
   }
 
   /**

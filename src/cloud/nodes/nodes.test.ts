@@ -51,7 +51,7 @@ describe('planNode', () => {
     ]);
     const elsewhere = { [providedAddressAnnotation]: '10.0.0.2' };
     expect(planNode(node(undefined, { annotations: elsewhere }), machine)).toEqual({
-      problem: "it does not name 10.0.0.2, at which the node's agent listens",
+      problem: "it does not list 10.0.0.2, the address on which the node's agent listens",
     });
   });
 

@@ -79,7 +79,7 @@ function addressesOf({ metadata, status }: Node, ofMachine: readonly NodeAddress
   const first: NodeAddress[] = [];
   for (const own of provided.split(',')) {
     const found = all.filter(({ address }) => sameAddress(address, own.trim()));
-    if (found.length === 0) return `it does not name ${own.trim()}, at which the node's agent listens`;
+    if (found.length === 0) return `it does not list ${own.trim()}, the address on which the node's agent listens`;
     first.push(...found);
   }
   const types = new Set(first.map(({ type }) => type));

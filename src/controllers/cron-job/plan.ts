@@ -80,11 +80,11 @@ function nextStartOf(
   if (lastMs === undefined) return { nextMs, events: nextMs === undefined ? [never(spec!.schedule)] : [] };
   const events: CronJobEvent[] = [];
   if (missed > tooMany) {
-    const message = `More than ${tooMany} starts were missed; the latest one is made up for`;
+    const message = `More than ${tooMany} starts were missed; only the latest one is run`;
     events.push(['Warning', 'TooManyMissedTimes', message]);
   }
   if (spec?.concurrencyPolicy === 'Forbid' && active.length > 0) {
-    const message = 'Not started: the Job before still runs, and concurrencyPolicy is Forbid';
+    const message = 'Not started: the previous Job is still running, and concurrencyPolicy is Forbid';
     return { nextMs, events: [['Normal', 'JobAlreadyActive', message]] };
   }
   return { startMs: lastMs, nextMs, events };

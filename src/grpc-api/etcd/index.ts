@@ -118,5 +118,5 @@ export function etcdMethods(options: EtcdApiOptions): Map<string, Method> {
 
 function refusePeer({ commonName, organizations }: PeerIdentity): string | undefined {
   if (organizations.some((organization) => etcdClientOrganizations.includes(organization))) return undefined;
-  return `etcdserver: permission denied: the certificate of "${commonName}" is of none of the organizations ${etcdClientOrganizations.join(', ')}`;
+  return `etcdserver: permission denied: the certificate of "${commonName}" has none of the organizations ${etcdClientOrganizations.join(', ')}`;
 }

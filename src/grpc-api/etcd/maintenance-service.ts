@@ -94,7 +94,7 @@ export function maintenanceMethods(
         if (action === AlarmAction.ACTIVATE)
           throw new GrpcError(
             grpcStatus.failedPrecondition,
-            `etcdserver: alarm ${alarm === AlarmType.NOSPACE ? 'NOSPACE' : alarm} cannot be raised by hand: it stands while the quota is used up`,
+            `etcdserver: alarm ${alarm === AlarmType.NOSPACE ? 'NOSPACE' : alarm} cannot be raised by hand: it is active while the quota is exceeded`,
           );
         // The alarm clears itself once space is available, so disarming it has no effect.
         return { header: header.message(), alarms: [] };

@@ -14,7 +14,7 @@ export function decode<I extends DescMessage>(schema: I, bytes: Uint8Array): Mes
   try {
     return fromBinary(schema, bytes);
   } catch (cause) {
-    throw new GrpcError(grpcStatus.internal, `the request is no ${schema.typeName}`, { cause });
+    throw new GrpcError(grpcStatus.internal, `the request is not a valid ${schema.typeName}`, { cause });
   }
 }
 

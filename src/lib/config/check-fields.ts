@@ -127,7 +127,7 @@ function checkObject(
   }
   for (const name of strangers) {
     const meant = Object.keys(fields).find((one) => found[one] === undefined && isLike(name, one));
-    const hint = meant === undefined ? 'it may be one of a newer version' : `is ${meant} meant?`;
+    const hint = meant === undefined ? 'it may belong to a newer version' : `is ${meant} meant?`;
     options.onUnknown(`${options.file}: there is no field ${at(name)} in this version, it does nothing: ${hint}`);
   }
   return checked;

@@ -69,7 +69,7 @@ test.each<[string | Uint8Array, string]>([
   ['{ name: "x" }', 'name is not expected here: names and strings must be in double quotes (")'],
   ['name: x\nport: 1\n', 'it looks like YAML'],
   ['[]', 'expected a JSON object'],
-  [Buffer.from('{\n"name": "Z\u00fcrich"}', 'latin1'), 'line 2 has characters that are no UTF-8'],
+  [Buffer.from('{\n"name": "Z\u00fcrich"}', 'latin1'), 'line 2 has characters that are not valid UTF-8'],
 ])('rejects invalid JSON: %j', (content, message) => {
   expect(() => read(content)).toThrow(message);
   expect(() => read(content)).toThrow(file());
@@ -105,8 +105,8 @@ test('warns about an unknown field and keeps it', () => {
   expect(config).toMatchObject({ fromTheFuture: { a: 1 } });
   const told = (rest: string) => `${file()}: ${rest}`;
   expect(unknown).toEqual([
-    told('there is no field prot in this version, it does nothing: it may be one of a newer version'),
+    told('there is no field prot in this version, it does nothing: it may belong to a newer version'),
     told('there is no field port2 in this version, it does nothing: is port meant?'),
-    told('there is no field fromTheFuture in this version, it does nothing: it may be one of a newer version'),
+    told('there is no field fromTheFuture in this version, it does nothing: it may belong to a newer version'),
   ]);
 });

@@ -11,7 +11,7 @@ export function decodeText(bytes: Uint8Array): string {
     return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
   } catch {
     const line = firstBrokenLine(bytes);
-    throw new Error(`line ${line} has characters that are no UTF-8: save the file as UTF-8`);
+    throw new Error(`line ${line} has characters that are not valid UTF-8: save the file as UTF-8`);
   }
 }
 

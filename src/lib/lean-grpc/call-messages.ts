@@ -23,7 +23,7 @@ export class CallMessages {
       this.#complete = true;
       this.#wake();
     };
-    call.onCancel = () => this.abort(new Error('the call was broken off'));
+    call.onCancel = () => this.abort(new Error('the call was aborted'));
   }
 
   /** Makes the iterator throw `error`. */

@@ -268,7 +268,7 @@ export class Call extends ServerStream {
     keepPart(this.#partial, bytes);
     this.#partialBytes += bytes.length;
     if (!this.#transport.account(bytes.length)) {
-      this.fail(grpcStatus.resourceExhausted, 'too much is being received; try again later');
+      this.fail(grpcStatus.resourceExhausted, 'too much request data is in flight; try again later');
       return;
     }
     if (this.#partialBytes < Math.max(this.#neededBytes, messagePrefixBytes)) {

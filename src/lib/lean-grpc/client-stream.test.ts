@@ -210,5 +210,5 @@ test('closes the connection to a silent server', async () => {
   const port = await new Promise<number>((resolve) =>
     server.listen(0, '127.0.0.1', () => resolve((server.address() as { port: number }).port)),
   );
-  expect((await open(port, '/test.Test/Echo').ended).message).toContain('no sign of life');
+  expect((await open(port, '/test.Test/Echo').ended).message).toContain('no data received');
 });

@@ -181,7 +181,7 @@ export class ClientStream {
     this.#keepalive = setInterval(() => {
       const isSilent = this.#socket.bytesRead === lastBytesRead;
       lastBytesRead = this.#socket.bytesRead;
-      if (isSilent && wasSilent) this.#end(grpcStatus.unavailable, `no sign of life for ${2 * keepaliveMs} ms`);
+      if (isSilent && wasSilent) this.#end(grpcStatus.unavailable, `no data received for ${2 * keepaliveMs} ms`);
       else if (isSilent && !isPingPending && !session.destroyed) {
         isPingPending = true;
         session.ping(() => {

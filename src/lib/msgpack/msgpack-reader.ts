@@ -70,7 +70,7 @@ export class MsgpackReader {
    * @throws MsgpackError
    */
   read(depth = 0): MsgpackValue {
-    if (depth > maxDepth) throw new MsgpackError(`more than ${maxDepth} values within each other`);
+    if (depth > maxDepth) throw new MsgpackError(`more than ${maxDepth} levels of nesting`);
     if (depth === 0) this.#memoryBytes = 0;
     this.#charge(memoryBytes.value);
     const type = this.#unsigned(1);
@@ -176,7 +176,7 @@ export class MsgpackReader {
 
   #take(size: number): Buffer {
     const end = this.#at + size;
-    if (end > this.#bytes.length) throw new MsgpackError('the bytes end within a value');
+    if (end > this.#bytes.length) throw new MsgpackError('the data ends in the middle of a value');
     const taken = this.#bytes.subarray(this.#at, end);
     this.#at = end;
     return taken;
@@ -186,7 +186,7 @@ export class MsgpackReader {
 /** @throws MsgpackError for an array, map or extension */
 export function scalarText(value: MsgpackValue, what: string): string {
   if (typeof value === 'object' && value !== null && !Buffer.isBuffer(value))
-    throw new MsgpackError(`${what} is no text or number`);
+    throw new MsgpackError(`${what} is not a string or number`);
   return String(value);
 }
 

@@ -87,8 +87,8 @@ describe('hostile input', () => {
   });
 
   test('deeply nested and truncated values are rejected', () => {
-    expect(() => new MsgpackReader(Buffer.alloc(1_000, 0x91)).read()).toThrow('within each other');
-    expect(() => new MsgpackReader(Buffer.from('a561', 'hex')).read()).toThrow('end within a value');
+    expect(() => new MsgpackReader(Buffer.alloc(1_000, 0x91)).read()).toThrow('levels of nesting');
+    expect(() => new MsgpackReader(Buffer.from('a561', 'hex')).read()).toThrow('ends in the middle of a value');
   });
 
   test('`__proto__` is decoded as an ordinary key', () => {

@@ -189,7 +189,7 @@ function answerTo(
       // The socket is idle because the caller has not read the buffered data, so keep waiting.
       if (answer && answer.readableLength > 0) asked.setTimeout(silenceMs);
       else {
-        const silent = new Error(`nothing was heard for ${silenceMs / 1000} s`);
+        const silent = new Error(`no data was received for ${silenceMs / 1000} s`);
         const error = Object.assign(silent, { code: 'ETIMEDOUT' });
         answer?.destroy(error);
         asked.destroy(error);

@@ -166,7 +166,7 @@ describe('limits', () => {
     );
     const at = (path: string) => new URL(path, `http://127.0.0.1:${port}`);
     expect(await ask({}, at('/slow'), { silenceMs: 500 })).toBe('........');
-    await expect(ask({}, at('/silent'), { silenceMs: 500 })).rejects.toThrow('nothing was heard for 0.5 s');
+    await expect(ask({}, at('/silent'), { silenceMs: 500 })).rejects.toThrow('no data was received for 0.5 s');
   });
 
   test('times out on an unreachable service', async () => {

@@ -90,7 +90,7 @@ export class FrameReader {
     const payload = this.#buffer.subarray(headerBytes, headerBytes + length);
     this.#buffer = this.#buffer.subarray(headerBytes + length);
     const frameVersion = (first >>> 16) & 0x7fff;
-    if (frameVersion !== version) throw new Error(`SPDY version ${frameVersion}: only ${version} is spoken here`);
+    if (frameVersion !== version) throw new Error(`SPDY version ${frameVersion}: only ${version} is supported`);
     return this.#control(first & 0xffff, flags, payload);
   }
 

@@ -207,6 +207,6 @@ function readScalar({ value, type, tag }: Scalar): unknown {
   const resolved = resolveScalar(text);
   if (isKind && !isKind(resolved)) throw new Error(`yaml: cannot decode "${text}" as a !!${kind}`);
   if (typeof resolved === 'number' && !Number.isFinite(resolved))
-    throw new Error(`yaml: ${text} is no number that JSON has: write it with quotes if it is a text`);
+    throw new Error(`yaml: ${text} is not a valid JSON number: quote it if it is a string`);
   return resolved;
 }

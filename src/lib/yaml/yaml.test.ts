@@ -43,7 +43,7 @@ test('quotes and tags override implicit typing', () => {
     d: 'hi',
   });
   expect(() => readYaml('a: !!int yes')).toThrow('cannot decode "yes" as a !!int');
-  expect(() => readYaml('a: .nan')).toThrow('no number that JSON has');
+  expect(() => readYaml('a: .nan')).toThrow('not a valid JSON number');
 });
 
 test('keys become strings, and __proto__ is an ordinary key', () => {
@@ -93,8 +93,8 @@ o'
 });
 
 test.each([
-  ['a:\u00a01\nb: 2', 'line 1 has a character that looks like a space and is none (U+00A0)'],
-  ['a:\n \u3000b: 1\n  c: 2', 'line 2 has a character that looks like a space and is none (U+3000)'],
+  ['a:\u00a01\nb: 2', 'line 1 has a character that looks like a space but is not one (U+00A0)'],
+  ['a:\n \u3000b: 1\n  c: 2', 'line 2 has a character that looks like a space but is not one (U+3000)'],
   ['```yaml\na: 1\n```', 'line 1 is a Markdown code fence'],
   ['a: [\u00a0', 'at line 1'],
 ])('%j is refused with the cause', (text, message) => {

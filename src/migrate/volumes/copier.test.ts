@@ -186,7 +186,7 @@ describe('after an earlier completed migration', () => {
     const { world, from } = await rehearsed();
     world.sourceUid = 'another';
     shell(from, 'find . -mindepth 1 -delete; echo defaults >settings');
-    await expectRefusal(world, /created anew in the source.*--overwrite-volume shop\/data/);
+    await expectRefusal(world, /recreated in the source.*--overwrite-volume shop\/data/);
     await expectCopy(world, overwrite);
     shell(from, 'echo changed >settings');
     await expectCopy(world);

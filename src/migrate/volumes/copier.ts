@@ -217,7 +217,7 @@ export class VolumeCopier {
     object.metadata!.annotations![marks.data] = 'copying';
     this.#claims.remember(claim.item, await this.#parts.writer.write({ ...claim, object }));
     if (this.#claims.markOf(claim.item).state === 'done')
-      throw new MigrationError(`somebody else has created ${claim.id} in the target: migrate again`);
+      throw new MigrationError(`another client has created ${claim.id} in the target: migrate again`);
   }
 
   /**

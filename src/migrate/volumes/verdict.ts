@@ -55,7 +55,7 @@ export function explain(refusal: Refusal, name: string): string {
     case 'diverged':
       return `the target does not have the source's current data, and may have changed since it was copied. ${choice}`;
     case 'replaced':
-      return `its claim was created anew in the source, so the target may have the only copy of the old one. ${choice}`;
+      return `its claim was recreated in the source, so the target may have the only copy of the old one. ${choice}`;
     case 'emptied':
       return `it is empty in the source, so the target may have the only copy. ${choice}`;
   }

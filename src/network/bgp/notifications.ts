@@ -4,7 +4,7 @@ const codes: Readonly<Record<number, string>> = {
   1: 'message header error',
   2: 'OPEN message error',
   3: 'UPDATE message error',
-  4: 'hold timer expired: it has not heard this node in time',
+  4: 'hold timer expired: it received nothing from this node in time',
   5: 'finite state machine error',
   6: 'cease',
 };

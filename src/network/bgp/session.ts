@@ -159,7 +159,7 @@ export class BgpSession {
   #checked(open: Open): Open {
     const { peer, routerId } = this.#options;
     if (open.asn !== peer.asn)
-      throw new BgpError(2, 2, `the router is of the autonomous system ${open.asn}, not ${peer.asn}`);
+      throw new BgpError(2, 2, `the router is in autonomous system ${open.asn}, not ${peer.asn}`);
     if (open.routerId === '0.0.0.0' || (open.routerId === routerId && open.asn === this.#options.asn))
       throw new BgpError(2, 3, `the router's identifier ${open.routerId} is invalid or equals this node's`);
     if (open.holdSeconds === 1 || open.holdSeconds === 2)

@@ -108,7 +108,7 @@ class Explainer {
     if (node) this.#say(`${address} is node ${node.metadata?.name}`);
     else if (this.#rangeOf(address)) {
       this.#say(
-        `${address} is in the pod range of node ${this.#rangeOf(address)?.metadata?.name}, but no pod has it: nobody answers`,
+        `${address} is in the pod range of node ${this.#rangeOf(address)?.metadata?.name}, but no pod has it: nothing responds`,
       );
       return false;
     } else

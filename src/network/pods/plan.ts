@@ -113,7 +113,7 @@ export function planPodNetwork(input: PodNetworkInput): PodNetworkPlan | undefin
       }
       const tunnelTo = sameFamily ?? addresses[0];
       if (tunnelTo === undefined || input.overlay === 'never') {
-        problems.push(`no way to ${destination} of node ${nameOf(node)}: ${tunnelTo ?? 'it has no address'}`);
+        problems.push(`no route to ${destination} of node ${nameOf(node)}: ${tunnelTo ?? 'it has no address'}`);
         continue;
       }
       const gateway = firstOf(destination);

@@ -101,7 +101,7 @@ describe('planPodNetwork', () => {
 
   it('reports unreachable nodes', () => {
     expect(plan([own, node('lost', [], ['10.1.9.0/24'])])!.problems).toEqual([
-      'no way to 10.1.9.0/24 of node lost: it has no address',
+      'no route to 10.1.9.0/24 of node lost: it has no address',
     ]);
   });
 });

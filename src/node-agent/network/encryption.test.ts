@@ -34,5 +34,5 @@ test('the agent can stop while the kernel has not accepted the guard', async () 
   const encryption = new Encryption(options as EncryptionOptions);
   const applying = encryption.apply(undefined, []);
   encryption.stop();
-  await expect(applying).rejects.toThrow('the agent stops');
+  await expect(applying).rejects.toThrow('the agent is stopping');
 });

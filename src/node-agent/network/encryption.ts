@@ -108,7 +108,7 @@ export class Encryption {
       if (this.#isStopped) resolve();
       else void nftables.set(guardTable({ ...routing, protectedRanges: reserved })).then(resolve);
     });
-    if (this.#isStopped) throw new Error('the agent stops');
+    if (this.#isStopped) throw new Error('the agent is stopping');
     this.#guarded.resolve();
     if (!plan) return;
     const link = links.find(({ ifname }) => ifname === device);

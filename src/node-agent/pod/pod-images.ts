@@ -134,7 +134,7 @@ export class PodImages {
     try {
       const earlier = await puller.pull(image, secrets, pod);
       const there = await runtime.imageStatus(image);
-      if (!there) throw new RuntimeError('image-pull', `image "${image}" is not there after it was pulled`);
+      if (!there) throw new RuntimeError('image-pull', `image "${image}" is missing after it was pulled`);
       this.#present(container, there);
       if (earlier) {
         const since = new Date(earlier.atMs).toISOString();

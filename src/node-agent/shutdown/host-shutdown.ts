@@ -49,7 +49,7 @@ export async function stopPodsOnHostShutdown(options: HostShutdownOptions): Prom
       nodeAddress,
       maxGraceMs,
       onWaiting: (pods, leftMs) => logger.info({ pods, leftMs: Math.round(leftMs) }, 'waiting for pods to exit'),
-      onProblem: (pod, reason) => logger.warn({ pod, reason }, 'pod not stopped in order'),
+      onProblem: (pod, reason) => logger.warn({ pod, reason }, 'pod not stopped gracefully'),
     });
     logger.info({ count }, 'pods stopped');
   } catch (err) {

@@ -24,8 +24,8 @@ export function handleRestart(
   response: Pick<ServerResponse, 'writeHead'>,
 ): void {
   if (request.method !== 'POST' && request.method !== 'GET')
-    throw new ApiError('MethodNotAllowed', 'a restart is asked for with POST');
-  if (!restart) throw new ApiError('BadRequest', 'this node has no agent of its own that could begin again');
+    throw new ApiError('MethodNotAllowed', 'a restart must be requested with POST');
+  if (!restart) throw new ApiError('BadRequest', 'this node has no agent process of its own to restart');
   const { version, installed, outdated } = programState();
   const restarts = request.method === 'POST' && (outdated || query.get('onlyIfOutdated') !== 'true');
   if (restarts) restartOrRefuse(restart);

@@ -110,7 +110,12 @@ export class TokenCallers {
       return await this.#turns.run(() => this.#ask(resource, review));
     } catch (cause) {
       const reason = (cause as Error).message;
-      throw new ApiError('ServiceUnavailable', `no master says who may use this node: ${reason}`, undefined, { cause });
+      throw new ApiError(
+        'ServiceUnavailable',
+        `no master is available to authorize the request: ${reason}`,
+        undefined,
+        { cause },
+      );
     }
   }
 }

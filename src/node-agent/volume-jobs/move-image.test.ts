@@ -102,5 +102,5 @@ test.each([0, 1, 2])('a source that stops within frame %i fails the move', async
 
 test('only the node that the seal names gets the image, and only from the source node that the job names', async () => {
   await expect(move({ sealedFor: 'n3' })).rejects.toThrow('HTTP 403');
-  await expect(move({ nodeName: 'n3' })).rejects.toThrow('the certificate is of "system:node:n1"');
+  await expect(move({ nodeName: 'n3' })).rejects.toThrow('the certificate belongs to "system:node:n1"');
 });

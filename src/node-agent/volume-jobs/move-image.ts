@@ -73,7 +73,7 @@ function openImage(
       checkServerIdentity: (name, certificate) =>
         certificate.subject.CN === nodePrefix + nodeName
           ? checkServerIdentity(name, certificate)
-          : new Error(`the certificate is of "${certificate.subject.CN}"`),
+          : new Error(`the certificate belongs to "${certificate.subject.CN}"`),
     });
     request.on('error', reject);
     request.on('timeout', () => request.destroy(new Error(`no data for ${idleTimeoutMs / 1000} s`)));

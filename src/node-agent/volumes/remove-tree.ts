@@ -50,13 +50,13 @@ async function removeEntry(parent: FileHandle, name: BytePath, mount: string, pa
 }
 
 function stillMounted(path: string): Error {
-  return new Error(`"${path}" is still mounted: it is left as it is, and so are the folders above`);
+  return new Error(`"${path}" is still mounted: it is left as it is, and so are its parent directories`);
 }
 
 async function mountOf(folder: FileHandle): Promise<string> {
   const info = await readFile(`/proc/self/fdinfo/${folder.fd}`, 'utf8');
   const id = /^mnt_id:\s*(\d+)$/m.exec(info)?.[1];
-  if (id === undefined) throw new Error('the kernel does not say by which mount a folder was opened');
+  if (id === undefined) throw new Error('the kernel does not report the mount ID of an open directory');
   return id;
 }
 

@@ -77,13 +77,15 @@ function stillThere({ configuration, state }: MembershipView, id: number, addres
   const who = `member ${id}${member.name && ` (${member.name})`}`;
   // Two processes cannot share an address, so the old one has just exited and has not timed out yet.
   if (address === member.address)
-    return active ? refuse(`${who} seems to answer still: try again in a moment`) : undefined;
+    return active ? refuse(`${who} still appears to be active: try again in a moment`) : undefined;
   if (active)
     return refuse(
-      `${copyRefusal}${who}: it goes on at ${member.address}, and what calls from ${address} is a copy of it or bears its name`,
+      `${copyRefusal}${who}: it is active at ${member.address}, and the caller at ${address} is a copy of it or has the same name`,
     );
   if (silentTimeouts < movedAfterTimeouts)
-    return refuse(`${who} was at ${member.address} a moment ago: ${address} may take its place when it stays silent`);
+    return refuse(
+      `${who} was at ${member.address} a moment ago: ${address} can replace it once the old address stays silent`,
+    );
   return undefined;
 }
 
@@ -94,7 +96,7 @@ function notMoved(view: MembershipView, change: MembershipChange & { type: 'upda
   const member = memberOf(view.configuration, id);
   if (member && moved!.lastIndex > 0 && moved!.lastIndex < matchIndex)
     return refuse(
-      `${copyRefusal}member ${id} (${member.name}): it is at ${member.address}, and what calls from ${address} lacks entries that it has acknowledged, ` +
+      `${copyRefusal}member ${id} (${member.name}): it is at ${member.address}, and the caller at ${address} lacks entries that it has acknowledged, ` +
         'so that is an old copy of it',
     );
   const refusal = stillThere(view, id, address);
@@ -103,8 +105,8 @@ function notMoved(view: MembershipView, change: MembershipChange & { type: 'upda
   const hasAll = lastTerm > inherited.term || (lastTerm === inherited.term && lastIndex >= inherited.index);
   if (lastIndex === 0 || hasAll) return undefined;
   return refuse(
-    `${outdatedRefusal}the log of member ${id} (${member.name}) at ${address}: it ends at entry ${lastIndex}, and nobody can say whether the member has ` +
-      `acknowledged what follows, up to entry ${inherited.index}; it has to come back without its data`,
+    `${outdatedRefusal}the log of member ${id} (${member.name}) at ${address}: it ends at entry ${lastIndex}, and it is unknown whether the member has ` +
+      `acknowledged what follows, up to entry ${inherited.index}; it must rejoin without its data`,
   );
 }
 
@@ -123,7 +125,7 @@ export function leaveJoint(configuration: Configuration): Configuration | undefi
 function planAdd(configuration: Configuration, member: Member): ChangePlan {
   const { members, learners } = configuration;
   if (!Number.isSafeInteger(member.id) || member.id <= 0)
-    return refuse(`"${member.id}" is no member id: it must be a whole number above 0`);
+    return refuse(`"${member.id}" is not a valid member ID: it must be a whole number above 0`);
   if (memberOf(configuration, member.id)) return refuse(`member ${member.id} is already a member`);
   const taken = sameNameOrAddress(members, member);
   if (taken) return refuse(taken);
@@ -167,7 +169,7 @@ function planReplace(configuration: Configuration, id: number, by: Member): Chan
   if (!configuration.incoming.includes(id))
     return refuse(`member ${id} is a learner: remove it and add the other one instead`);
   const successor = configuration.members.find(({ replaces }) => replaces === id);
-  if (successor) return refuse(`member ${successor.id} is already on its way to replace member ${id}`);
+  if (successor) return refuse(`member ${successor.id} is already replacing member ${id}`);
   return planAdd(configuration, { ...peerOf(by), replaces: id });
 }
 
@@ -175,7 +177,7 @@ function planAddress(configuration: Configuration, id: number, address: string):
   const { members } = configuration;
   const known = memberOf(configuration, id);
   if (!known) return refuse(unknownMember(configuration, id));
-  if (!/^.+:\d+$/.test(address)) return refuse(`"${address}" is no address: it must be host:port`);
+  if (!/^.+:\d+$/.test(address)) return refuse(`"${address}" is not a valid address: it must be host:port`);
   const taken = sameNameOrAddress(
     members.filter((member) => member.id !== id),
     { ...known, address },

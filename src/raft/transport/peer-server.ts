@@ -113,8 +113,8 @@ export class DoubleCaller extends Refusal {
     const { id, name, address, why } = stranger;
     super(
       why === 'replaced'
-        ? `member ${id} (${name}) has been taken in anew: the disk at ${address} is the one from before, or a copy`
-        : `member ${id} (${name}) is at ${memberAddress}: what calls from ${address} is a copy, or the member has moved and has to say so first`,
+        ? `member ${id} (${name}) has rejoined with a new disk: the disk at ${address} is its previous one, or a copy`
+        : `member ${id} (${name}) is at ${memberAddress}: the caller at ${address} is a copy, or the member has moved and must announce its new address first`,
       grpcStatus.failedPrecondition,
     );
     this.stranger = stranger;
@@ -300,7 +300,7 @@ export class PeerServer {
     this.#install(call).then(
       () => call.end(),
       (error: Error) => {
-        this.#options.logger.warn({ reason: error.message }, 'snapshot of a peer was not taken');
+        this.#options.logger.warn({ reason: error.message }, 'snapshot from a peer was not accepted');
         call.fail(this.#statusOf(error, grpcStatus.aborted), error.message);
       },
     );

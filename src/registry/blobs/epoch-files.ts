@@ -91,7 +91,7 @@ export class EpochFiles {
 
   #manifestFile(id: string): string {
     const [, epoch, name] = idPattern.exec(id) ?? [];
-    if (epoch === undefined) throw new RegistryError('NAME_INVALID', `"${id}" names no copy of a manifest`);
+    if (epoch === undefined) throw new RegistryError('NAME_INVALID', `"${id}" is not a valid ID of a manifest copy`);
     return join(this.#root, epoch, `${name}${manifestSuffix}`);
   }
 }

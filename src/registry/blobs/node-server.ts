@@ -167,7 +167,7 @@ export class NodeServer {
 
 function digestIn(text: string): Digest {
   if (isDigest(text)) return text;
-  throw new RegistryError('DIGEST_INVALID', `"${text}" is no digest`);
+  throw new RegistryError('DIGEST_INVALID', `"${text}" is not a valid digest`);
 }
 
 function required(epoch: string | undefined): string {

@@ -92,7 +92,7 @@ export class Arrival {
     }
     signal.throwIfAborted();
     if (!this.#file || this.#file.writtenBytes < this.#file.sizeBytes) return false;
-    if (`sha256:${hash.digest('hex')}` !== digest) throw new Error('what has arrived has another digest');
+    if (`sha256:${hash.digest('hex')}` !== digest) throw new Error('the downloaded data has a different digest');
     return true;
   }
 

@@ -63,7 +63,7 @@ it('never delivers a complete blob with a wrong digest, and can retry it', async
   give = async function* (offset) {
     for await (const piece of whole(offset)) yield Buffer.from(piece.map((byte) => byte ^ 1));
   };
-  await expect(all(await arrivals.fetch(digest))).rejects.toThrow('another digest');
+  await expect(all(await arrivals.fetch(digest))).rejects.toThrow('a different digest');
   give = whole;
   expect((await all(await arrivals.fetch(digest))).equals(layer)).toBe(true);
 });

@@ -137,7 +137,7 @@ export class ImageCache {
     await mkdir(this.#options.folder, { recursive: true, mode: 0o700 });
     this.#sources.set(digest, name, readLimitMs);
     const blob = await this.#arriving.fetch(digest);
-    if (!blob) throw new RegistryError('BLOB_UNKNOWN', `${name.registry} does not give ${digest}`);
+    if (!blob) throw new RegistryError('BLOB_UNKNOWN', `${name.registry} does not serve ${digest}`);
     return blob;
   }
 
@@ -248,7 +248,7 @@ export class ImageCache {
       size = Number(answer.resume().headers['content-length']);
     }
     if (!Number.isSafeInteger(size) || size < 0)
-      throw new Error(`${name.registry} does not tell the size of ${digest}`);
+      throw new Error(`${name.registry} does not report the size of ${digest}`);
     return size;
   }
 
@@ -301,7 +301,7 @@ export class ImageCache {
     const [, entry] = entries.find(([host]) => hostOf(host) === registry) ?? [];
     const login = entry && loginOf(entry);
     if (login) return login;
-    throw new OriginError('away', `the Secret ${secretNamespace}/${name} has no account of ${registry}`);
+    throw new OriginError('away', `the Secret ${secretNamespace}/${name} has no credentials for ${registry}`);
   }
 
   async #mark(name: OriginName, tag: string, known: ImageTag | undefined, keys: readonly string[]): Promise<void> {

@@ -210,7 +210,7 @@ export class Origins {
     const time = new Date(untilMs).toISOString();
     return new OriginError(
       'limited',
-      `${registry} has had too many requests (429) and is asked again at ${time}`,
+      `${registry} is rate limiting requests (429); the next attempt is at ${time}`,
       untilMs,
     );
   }

@@ -87,7 +87,7 @@ export class Catalog {
   ): Promise<void> {
     const manifest = (await pack(content)).toString('base64');
     if (manifest.length > maxPackedLength)
-      throw new RegistryError('MANIFEST_INVALID', 'this manifest is too large, also when it is compressed', {
+      throw new RegistryError('MANIFEST_INVALID', 'this manifest is too large, even when compressed', {
         status: 413,
       });
     const { subject } = facts;

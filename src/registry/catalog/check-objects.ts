@@ -55,14 +55,16 @@ function checkImage({ metadata, spec }: Image): FieldError[] {
 
 function checkTag({ metadata, spec }: ImageTag): FieldError[] {
   const errors = checkReference(spec);
-  if (!isTag(spec.tag)) errors.push(fieldInvalid('spec.tag', spec.tag, 'is no tag'));
+  if (!isTag(spec.tag)) errors.push(fieldInvalid('spec.tag', spec.tag, 'is not a valid tag'));
   return errors.length > 0 ? errors : checkMetadata(metadata, tagMetadata(spec.repository, spec.tag));
 }
 
 function checkReference({ repository, digest }: ImageTag['spec'] | Image['spec']): FieldError[] {
   return [
-    ...(isRepositoryName(repository) ? [] : [fieldInvalid('spec.repository', repository, 'is no repository name')]),
-    ...(isDigest(digest) ? [] : [fieldInvalid('spec.digest', digest, 'is no digest')]),
+    ...(isRepositoryName(repository)
+      ? []
+      : [fieldInvalid('spec.repository', repository, 'is not a valid repository name')]),
+    ...(isDigest(digest) ? [] : [fieldInvalid('spec.digest', digest, 'is not a valid digest')]),
   ];
 }
 

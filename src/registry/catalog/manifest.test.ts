@@ -22,10 +22,10 @@ test('derives the media type from the manifest if the Content-Type is generic or
 
 test.each([
   ['another type than it was sent as', { mediaType: mediaTypes.index }, 'and was sent as'],
-  ['a digest that is none', { layers: [{ digest: 'sha256:abc' }] }, 'is no digest'],
-  ['a layer that is nothing', { layers: [null] }, 'is no digest'],
-  ['layers that are no list', { layers: {} }, 'are lists'],
+  ['a digest that is none', { layers: [{ digest: 'sha256:abc' }] }, 'is not a valid digest'],
+  ['a layer that is nothing', { layers: [null] }, 'is not a valid digest'],
+  ['layers that are no list', { layers: {} }, 'must be lists'],
   ['schema 1', { schemaVersion: 1 }, 'too old'],
   ['a version that is no number', { schemaVersion: 'two' }, 'schemaVersion is not 2'],
-  ['an image without a config', { schemaVersion: 2, layers: [] }, 'has a config'],
+  ['an image without a config', { schemaVersion: 2, layers: [] }, 'must have a config'],
 ])('%s is refused', (_, manifest, why) => expect(() => read(manifest, mediaTypes.image)).toThrow(why));

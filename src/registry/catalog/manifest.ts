@@ -61,12 +61,12 @@ export function readManifest(content: Buffer, contentType: string | undefined): 
     throw invalid(`it says that it is "${own}", and was sent as "${given}"`);
   const mediaType = own ?? (isUseful ? given : manifest.manifests ? mediaTypes.index : mediaTypes.image);
   if (typeof mediaType !== 'string' || !mediaTypePattern.test(mediaType) || renderedTypePattern.test(mediaType))
-    throw invalid(`${JSON.stringify(mediaType).slice(0, 100)} is no media type of a manifest`);
+    throw invalid(`${JSON.stringify(mediaType).slice(0, 100)} is not a manifest media type`);
   if (manifest.schemaVersion === 1) throw invalid('manifests of schema 1 are too old: push with a current client');
   if (manifest.schemaVersion !== undefined && manifest.schemaVersion !== 2) throw invalid('its schemaVersion is not 2');
   const { config, layers = [], blobs = [], manifests = [], subject, annotations } = manifest;
   for (const list of [layers, blobs, manifests])
-    if (!Array.isArray(list)) throw invalid('layers and manifests are lists');
+    if (!Array.isArray(list)) throw invalid('layers and manifests must be lists');
   const all = [...(config ? [config] : []), ...layers, ...blobs];
   const digests = (list: readonly Descriptor[]) => [...new Set(list.map(digestIn))];
   const configType = config?.mediaType;
@@ -80,7 +80,7 @@ export function readManifest(content: Buffer, contentType: string | undefined): 
     annotations,
   };
   const isImage = mediaType === mediaTypes.image || mediaType === mediaTypes.dockerImage;
-  if (isImage && !config) throw invalid('an image has a config');
+  if (isImage && !config) throw invalid('an image must have a config');
   return facts;
 }
 
@@ -89,18 +89,18 @@ function parse(content: Buffer): ManifestJson {
   try {
     value = JSON.parse(content.toString());
   } catch (cause) {
-    throw invalid('it is no JSON', cause);
+    throw invalid('it is not JSON', cause);
   }
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) throw invalid('it is no JSON object');
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) throw invalid('it is not a JSON object');
   return value as ManifestJson;
 }
 
 function digestIn(descriptor: Descriptor): string {
   const { digest } = Object(descriptor) as Descriptor;
   if (typeof digest === 'string' && isDigest(digest)) return digest;
-  throw invalid(`${JSON.stringify(digest)} is no digest`);
+  throw invalid(`${JSON.stringify(digest)} is not a valid digest`);
 }
 
 function invalid(why: string, cause?: unknown): RegistryError {
-  return new RegistryError('MANIFEST_INVALID', `this is no manifest: ${why}`, { cause });
+  return new RegistryError('MANIFEST_INVALID', `invalid manifest: ${why}`, { cause });
 }

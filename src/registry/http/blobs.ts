@@ -15,7 +15,8 @@ export async function answerBlob(holdings: Holdings, call: RepositoryCall, diges
     if (!(await holdings.removeBlob(repository, digest))) throw unknown(call, digest);
     return answer(call, 202);
   }
-  if (method !== 'GET' && method !== 'HEAD') throw new RegistryError('UNSUPPORTED', `blobs have no ${method}`);
+  if (method !== 'GET' && method !== 'HEAD')
+    throw new RegistryError('UNSUPPORTED', `${method} is not supported for blobs`);
   await mustBeAllowed(call, 'get', repository);
   const blob = await holdings.blob(repository, digest);
   if (!blob) throw unknown(call, digest);

@@ -28,7 +28,7 @@ export async function answerCached(cache: ImageCache, call: Call, registry: stri
   if ((method !== 'GET' && method !== 'HEAD') || (what !== 'manifests' && what !== 'blobs'))
     throw new RegistryError('UNSUPPORTED', `${method} is not possible for images of ${registry}`);
   if (!isRepositoryName(path) || !(isDigest(reference) || isTag(reference)))
-    throw new RegistryError('NAME_INVALID', `${registry} can have no image "${path}:${reference}"`);
+    throw new RegistryError('NAME_INVALID', `"${path}:${reference}" is not a valid image name for ${registry}`);
   const name = { registry, path };
   if (method === 'GET' && isDigest(reference)) {
     const blob = await cache.open(name, what, reference);

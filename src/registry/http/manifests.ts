@@ -10,9 +10,9 @@ import { answer, mustBeAllowed, type RepositoryCall, whileMoving } from './call.
 
 export async function answerManifest(holdings: Holdings, call: RepositoryCall, reference: string): Promise<void> {
   if (reference.includes(':') && !isDigest(reference))
-    throw new RegistryError('DIGEST_INVALID', `"${reference}" is no digest`);
+    throw new RegistryError('DIGEST_INVALID', `"${reference}" is not a valid digest`);
   if (!isDigest(reference) && !isTag(reference))
-    throw new RegistryError('MANIFEST_INVALID', `"${reference}" is no tag`);
+    throw new RegistryError('MANIFEST_INVALID', `"${reference}" is not a valid tag`);
   switch (call.method) {
     case 'GET':
     case 'HEAD':
@@ -22,7 +22,7 @@ export async function answerManifest(holdings: Holdings, call: RepositoryCall, r
     case 'DELETE':
       return remove(holdings, call, reference);
   }
-  throw new RegistryError('UNSUPPORTED', `manifests have no ${call.method}`);
+  throw new RegistryError('UNSUPPORTED', `${call.method} is not supported for manifests`);
 }
 
 async function send(holdings: Holdings, call: RepositoryCall, reference: string): Promise<void> {
@@ -47,7 +47,7 @@ async function put(holdings: Holdings, call: RepositoryCall, reference: string):
   await holdings.prepare(repository.namespace, (namespace) => access.mayCreateNamespace(user, namespace));
   const tags = [...(isDigest(reference) ? [] : [reference]), ...query.getAll('tag')];
   const wrong = tags.find((tag) => !isTag(tag));
-  if (wrong !== undefined) throw new RegistryError('MANIFEST_INVALID', `"${wrong}" is no tag`);
+  if (wrong !== undefined) throw new RegistryError('MANIFEST_INVALID', `"${wrong}" is not a valid tag`);
   const content = await whileMoving(call, () => readManifestContent(request));
   const digest = digestOf(isDigest(reference) ? algorithmOf(reference) : 'sha256', content);
   if (isDigest(reference) && digest !== reference)

@@ -104,21 +104,23 @@ export class RegistryServer {
       case 'uploads':
         return answerUpload(holdings, about, route.reference);
       case 'blobs':
-        if (!isDigest(route.reference)) throw new RegistryError('DIGEST_INVALID', `"${route.reference}" is no digest`);
+        if (!isDigest(route.reference))
+          throw new RegistryError('DIGEST_INVALID', `"${route.reference}" is not a valid digest`);
         return answerBlob(holdings, about, route.reference);
       case 'manifests':
         return answerManifest(holdings, about, route.reference);
       case 'tags':
         return answerTags(holdings, about);
       case 'referrers':
-        if (!isDigest(route.reference)) throw new RegistryError('DIGEST_INVALID', `"${route.reference}" is no digest`);
+        if (!isDigest(route.reference))
+          throw new RegistryError('DIGEST_INVALID', `"${route.reference}" is not a valid digest`);
         return answerReferrers(holdings, about, route.reference);
     }
   }
 
   /** The token has no scopes, because permissions are checked on every request. */
   #giveToken(call: Call): void {
-    if (call.method !== 'GET') throw new RegistryError('UNSUPPORTED', 'ask for tokens with GET');
+    if (call.method !== 'GET') throw new RegistryError('UNSUPPORTED', 'request tokens with GET');
     const asked = Number(call.query.get('seconds') ?? tokenSeconds);
     const seconds = Math.min(Math.max(Number.isInteger(asked) ? asked : tokenSeconds, 60), longestTokenSeconds);
     const token = this.#options.access.issueToken(call.user, seconds);
@@ -178,7 +180,7 @@ function parsePath(pathname: string): Path {
   try {
     return { repository, what: what as Path['what'], reference: decodeURIComponent(reference) };
   } catch {
-    throw new RegistryError('NAME_INVALID', `the path "${pathname}" is not well encoded`);
+    throw new RegistryError('NAME_INVALID', `the path "${pathname}" is not correctly encoded`);
   }
 }
 

@@ -31,7 +31,7 @@ export async function answerUpload(holdings: Holdings, call: RepositoryCall, upl
       await holdings.blobs.cancel(upload);
       return answer(call, 204);
   }
-  throw new RegistryError('UNSUPPORTED', `uploads have no ${call.method}`);
+  throw new RegistryError('UNSUPPORTED', `${call.method} is not supported for uploads`);
 }
 
 async function begin(holdings: Holdings, call: RepositoryCall): Promise<void> {
@@ -88,5 +88,5 @@ function progress({ path }: RepositoryCall, upload: string, offset: number): Rec
 function digestIn({ query }: RepositoryCall): Digest {
   const digest = query.get('digest') ?? '';
   if (isDigest(digest)) return digest;
-  throw new RegistryError('DIGEST_INVALID', `"${digest}" is no digest: end the upload with ?digest=sha256:…`);
+  throw new RegistryError('DIGEST_INVALID', `"${digest}" is not a valid digest: end the upload with ?digest=sha256:…`);
 }

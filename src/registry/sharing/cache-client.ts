@@ -71,7 +71,7 @@ export class CacheClient {
     if (statusCode === 429) {
       const seconds = headers['retry-after'];
       throw new RegistryLimitError(
-        `${image.registry} has had too many requests of this cluster (429) and is asked again in ${seconds} s; the image is not in the cache yet`,
+        `${image.registry} is rate limiting this cluster (429); the next attempt is in ${seconds} s; the image is not in the cache yet`,
       );
     }
     if (statusCode !== 200 || typeof digest !== 'string') return undefined;

@@ -131,7 +131,7 @@ class Transfer {
     this.#headText += data.toString('latin1');
     const end = this.#headText.indexOf('\r\n\r\n');
     if (end < 0) {
-      if (this.#headText.length > maxHeadBytes) this.#fail(new Error('the answer has no end of its head'));
+      if (this.#headText.length > maxHeadBytes) this.#fail(new Error('the response headers are too long'));
       return undefined;
     }
     const head = this.#headText.slice(0, end);
@@ -139,7 +139,7 @@ class Transfer {
     // Ignore the body of an unsuccessful response, however it is framed.
     const contentLength = status >= 300 ? 0 : Number(/\r\ncontent-length: *(\d+)/i.exec(head)?.[1]);
     if (!Number.isInteger(status) || !Number.isInteger(contentLength)) {
-      this.#fail(new Error('the answer has no status or length'));
+      this.#fail(new Error('the response has no status or length'));
       return undefined;
     }
     this.#left = contentLength;

@@ -9,7 +9,7 @@ export interface Said {
   readonly failed: ReadonlyMap<string, { readonly reason: string; readonly isFinal: boolean }>;
 }
 
-const unasked = refusal('node(s) became possible after the extenders had been asked');
+const unasked = refusal('node(s) became feasible after the extenders were called');
 
 /** The verdicts of one scheduling attempt. They may come from several requests, each about some of the nodes. */
 export class Advice {

@@ -61,7 +61,10 @@ export function controllerService(parts: ControllerParts): UnaryMethods<typeof C
       const isBlock = isBlockWanted(volumeCapabilities);
       refuseParameters({ ...request.parameters, ...request.mutableParameters });
       if (!isReachable(nodeName, where?.requisite ?? []))
-        throw new GrpcError(grpcStatus.resourceExhausted, `volumes of node "${nodeName}" cannot be reached from there`);
+        throw new GrpcError(
+          grpcStatus.resourceExhausted,
+          `volumes of node "${nodeName}" cannot be reached from the requested topology`,
+        );
       const source = sourceOf(request.volumeContentSource);
       const [size, claim] = [rangeOf(request.capacityRange), claimOf(request.parameters)];
       return { volume: describe(await volumes.create({ name, size, isBlock, source, claim })) };

@@ -106,7 +106,10 @@ export class Mounting {
         throw new GrpcError(grpcStatus.failedPrecondition, `the volume is not staged at ${staging}`);
       const other = places.find((place) => place !== staging && place !== target);
       if (isAlone && other !== undefined)
-        throw new GrpcError(grpcStatus.failedPrecondition, `the volume is for one pod, and another has it at ${other}`);
+        throw new GrpcError(
+          grpcStatus.failedPrecondition,
+          `the volume is limited to one pod, and another pod has it mounted at ${other}`,
+        );
       const there = mounts.findLast((mount) => mount.target === target);
       if (!there) {
         await makeTarget(target, record.isBlock);

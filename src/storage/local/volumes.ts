@@ -136,10 +136,7 @@ export class Volumes {
   async #make(request: VolumeRequest, content: Content | undefined): Promise<VolumeRecord> {
     const { name, size, isBlock, source, claim } = request;
     if (content && content.isBlock !== isBlock)
-      throw new GrpcError(
-        grpcStatus.invalidArgument,
-        'a device cannot become a file system by copying, nor the reverse',
-      );
+      throw new GrpcError(grpcStatus.invalidArgument, 'a copy must have the same volume mode as its source');
     const capacityBytes = chooseSize(size, content?.capacityBytes);
     const draft: VolumeRecord = {
       id: randomUUID(),

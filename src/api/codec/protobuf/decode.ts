@@ -68,7 +68,7 @@ function eachField(
 function readMessage(schemas: SchemaSet, name: string, reader: BinaryReader, depth: number): JsonObject {
   if (depth > maxDepth) throw new ProtobufError(`the object is nested deeper than ${maxDepth} levels`);
   const message = findMessage(name);
-  if (!message) throw new ProtobufError(`no protobuf form is known of ${name}`);
+  if (!message) throw new ProtobufError(`${name} has no known protobuf encoding`);
   const result: JsonObject = {};
   eachField(reader, (number, wireType) => {
     const field = message.get(number);

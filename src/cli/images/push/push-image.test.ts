@@ -140,7 +140,7 @@ test('restarts an upload on another node when its node is killed', async () => {
 
 test.each(['a/b@sha256:00', 'Team/app', 'docker.io/library/app:1', 'app:1:2'])(
   'rejects "%s" as a destination name',
-  (name) => expect(() => destinationOf(name, '10.0.0.1:6443', 'default')).toThrow('can be no image'),
+  (name) => expect(() => destinationOf(name, '10.0.0.1:6443', 'default')).toThrow('is not a valid image name'),
 );
 
 test('accepts names with and without the registry host and namespace', () => {

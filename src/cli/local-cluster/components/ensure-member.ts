@@ -40,7 +40,7 @@ export async function ensureMember(
   if (running && running.state !== 'ending') return { member, identity: running, started: false };
   if (running && !(await waitForExit(running, endTimeoutMs)))
     throw new CliError(
-      `start ${member.name}: process ${running.pid} was killed, but has not ended after ${endTimeoutMs} ms: ` +
+      `start ${member.name}: process ${running.pid} was killed, but has not exited after ${endTimeoutMs} ms: ` +
         'it waits for its disk, and holds its files until then',
     );
   const unrecorded = findUnrecorded(member, paths);

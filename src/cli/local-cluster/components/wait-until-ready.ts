@@ -155,7 +155,7 @@ function notReady(expected: readonly string[], list: NodeList): Map<string, stri
   for (const { metadata, status } of list.items ?? []) {
     const ready = status?.conditions?.find((condition) => condition.type === 'Ready');
     if (ready?.status === 'True') waiting.delete(metadata.name);
-    else if (waiting.has(metadata.name)) waiting.set(metadata.name, ready?.message || 'it reports no condition Ready');
+    else if (waiting.has(metadata.name)) waiting.set(metadata.name, ready?.message || 'it reports no Ready condition');
   }
   return waiting;
 }

@@ -116,14 +116,14 @@ function misfitOf(
   { metadata, spec, status }: VolumeSnapshotContent,
   driver: string,
 ): string | undefined {
-  if (!status?.snapshotHandle) return 'is no longer there';
+  if (!status?.snapshotHandle) return 'no longer exists';
   if (spec.driver !== driver) return `belongs to driver "${spec.driver}", but the claim's class uses "${driver}"`;
   const bytes = unitValue(claimSize(claim));
   if (bytes < (status.restoreSize ?? 0)) return `needs ${status.restoreSize} bytes, and the claim asks for ${bytes}`;
   const { volumeMode = 'Filesystem' } = claim.spec ?? {};
   const isOther = spec.sourceVolumeMode !== undefined && spec.sourceVolumeMode !== volumeMode;
   if (isOther && metadata?.annotations?.[modeChange] !== 'true')
-    return `is of a volume with volumeMode ${spec.sourceVolumeMode}, and the claim wants ${volumeMode}`;
+    return `was taken from a volume with volumeMode ${spec.sourceVolumeMode}, and the claim wants ${volumeMode}`;
   return undefined;
 }
 

@@ -189,7 +189,7 @@ export function filledSecretRef(
   const fill = (text: string) =>
     text.replace(/\$\{([^}]*)\}/g, (whole, place: string) => {
       const value = find(place);
-      if (value === undefined) throw new Error(`"${whole}" in the ${of} secret of the class is not known`);
+      if (value === undefined) throw new Error(`unknown placeholder "${whole}" in the ${of} secret of the class`);
       return value;
     });
   return { name: fill(name), namespace: fill(namespace) };

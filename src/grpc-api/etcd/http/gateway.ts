@@ -160,7 +160,7 @@ class GatewayCall implements CallTransport {
   }
 
   resetStream(call: Call): void {
-    this.finishWithError(call, grpcStatus.internal, 'the call was broken off');
+    this.finishWithError(call, grpcStatus.internal, 'the call was aborted');
   }
 
   mayStart(): boolean {

@@ -92,7 +92,7 @@ export class ForwardConnection {
     const timer = setTimeout(late, signInTimeoutMs);
     try {
       const helo = readHelo(await this.#nextMessage());
-      if (!helo) throw new Error('the receiver did not begin with a sign-in: it has no shared key, or is no Fluentd');
+      if (!helo) throw new Error('the receiver did not begin with a sign-in: it has no shared key, or is not Fluentd');
       const { ping, problemOf } = writePing(helo, hostname, credentials);
       const answer = this.#nextMessage();
       this.#socket.write(ping);

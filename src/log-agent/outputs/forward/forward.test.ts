@@ -124,7 +124,9 @@ describe('when receivers fail', () => {
     await expect(sent).rejects.toThrow('confirmed nothing for 0.1 s');
     await output([at], { acknowledge: false }).send(sampleRecords(1), 'b', signal);
     silent.close();
-    await expect(output([`${ownHost}:1`]).send(sampleRecords(1), 'b', signal)).rejects.toThrow('nobody listens there');
+    await expect(output([`${ownHost}:1`]).send(sampleRecords(1), 'b', signal)).rejects.toThrow(
+      'nothing is listening there',
+    );
   });
 
   test('a slow receiver gets a longer timeout until it succeeds', async () => {

@@ -36,7 +36,8 @@ export const lokiFields = {
 
 export function labelProblem({ labels }: LokiConfig): string | undefined {
   if (labels === undefined) return undefined;
-  if (Object.keys(labels).length === 0) return 'labels must have at least one: Loki takes no stream without';
+  if (Object.keys(labels).length === 0)
+    return 'labels must have at least one entry: Loki rejects streams without labels';
   const wrong = Object.keys(labels).find((name) => !/^[a-zA-Z_][a-zA-Z0-9_]*$/.test(name));
   return wrong === undefined ? undefined : `labels: ${JSON.stringify(wrong)} must have letters, digits and _ only`;
 }

@@ -105,7 +105,9 @@ function answerOf(stream: ClientHttp2Stream): Promise<GrpcAnswer> {
     let headers: IncomingHttpHeaders = {};
     let size = 0;
     const pieces: Buffer[] = [];
-    const late = Object.assign(new Error(`nothing was heard for ${answerTimeoutMs / 1000} s`), { code: 'ETIMEDOUT' });
+    const late = Object.assign(new Error(`no data was received for ${answerTimeoutMs / 1000} s`), {
+      code: 'ETIMEDOUT',
+    });
     stream.setTimeout(answerTimeoutMs, () => stream.destroy(late));
     stream.on('response', (first) => {
       headers = first;

@@ -229,6 +229,6 @@ describe('over gRPC', () => {
     await output.send(sampleRecords(1), 'a', signal);
     server.forceShutdown();
     await expect(output.send(sampleRecords(1), 'b', signal)).rejects.toMatchObject({ isTemporary: true });
-    await expect(output.send(sampleRecords(1), 'b', signal)).rejects.toThrow('nobody listens there');
+    await expect(output.send(sampleRecords(1), 'b', signal)).rejects.toThrow('nothing is listening there');
   });
 });

@@ -28,7 +28,7 @@ export function createImageMounts(socket: string): MountImage {
     try {
       const status = await images.unary(ImageService.method.imageStatus, { image: { image }, verbose: true }, limit());
       const { chainID: parent } = JSON.parse(status.info.info ?? '{}') as { chainID?: string };
-      if (parent === undefined) throw new Error(`image "${image}" is not there`);
+      if (parent === undefined) throw new Error(`image "${image}" is not on this node`);
       const { info } = await runtime.unary(RuntimeService.method.status, { verbose: true }, limit());
       const config = JSON.parse(info.config ?? '{}') as { containerd?: { snapshotter?: string } };
       const view = {

@@ -214,7 +214,7 @@ export class CsiVolumes {
   async #announce(volume: Published): Promise<void> {
     this.#published.expect(volume);
     await new Promise<void>((resolve, reject) => {
-      const problem = new Error(`no master has heard yet that this node needs volume "${volume.name}"`);
+      const problem = new Error(`no master has confirmed yet that this node needs volume "${volume.name}"`);
       const cancel = this.#options.clock.setTimer(NOTICE_TIMEOUT_MS, () => reject(problem));
       this.#reportInUse().then(resolve, reject).finally(cancel);
     });

@@ -130,8 +130,7 @@ export class VolumeLeases {
     this.#leases.begin(uid);
     // Rereads the pod, because the agent's copy may predate a failover of its volumes to another node.
     const now = await this.#around!.api.get<Pod>(resources.pods, { namespace, name });
-    if (now.metadata?.uid !== uid || now.metadata.deletionTimestamp)
-      throw new Error('the pod is not wanted here any more');
+    if (now.metadata?.uid !== uid || now.metadata.deletionTimestamp) throw new Error('the pod was deleted or replaced');
     this.check(uid);
     this.#confirmed.add(uid);
   }

@@ -27,7 +27,7 @@ export function persistentLocal(mounter: Mounter, podsRoot: string): PersistentS
       }
       const isFolder = found.isDirectory();
       if (!isFolder && !found.isBlockDevice())
-        throw new Error(`path "${path}" of volume "${name}" is neither a folder nor a block device`);
+        throw new Error(`path "${path}" of volume "${name}" is neither a directory nor a block device`);
       if (!isFolder && !isReadOnly) await formatIfEmpty(path, fsType);
       const type = isFolder ? 'bind' : fsType;
       await mountForPod(mounter, podsRoot, request, (target) =>

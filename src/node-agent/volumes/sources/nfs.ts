@@ -22,7 +22,7 @@ export function persistentNfs(mounter: Mounter): PersistentSource {
   return {
     handles: ({ nfs }) => nfs !== undefined,
     async show({ name, spec, place, isDevice, isReadOnly }) {
-      if (isDevice) throw new Error(`volume "${name}" cannot be used as a device: NFS has folders only`);
+      if (isDevice) throw new Error(`volume "${name}" cannot be used as a device: NFS provides only directories`);
       const nfs = { ...spec.nfs!, readOnly: isReadOnly || spec.nfs?.readOnly };
       await mountNfs(mounter, nfs, place, spec.mountOptions ?? []);
     },

@@ -91,7 +91,7 @@ export class Reservations {
     const { pod } = placement;
     const reservation = this.#reserved.get(pod.uid);
     if (!reservation) return;
-    if (reservation === 'gone') throw new Error('another pod has got its devices');
+    if (reservation === 'gone') throw new Error('another pod has taken its devices');
     try {
       await this.deleteLeftovers(pod);
       await this.#createExtended(pod, reservation);

@@ -24,7 +24,7 @@ export interface Choice {
 
 const elsewhere = finalRefusal("node(s) didn't match PersistentVolume's node affinity");
 const noVolume = finalRefusal("node(s) didn't find available persistent volumes to bind");
-const noContent = finalRefusal("node(s) didn't have the data that the volume is to begin with");
+const noContent = finalRefusal("node(s) didn't have the data source of the volume");
 const noRoom = finalRefusal('node(s) did not have enough free storage');
 
 /** Returns the pod's claims, or why they make it unschedulable, in Kubernetes' wording. */

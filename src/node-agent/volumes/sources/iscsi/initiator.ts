@@ -117,7 +117,7 @@ function explain(error: unknown, { target, portal }: Login): Error {
   const { code, killed, stderr = '' } = error as { code?: unknown; killed?: boolean; stderr?: string };
   const what = `iSCSI target "${target}" at ${portal}`;
   if (code === 'ENOENT')
-    return new Error('this node has no iscsiadm: install open-iscsi (on Fedora and its kin iscsi-initiator-utils)');
+    return new Error('this node has no iscsiadm: install open-iscsi (on Fedora and RHEL, iscsi-initiator-utils)');
   if (killed) return new Error(`${what} has not answered within ${COMMAND_TIMEOUT_MS / 1000} s`);
   const reason = reasons.get(code as number);
   if (reason) return new Error(`${what}: ${reason}`);
