@@ -93,7 +93,7 @@ export async function masterStatus(
 
 function allProblems(problems: ReadonlyMap<number, string>, strangers: readonly Stranger[]): Record<string, string> {
   const calls = strangers.map(({ id, name, address, why }) => {
-    const what = why === 'elsewhere' ? 'a copy of it, or it has moved' : 'its disk from before, or a copy';
+    const what = why === 'elsewhere' ? 'a copy of it, or it has moved' : 'its previous disk, or a copy';
     return [id, `${address} calls itself ${name} too, and is refused: ${what}`] as const;
   });
   return Object.fromEntries([...calls, ...problems]);

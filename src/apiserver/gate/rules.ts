@@ -22,11 +22,11 @@ const requirements: Readonly<Record<AccessRule, { readonly who: string; readonly
   public: undefined,
   'join-token': undefined,
   rbac: undefined,
-  self: { who: 'member', groups: [identities.nodesGroup, identities.loadBalancersGroup, ...administrators] },
-  node: { who: 'node', groups: [identities.nodesGroup] },
-  master: { who: 'master of this cluster', groups: [identities.peersOrganization] },
-  administrator: { who: 'administrator', groups: administrators },
-  'etcd-client': { who: 'etcd client', groups: ['trimast:etcd-clients', ...administrators] },
+  self: { who: 'a member', groups: [identities.nodesGroup, identities.loadBalancersGroup, ...administrators] },
+  node: { who: 'a node', groups: [identities.nodesGroup] },
+  master: { who: 'a master of this cluster', groups: [identities.peersOrganization] },
+  administrator: { who: 'an administrator', groups: administrators },
+  'etcd-client': { who: 'an etcd client', groups: ['trimast:etcd-clients', ...administrators] },
 };
 
 /**
@@ -38,5 +38,5 @@ export function requireRule(user: UserInfo, rule: AccessRule | undefined, route:
   if (rule === undefined) throw new ApiError('Forbidden', `${route} has no access rule, so all requests are denied`);
   const needed = requirements[rule];
   if (!needed || needed.groups.some((group) => user.groups.includes(group))) return;
-  throw new ApiError('Forbidden', `"${user.name}" is no ${needed.who}: a member of ${needed.groups[0]} is needed`);
+  throw new ApiError('Forbidden', `"${user.name}" is not ${needed.who}: membership in ${needed.groups[0]} is required`);
 }

@@ -152,7 +152,7 @@ function nothingRefusedSeen({ operations }: RunHistory, events: ReadonlyMap<numb
   for (const event of events.values()) {
     if (event.value === undefined) continue;
     const by = possible.get(event.value);
-    if (by?.key !== event.key) findings.push(`${describeEvent(event)}: nobody wrote that`);
+    if (by?.key !== event.key) findings.push(`${describeEvent(event)}: no client wrote that`);
     else if (by.outcome === 'refused' || (by.outcome === 'done' && !by.output?.succeeded))
       findings.push(
         `${describeEvent(event)}: its client was told that nothing was written (${by.reason ?? 'condition did not hold'})`,

@@ -63,7 +63,7 @@ test('reports a pod that is bound twice or created with a node', () => {
 test('reports surplus pods, but allows an older size until the controller has observed the new one', () => {
   const two = [deployment(2, 0), set(2), pod('a'), pod('b')] as const;
   expect(judge(...two)).toEqual([]);
-  expect(judge(...two, pod('c'))).toEqual(['at revision 5: c is one of 3 pods of web-1, asked for 2']);
+  expect(judge(...two, pod('c'))).toEqual(['at revision 5: c is one of 3 pods of web-1, but 2 were requested']);
   expect(judge(...two, [...pod('b'), true], set(1, 2, 1), pod('c'))).toEqual([]);
   expect(judge(...two, [...pod('b'), true], set(1, 2, 2), pod('c'))).toHaveLength(1);
 });
@@ -81,7 +81,7 @@ test('allows a shrinking StatefulSet to fill a gap first, but reports a pod beyo
   const three = [sized(3, 1), member(0), member(1), member(2)] as const;
   expect(judge(...three, [...member(1), true], sized(2, 2), member(1))).toEqual([]);
   expect(judge(...three, [...member(2), true], sized(2, 2), member(2))).toEqual([
-    'at revision 7: db-2 is none of the 2 pods that were asked for',
+    'at revision 7: db-2 is not one of the 2 requested pods',
   ]);
 });
 
@@ -96,7 +96,7 @@ test('reports a Job index that reruns without having failed, and a second Job fo
   expect(judge(run('a', 'Running'), run('b', 'Pending'))).toHaveLength(1);
   expect(
     judge(run('a', 'Running'), run('a', 'Succeeded'), [...run('a', 'Succeeded'), true], run('b', 'Pending')),
-  ).toEqual(['at revision 4: b runs again what a did, which is Succeeded']);
+  ).toEqual(['at revision 4: b repeats the work of a, which is Succeeded']);
   expect(judge(job('tick-1', '10:00'), job('tick-1', '10:00'), job('tick-2', '10:01'))).toEqual([]);
   expect(judge(job('tick-1', '10:00'), job('tick-1b', '10:00'))).toHaveLength(1);
 });

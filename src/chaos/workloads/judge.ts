@@ -66,7 +66,7 @@ export class Judge {
       return;
     }
     const isNew = before?.metadata?.uid !== uid;
-    if (before && isNew) found(`pod ${name} is there twice`);
+    if (before && isNew) found(`pod ${name} exists twice`);
     this.#pods.set(name, pod);
     const [was, node] = [isNew ? undefined : before?.spec?.nodeName, pod.spec?.nodeName];
     if (isNew && node) found(`pod ${name} was created on ${node}`);
@@ -84,18 +84,18 @@ export class Judge {
     if (owner?.kind === 'ReplicaSet') {
       const alive = [...this.#pods.values()].filter((one) => controllerOf(one)?.uid === owner.uid && isActive(one));
       if (alive.length > allowed)
-        found(`${name} is one of ${alive.length} pods of ${owner.name}, asked for ${allowed}`);
+        found(`${name} is one of ${alive.length} pods of ${owner.name}, but ${allowed} were requested`);
     }
     // Checks the ordinal, not the count: a shrinking StatefulSet fills its gaps before it deletes its last pods.
     if (owner?.kind === 'StatefulSet' && Number(name.slice(owner.name.length + 1)) >= allowed)
-      found(`${name} is none of the ${allowed} pods that were asked for`);
+      found(`${name} is not one of the ${allowed} requested pods`);
     const run = runOf(pod);
     if (!run) return;
     const earlier = this.#runs.get(run) ?? [];
     if (earlier.length === 0) this.seen.indexes++;
     for (const one of earlier)
       if (one.status?.phase !== 'Failed')
-        found(`${name} runs again what ${one.metadata!.name} did, which is ${one.status?.phase}`);
+        found(`${name} repeats the work of ${one.metadata!.name}, which is ${one.status?.phase}`);
     this.#runs.set(run, [...earlier, pod]);
   }
 

@@ -190,7 +190,7 @@ export function unsettled(log: ObjectLog): string[] {
   ]) {
     const { replicas = 0, readyReplicas = 0, updatedReplicas = 0, observedGeneration } = set.status ?? {};
     const asked = set.spec?.replicas;
-    expect(observedGeneration === set.metadata!.generation, set, 'was not looked at since its last change');
+    expect(observedGeneration === set.metadata!.generation, set, 'has not been reconciled since its last change');
     const isRolledOut = [replicas, readyReplicas, updatedReplicas].every((count) => count === asked);
     expect(isRolledOut, set, `has ${replicas}, ready ${readyReplicas}, updated ${updatedReplicas} of ${asked}`);
   }

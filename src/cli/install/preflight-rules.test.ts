@@ -122,7 +122,7 @@ test('chooseRanges uses the requested ranges, else the defaults, else alternativ
 });
 
 test('launcherProblem rejects an installation in a temporary directory, which systemd would not see', () => {
-  expect(launcherProblem('/tmp/trimast-0.2.0/trimast')).toMatch(/^trimast lies in \/tmp, .* \/opt$/);
+  expect(launcherProblem('/tmp/trimast-0.2.0/trimast')).toMatch(/^trimast is installed in \/tmp, .* \/opt$/);
   expect(launcherProblem('/var/tmp/x/trimast')).toContain('/var/tmp');
   expect(launcherProblem('/opt/tmp/trimast')).toBeUndefined();
 });

@@ -30,7 +30,8 @@ export function rightsProblem({ platform, isRoot }: Pick<MachineFacts, 'platform
 export function launcherProblem(launcher: string): string | undefined {
   const [, folder] = /^((?:\/var)?\/tmp)\//.exec(launcher) ?? [];
   return (
-    folder && `trimast lies in ${folder}, which services do not see and which is emptied: move it, for example to /opt`
+    folder &&
+    `trimast is installed in ${folder}, which is temporary and hidden from services: move it, for example to /opt`
   );
 }
 

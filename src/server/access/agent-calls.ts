@@ -23,7 +23,7 @@ export async function authorizeAgentCall(authorizer: Authorizer, call: AgentCall
   // Only exec and similar routes need more than the request's own verb.
   if (access && access.verb !== 'create') return;
   if ((await authorizer.authorize({ user, ...needed })).allowed) return;
-  const why = access ? 'that needs the verb "create" on nodes/proxy' : 'only cluster administrators may';
+  const why = access ? 'that needs the verb "create" on nodes/proxy' : 'only cluster administrators may do that';
   throw new ApiError('Forbidden', `User "${user.name}" cannot use ${path.split('?')[0]} of node "${node}": ${why}`);
 }
 

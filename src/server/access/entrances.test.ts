@@ -100,7 +100,7 @@ describe('a user', () => {
   });
 
   test.each([
-    ['system:node:n1', {}, 'cannot name a user'],
+    ['system:node:n1', {}, 'is not a valid user name'],
     ['kubernetes-admin', {}, "cluster's own identities"],
     ['x', { groups: ['system:masters'] }, 'reserved'],
     ['x', { groups: ['trimast:masters'] }, 'reserved'],

@@ -37,12 +37,12 @@ export async function emptyNode(
   }
   const left = await Promise.all(
     pods.map(async (pod) => {
-      if (pod.metadata?.deletionTimestamp) return `${keyOf(pod)}: it is ending`;
+      if (pod.metadata?.deletionTimestamp) return `${keyOf(pod)}: it is terminating`;
       const { namespace = '', name: podName = '' } = pod.metadata ?? {};
       try {
         if (force) await client.delete(resources.pods, { namespace, name: podName });
         else await evict({ namespace, name: podName });
-        return `${keyOf(pod)}: it is ending`;
+        return `${keyOf(pod)}: it is terminating`;
       } catch (error) {
         if (!(error instanceof ApiError)) throw error;
         return error.reason === 'NotFound' ? undefined : `${keyOf(pod)}: ${error.message}`;

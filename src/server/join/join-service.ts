@@ -246,7 +246,7 @@ class Joining {
     if (neighbour)
       throw new ApiError(
         'Conflict',
-        `${address} is the address of master ${neighbour.name}. If that is gone for good, remove it first: "trimast member remove ${neighbour.name}"`,
+        `${address} is the address of master ${neighbour.name}. If that is permanently gone, remove it first: "trimast member remove ${neighbour.name}"`,
       );
     this.#signing();
     if (namesake)

@@ -23,7 +23,11 @@ export function portProblem(host: string, port: number, greeting: string): Promi
     };
     const timer = setTimeout(
       () =>
-        end(socket.connecting ? 'no answer: a firewall drops what comes' : 'another program or host responds there'),
+        end(
+          socket.connecting
+            ? 'no answer: a firewall drops incoming connections'
+            : 'another program or host responds there',
+        ),
       timeoutMs,
     );
     socket.setEncoding('utf8');
@@ -38,8 +42,8 @@ export function portProblem(host: string, port: number, greeting: string): Promi
 }
 
 const reasons: Readonly<Record<string, string>> = {
-  ECONNREFUSED: 'refused: a firewall rejects what comes',
-  EHOSTUNREACH: 'the machine is not reached',
+  ECONNREFUSED: 'refused: a firewall rejects incoming connections',
+  EHOSTUNREACH: 'the machine is unreachable',
   ENETUNREACH: 'there is no route to the machine',
 };
 

@@ -65,7 +65,7 @@ describe('adoptDataKeys', () => {
     const state = await backup();
     rmSync(old);
     expect(() => adoptDataKeys(state, { serviceAccountKeyFile: own }, [other])).toThrow(
-      /Secrets are encrypted, and the key for them is missing: .* --key FILE\. Looked in vain in .*own\.key, .*other\.key/,
+      /Secrets are encrypted, and the key for them is missing: .* --key FILE\. Searched .*own\.key, .*other\.key/,
     );
   });
 });

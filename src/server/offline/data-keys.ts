@@ -109,7 +109,7 @@ function keysIn(file: string): readonly WrappingKey[] {
 function whatIsMissing(record: DataKeysRecord, looked: readonly string[]): string {
   return (
     'its Secrets are encrypted, and the key for them is missing: it is the service-account.key of the cluster that was backed up ' +
-    `(or the file that its "encryption.keyFile" names). Give the file from "trimast backup keys" with --keys FILE, or the key alone with --key FILE. Looked in vain in ${[...new Set(looked)].join(', ')}` +
+    `(or the file that its "encryption.keyFile" names). Give the file from "trimast backup keys" with --keys FILE, or the key alone with --key FILE. Searched ${[...new Set(looked)].join(', ')}` +
     ` for key ${[...new Set(record.keys.flatMap(({ sealed }) => Object.keys(sealed)))].join(' or ')}`
   );
 }

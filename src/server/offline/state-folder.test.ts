@@ -75,6 +75,6 @@ test('data of an earlier epoch is refused with instructions', () => {
   expect(raftClusterId({ clusterId: 'c' })).toBe('c');
   expect(parseRaftClusterId(raftClusterId({ clusterId: 'c', epoch: 3 }))).toEqual({ clusterId: 'c', epoch: 3 });
   expect(explainMismatch('d', 'c#2', { clusterId: 'c', epoch: 2 })).toBeUndefined();
-  expect(explainMismatch('d', 'c', { clusterId: 'c', epoch: 2 })).toContain('Move the folder away');
+  expect(explainMismatch('d', 'c', { clusterId: 'c', epoch: 2 })).toContain('Move the directory away');
   expect(explainMismatch('d', 'x', { clusterId: 'c' })).toContain('belongs to cluster "x"');
 });

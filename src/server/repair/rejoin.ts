@@ -59,5 +59,5 @@ function explain(error: unknown): string {
   const { code, details = (error as Error).message } = error as Partial<grpc.ServiceError>;
   const noMajority = code === grpc.status.UNAVAILABLE || code === grpc.status.DEADLINE_EXCEEDED;
   if (!noMajority) return details;
-  return 'a majority of the masters with their data is needed: start them; if their disks are lost for good, run "trimast recover"';
+  return 'a majority of the masters with their data is needed: start them; if their disks are permanently lost, run "trimast recover"';
 }

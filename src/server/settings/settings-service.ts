@@ -169,7 +169,7 @@ export class SettingsService {
     });
     if (old !== name) await this.#deleteSecret(result.succeeded ? old : name);
     if (!result.succeeded)
-      throw new ApiError('Conflict', 'somebody else changed the settings meanwhile: check them, and try again');
+      throw new ApiError('Conflict', 'another client changed the settings meanwhile: check them, and try again');
     return result.revision;
   }
 

@@ -157,7 +157,7 @@ test('of two concurrent changes, the later one fails instead of overwriting the 
     await set({ 'backup.keep': '5' });
     return peer();
   };
-  await expect(set({ 'backup.compression': 'gzip' })).rejects.toThrow('somebody else changed');
+  await expect(set({ 'backup.compression': 'gzip' })).rejects.toThrow('another client changed');
   expect(settings.record.values).toEqual({ 'backup.keep': 5 });
 });
 

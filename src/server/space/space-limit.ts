@@ -71,7 +71,7 @@ export class SpaceLimit {
     const limit =
       memoryLoad > bytes / quotaBytes
         ? `the cluster's ${keys} objects need ${percent(memoryLoad)} of the memory that this master has for them`
-        : `the store holds ${bytes} bytes of the ${quotaBytes} it may (${percent(bytes / quotaBytes)})`;
+        : `the store holds ${bytes} bytes of the ${quotaBytes} it may hold (${percent(bytes / quotaBytes)})`;
     return `${limit}; the largest kinds are ${largestKinds(this.#census.kinds, usage)}`;
   }
 }

@@ -15,13 +15,13 @@ const ownUsers: readonly string[] = [identities.administratorUser, 'etcd-client'
 
 export function requestProblem({ name, role, namespaces, groups, lifeMs }: UserRequest): string | undefined {
   if (!matches(userName, name))
-    return `"${name}" cannot name a user: use at most 64 letters, digits, "@", ".", "_" and "-"`;
+    return `"${name}" is not a valid user name: use at most 64 letters, digits, "@", ".", "_" and "-"`;
   if (ownUsers.includes(name)) return `"${name}" is one of the cluster's own identities: choose another name`;
   if (!matches(/^[^/]+$/, role)) return 'a role is required, such as view, edit, admin or cluster-admin';
   if (!isList(namespaces, maxNamespaces) || !isList(groups, maxGroups))
     return `a user has at most ${maxNamespaces} namespaces and ${maxGroups} groups`;
   const namespace = namespaces.find((one) => !matches(namespaceName, one));
-  if (namespace !== undefined) return `"${namespace}" cannot name a namespace`;
+  if (namespace !== undefined) return `"${namespace}" is not a valid namespace name`;
   const group = groups.find((one) => !matches(groupName, one));
   if (group !== undefined)
     return `"${group}" cannot be a user's group: system: and trimast: are reserved. For full access, use the role cluster-admin`;

@@ -21,7 +21,7 @@ export async function removeNode(
   force: boolean,
 ): Promise<void> {
   if (name.length > maxNameLength || !/^[a-z0-9][a-z0-9.-]*$/.test(name))
-    throw new ApiError('BadRequest', `"${name}" cannot name a node`);
+    throw new ApiError('BadRequest', `"${name}" is not a valid node name`);
   const node = await client.get<Node>(resources.nodes, { name }).catch(unlessNotFound);
   if (!node && !force)
     throw new ApiError('NotFound', `there is no node "${name}". If its Node object was deleted, add --force`);

@@ -136,7 +136,8 @@ export class Users {
       compare: [{ key, target: 'modRevision', operator: '=', operand: modRevision }],
       success: [{ type: 'put', key, value: Buffer.from(JSON.stringify(record)) }],
     });
-    if (!succeeded) throw new ApiError('Conflict', `somebody else is adding "${record.name}": see "trimast user list"`);
+    if (!succeeded)
+      throw new ApiError('Conflict', `another client is adding "${record.name}": see "trimast user list"`);
   }
 
   #trusted(): string[] {
