@@ -11,7 +11,7 @@ test.each([
   ['Team/app', 'lower-case'],
   ['team//app', 'lower-case'],
   ['../app', 'lower-case'],
-  ['my_team/app', '"my_team" can be none'],
+  ['my_team/app', '"my_team" is not a valid namespace name'],
   [`${'a'.repeat(64)}/app`, 'not a valid namespace name'],
   [`team/${'a'.repeat(300)}`, '200 characters'],
 ])('%s is refused', (text, why) => expect(() => parseRepository(text)).toThrow(why));
