@@ -41,8 +41,11 @@ afterEach(async () => {
 
 async function all(blob: Blob | undefined): Promise<Buffer> {
   const pieces: Buffer[] = [];
-  for await (const piece of blob!.read(0, blob!.sizeBytes)) pieces.push(piece);
-  blob!.close();
+  try {
+    for await (const piece of blob!.read(0, blob!.sizeBytes)) pieces.push(piece);
+  } finally {
+    blob!.close();
+  }
   return Buffer.concat(pieces);
 }
 
