@@ -54,6 +54,14 @@ const writeKeys = (machine: string, id: string) =>
   machines.get(machine).writeFile(`/root/${id}`, `AWS_ACCESS_KEY_ID=${id}\nAWS_SECRET_ACCESS_KEY=${secret}\n`);
 const volumeKeyId = async () => /AWS_ACCESS_KEY_ID='(.*)'/.exec(await production.must('volume backup env'))?.[1];
 
+/** Runs `init --from-backup`, and kills it once the state is restored, which removes `found` from `master.json`. */
+const killOnceRestored = `"$@" >/dev/null 2>&1 &
+until grep -qs clusterId /etc/trimast/master.json && ! grep -q '"found"' /etc/trimast/master.json; do
+  kill -0 $! || exit 1
+  sleep 0.05
+done
+kill -9 $!`;
+
 /** Every object, with its time, ETag and size. */
 async function listBucket(): Promise<string[]> {
   const curl = [
@@ -153,7 +161,7 @@ test(
 );
 
 test(
-  "a rehearsal with write credentials restores the data and leaves production's bucket unchanged",
+  "an interrupted rehearsal with write credentials restores the data and leaves production's bucket unchanged",
   async () => {
     await machines.get('m1').powerOff();
     const before = await listBucket();
@@ -161,7 +169,11 @@ test(
     await machines.get('n1').writeFile('/root/cluster.keys', keysFile);
     await writeKeys('n1', firstId);
     const source = `--from-backup ${place} --keys /root/cluster.keys --s3-credentials /root/${firstId}`;
-    expect(await rehearsal.must(`init ${source} --worker --no-backup`)).toContain('Volume backups are off');
+    const init = `init ${source} --worker --no-backup`;
+    await machines.get('n1').must('sh', '-c', killOnceRestored, 'sh', ...trimastCommand, ...init.split(' '));
+    const resumed = await rehearsal.must(init);
+    expect(resumed).toContain("the backup's state is already in place");
+    expect(resumed).toContain('Volume backups are off');
     expect(await rehearsal.must('volume backup env')).toContain(firstId);
     await rehearsal.must('volume backup restore -A --yes');
     await waitFor('the data', async () => (await rehearsal.must('logs db-0')).includes('kept'), 180_000);
