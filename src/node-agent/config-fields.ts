@@ -144,7 +144,7 @@ const logReceiver = {
   },
 } satisfies FieldsOf<LogReceiverSettings>;
 
-/** What `up --agent-config` takes, too. */
+/** The node-independent fields, which the file given to `up --agent-config` may also contain. */
 export const agentSettingFields = {
   labels: { ...amounts, meaning: 'Labels of the node, set at every start of the agent.' },
   taints: {

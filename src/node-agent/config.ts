@@ -47,12 +47,14 @@ export interface AgentSettings extends ReservationSettings, PolicySettings {
   readonly labels?: Readonly<Record<string, string>>;
   /** Each is `KEY[=VALUE]:EFFECT`. They are applied only when the Node is created. */
   readonly taints?: readonly string[];
-  /** For the commands that write containerd's configuration. Default false. */
+  /** Whether the commands that write containerd's configuration enable SELinux in it. Default false. */
   readonly seLinux?: boolean;
   readonly tlsPolicy?: TlsPolicy;
   /** Exec, attach and port-forward connections without traffic end after this time. Default never. */
   readonly streamIdleTimeoutMs?: number;
-  /** For `/logs/` on the agent's port. Defaults: true, false and `/var/log`. */
+  /**
+   * This field and the next two configure `/logs/` on the agent's port. Their defaults are true, false and `/var/log`.
+   */
   readonly enableSystemLogHandler?: boolean;
   readonly enableSystemLogQuery?: boolean;
   readonly systemLogDir?: string;
@@ -80,7 +82,8 @@ export interface AgentSettings extends ReservationSettings, PolicySettings {
   /** False leaves NetworkPolicies to other software. Default true. */
   readonly networkPolicy?: boolean;
   /**
-   * Whether the agent adds rules for pods to iptables, ufw and firewalld where they drop by default. Default `auto`.
+   * Whether the agent adds rules that accept pod traffic to iptables, ufw or firewalld when that firewall drops packets
+   * by default. Default `auto`.
    */
   readonly hostFirewall?: 'auto' | 'never';
   /** `external`: a cloud provider initializes the Node before pods are scheduled to it. */
@@ -123,7 +126,10 @@ export interface AgentConfig extends AgentSettings {
         readonly cniConfDir: string;
         /** containerd's `bin_dir`, for `podNetwork: false`. Default /opt/cni/bin. */
         readonly cniBinDir?: string;
-        /** Root of pod logs: `<dir>/<namespace>_<name>_<uid>/<container>/<n>.log`. Default /var/log/pods. */
+        /**
+         * The root directory of pod logs: `<dir>/<namespace>_<name>_<uid>/<container>/<n>.log`. kubelet uses
+         * /var/log/pods.
+         */
         readonly podLogsDir: string;
         /** The directory for the symlinks to container logs. Default: `containers` beside `podLogsDir`. */
         readonly containerLogsDir?: string;

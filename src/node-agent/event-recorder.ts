@@ -1,6 +1,6 @@
 /**
- * Creates Event objects. A repeated event increments its count, and is sent only at counts 2, 4, 8 and so on, so that a
- * probe that fails for a day does not fill the Raft log. The only state is a bounded cache of recent events.
+ * Creates Event objects. A repeated event increments its count, and is sent again only at counts 2, 4, 8 and so on, so
+ * that a probe that fails for a day does not fill the Raft log. Recent events are kept in a bounded cache.
  */
 
 import type { KubernetesObject, TypedObject } from '../api/types.ts';

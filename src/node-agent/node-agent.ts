@@ -81,8 +81,8 @@ export { dataPaths } from './data-paths.ts';
 /** The interval of the health check while the node is ready. */
 const HEALTH_INTERVAL_MS = 10_000;
 /**
- * Hollow nodes share one thread. Its delays must not make their pods look slow, because each slow pod costs the masters
- * an extra status write.
+ * The session's `restDelayMs` on hollow nodes. They share one thread, whose delays must not make their pods look slow,
+ * because each slow pod costs the masters an extra status write.
  */
 const HOLLOW_REST_DELAY_MS = 5_000;
 const UNREADY_INTERVAL_MS = 500;
@@ -481,7 +481,8 @@ class RunningNode implements NodeAgent {
   }
 
   reportBalancerPorts(report: PortReport): void {
-    // Without such Services, the Node gets no condition for them.
+    // Treats the absence of an earlier report as an empty report, so that the Node gets no condition about these ports
+    // until a LoadBalancer Service requests one.
     const before = this.#balancerPorts ?? { served: [], inUse: { program: [], hostPort: [] } };
     if (JSON.stringify(report) === JSON.stringify(before)) return;
     this.#balancerPorts = report;
@@ -537,7 +538,8 @@ class RunningNode implements NodeAgent {
     await this.#pods.stop();
     this.#shutdownAtMs = this.#options.clock.nowMs();
     for (const { pod, status } of this.#reportedStatuses()) this.#session?.sendPodStatus(pod, status);
-    // A master stores reports in order, so this one is confirmed after those of the pods.
+    // A master stores status reports in order, so the confirmation of the Node's status implies that the pod statuses
+    // are stored too.
     const sendNode = () => new Promise<void>((resolve) => this.#session?.sendNodeStatus(this.#status, resolve));
     return { reported: this.#checkHealth().then(sendNode) };
   }

@@ -21,15 +21,18 @@ export const devicePluginTypes: readonly string[] = ['DevicePlugin', 'DRAPlugin'
 
 export interface RegisteredPlugin {
   readonly name: string;
-  /** Called once, when its socket is gone or the watcher stops. */
+  /** Called once, when the plugin's socket is removed or the watcher stops. */
   close(): void;
 }
 
 export interface PluginWatcherOptions<P> {
   readonly folder: string;
-  /** Plugins of other types are left to another watcher. */
+  /** Whether this watcher handles plugins of this type. Other types are left to another watcher. */
   handles(type: string): boolean;
-  /** `endpoint` is the plugin's service socket, as the plugin reports it. @throws Error when the plugin is refused */
+  /**
+   * Connects to a plugin. `endpoint` is the plugin's service socket, as the plugin reports it. @throws Error when the
+   * plugin is refused
+   */
   connect(info: PluginInfo, endpoint: string): Promise<P>;
   readonly onChange?: () => void;
   readonly clock: Clock;
@@ -47,7 +50,10 @@ export class PluginWatcher<P extends RegisteredPlugin> {
   readonly #options: PluginWatcherOptions<P>;
   /** By socket name, oldest first. */
   readonly #entries = new Map<string, Entry<P>>();
-  /** Serializes attempts per socket name, so that one for a replaced socket cannot finish after its successor's. */
+  /**
+   * Serializes registration attempts per socket name, so that an attempt for a replaced socket cannot finish after the
+   * attempt for the new socket.
+   */
   readonly #turns = new KeyedSemaphore();
   #watcher: FSWatcher | undefined;
   #scanning: Promise<void> | undefined;
@@ -72,7 +78,7 @@ export class PluginWatcher<P extends RegisteredPlugin> {
     for (const name of [...this.#entries.keys()]) this.#forget(name);
   }
 
-  /** Oldest first. */
+  /** Returns the registered plugins, oldest first. */
   plugins(): P[] {
     return [...this.#entries.values()].flatMap(({ plugin }) => plugin ?? []);
   }
@@ -106,7 +112,7 @@ export class PluginWatcher<P extends RegisteredPlugin> {
     }
   }
 
-  /** Never rejects. */
+  /** Tries to register the plugin, and schedules a retry on failure. Never rejects. */
   async #attempt(name: string, entry: Entry<P>, failures: number): Promise<void> {
     const { folder, clock, logger, onChange } = this.#options;
     const isCurrent = () => !this.#stopped && this.#entries.get(name) === entry;

@@ -65,7 +65,7 @@ export function podLimitsOf(pod: WantedPod, maxPids: number): CgroupLimits {
   };
 }
 
-/** Returns limits that satisfy both `a` and `b`, for use while containers are resized one at a time. */
+/** Returns the larger of each limit in `a` and `b`, for use while containers are resized one at a time. */
 export function largerLimits(a: CgroupLimits, b: CgroupLimits): CgroupLimits {
   const larger = (one: number, other: number) => (one === 0 || other === 0 ? 0 : Math.max(one, other));
   return {

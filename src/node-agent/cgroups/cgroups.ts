@@ -187,8 +187,8 @@ class Cgroups implements PodCgroups {
   }
 
   /**
-   * Skips a running pod that requests no huge pages: an agent version without these limits may have let it allocate
-   * some.
+   * Sets the pod's huge page limits. A pod that is already running and requests no huge pages is skipped, because an
+   * agent version without these limits may have let it allocate some.
    */
   async #limitHugePages(pod: WantedPod, isNew: boolean): Promise<void> {
     const limits = Object.entries(hugePageLimits(this.#options.hugePages ?? [], podRequests(pod.spec)));
@@ -197,7 +197,8 @@ class Cgroups implements PodCgroups {
     const file = this.#isV2 ? 'max' : 'limit_in_bytes';
     for (const [size, bytes] of limits) {
       await write(join(folder, `hugetlb.${size}.${file}`), bytes);
-      // With a limit on reservations mmap fails, instead of a later access with SIGBUS.
+      // Limits reservations too, so that exceeding the limit makes mmap fail instead of raising SIGBUS on a later
+      // access.
       await write(join(folder, `hugetlb.${size}.rsvd.${file}`), bytes);
     }
   }
@@ -218,7 +219,7 @@ class Cgroups implements PodCgroups {
 
   async #createV1(folder: string, limits: CgroupLimits): Promise<void> {
     for (const controller of LIMITED) {
-      // systemd leaves an empty, read-only directory for a controller that it could not mount.
+      // Skips controllers that are not mounted. systemd leaves an empty, read-only directory for each of them.
       if (!(await exists(join(this.#root, controller, 'cgroup.procs')))) continue;
       await mkdir(join(this.#root, controller, folder), { recursive: true });
     }
@@ -246,7 +247,10 @@ class Cgroups implements PodCgroups {
     await write(join(path, 'pids.max'), limits.pids === 0 ? 'max' : limits.pids);
   }
 
-  /** The tree may exist already, with fewer controllers than this agent uses. */
+  /**
+   * Enables the controllers in each existing cgroup from the root down to `folder`. These cgroups may have been created
+   * with fewer controllers than this agent uses.
+   */
   async #delegateDownTo(folder: string): Promise<void> {
     if (folder !== dirname(folder)) await this.#delegateDownTo(dirname(folder));
     if (await exists(join(this.#root, folder))) await this.#delegate(join(this.#root, folder));

@@ -8,7 +8,10 @@ export interface CgroupFeatures {
   readonly hasHugetlb: boolean;
 }
 
-/** `folder`: an existing cgroup with the memory controller, because the root of v2 has no files for limits. */
+/**
+ * Detects the cgroup version and features. `folder` must be an existing cgroup with the memory controller, because the
+ * v2 root cgroup has no limit files.
+ */
 export function readCgroupFeatures(folder: string, root = '/sys/fs/cgroup'): CgroupFeatures {
   const has = (...path: string[]) => existsSync(join(root, ...path));
   if (!has('cgroup.controllers'))

@@ -23,13 +23,15 @@ export interface CpuSettings {
 
 export interface CpuManagerOptions extends CpuSettings {
   readonly file: string;
-  /** Without `reservedSystemCPUs`, this many CPUs are reserved, rounded up. */
+  /**
+   * The reserved CPU amount in millicores. Without `reservedSystemCPUs`, it is rounded up to whole CPUs, at least one.
+   */
   readonly reservedMilli: number;
 }
 
 /**
- * Returns undefined on a node that has never used the static policy. A node that has used it keeps a manager, which
- * returns all CPUs to the containers that are still running.
+ * Returns undefined on a node that has never used the static policy. A node that has turned the policy off still gets a
+ * manager, so that running containers are given access to all CPUs again.
  *
  * @throws Error when a reserved CPU is not online
  */
@@ -62,12 +64,12 @@ export class CpuManager {
     this.#updateShared();
   }
 
-  /** For the pod-resources API. */
+  /** Returns the IDs of the CPUs that can be assigned exclusively, for the pod-resources API. */
   allocatable(): number[] {
     return this.#assignable.map(({ id }) => id);
   }
 
-  /** Empty for a container in the shared pool. */
+  /** Returns the container's exclusive CPUs, or an empty list if it runs in the shared pool. */
   ofContainer(podUid: string, container: string): readonly number[] {
     const cpus = this.#assigned.get(podUid);
     return cpus && Object.hasOwn(cpus, container) ? cpus[container]! : [];
@@ -133,7 +135,10 @@ export class CpuManager {
     return () => this.#listeners.delete(listener);
   }
 
-  /** A pod whose CPUs have gone offline or are now reserved is left out, and gets others when its worker starts. */
+  /**
+   * Loads the saved assignments. A pod whose CPUs are offline or reserved is skipped, and is assigned new CPUs when its
+   * worker starts.
+   */
   #restore(): void {
     const stored = readKept(this.#file) as { pods?: Record<string, PodCpus> } | undefined;
     for (const [uid, cpus] of Object.entries(stored?.pods ?? {})) {
@@ -156,7 +161,8 @@ export class CpuManager {
 
   #updateShared(): void {
     const unreserved = this.#options.includes('strict-cpu-reservation') ? this.#free(this.#assignable) : [];
-    // Pods without requests fit on a node whose CPUs are all assigned, and they have to run somewhere.
+    // Includes the reserved CPUs even under `strict-cpu-reservation` if all other CPUs are assigned, because pods
+    // without CPU requests can still be admitted and need a CPU to run on.
     const shared = unreserved.length > 0 ? unreserved : this.#free(this.#topology);
     this.#shared = formatCpuList(shared.map(({ id }) => id));
     for (const listener of this.#listeners) listener();

@@ -16,8 +16,8 @@ export function exclusiveCount(pod: WantedPod, { resources }: Container): number
 }
 
 /**
- * An init container borrows the CPUs of the containers that start after it, so a pod takes no more than the scheduler
- * counts for it. Undefined when too few are free.
+ * Picks exclusive CPUs for each container, or returns undefined if too few are free. Later containers reuse the CPUs of
+ * an init container, so a pod takes no more CPUs than the scheduler counts for it.
  */
 export function pickForPod(pod: WantedPod, free: readonly Cpu[]): PodCpus | undefined {
   const { initContainers = [], containers } = pod.spec;
@@ -42,9 +42,9 @@ export function pickForPod(pod: WantedPod, free: readonly Cpu[]): PodCpus | unde
 const LEVELS = ['socket', 'numaNode', 'core'] as const;
 
 /**
- * Best fit on each level: the smallest socket, NUMA node and core that has enough free CPUs, and otherwise the largest
- * one whole. That spans few of them, takes whole cores, and fills up cores that are already split.
- * `count` must not exceed `free.length`.
+ * Picks `count` CPUs by best fit. At each level (socket, NUMA node, core) it uses the smallest group with enough free
+ * CPUs. If no group has enough, it takes all free CPUs of the largest group and repeats. The result spans few groups,
+ * prefers whole cores, and fills partly used cores. `count` must not exceed `free.length`.
  */
 export function pickCpus(free: readonly Cpu[], count: number, depth = 0): Cpu[] {
   const level = LEVELS[depth];

@@ -18,7 +18,7 @@ export async function readTopology(root = '/sys/devices/system/cpu'): Promise<Cp
   return Promise.all(online.map((id) => readCpu(join(root, `cpu${id}`), id)));
 }
 
-/** Some virtual machines show no topology: each CPU is then a core of the one socket. */
+/** Reads one CPU's topology. Some virtual machines expose none; each CPU then counts as a separate core on socket 0. */
 async function readCpu(folder: string, id: number): Promise<Cpu> {
   const read = (name: string, fallback: number) =>
     readFile(join(folder, 'topology', name), 'utf8').catch(() => String(fallback));

@@ -22,7 +22,10 @@ export async function requireCdi(socket: string): Promise<void> {
   }
 }
 
-/** `isEnabled` is containerd's `enable_cdi`, if it reports one. CRI's field for CDI devices is read since 1.7.2. */
+/**
+ * Returns why containerd would ignore CDI devices, or undefined if it supports them. `isEnabled` is containerd's
+ * `enable_cdi`, if reported. containerd reads the CRI field for CDI devices since version 1.7.2.
+ */
 export function cdiProblem(version: string, isEnabled: boolean | undefined): string | undefined {
   const [major = 0, minor = 0, patch = 0] = /(\d+)\.(\d+)\.(\d+)/.exec(version)?.slice(1).map(Number) ?? [];
   if (major === 1 && (minor < 7 || (minor === 7 && patch < 2)))

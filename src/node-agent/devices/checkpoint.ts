@@ -26,7 +26,10 @@ export class Checkpoint<T extends object> {
     return this.#problem;
   }
 
-  /** Passes the content to `restore`, if there is any. A failure of either shows in {@link problem}. */
+  /**
+   * Reads the file, if it exists, and passes its content to `restore`. An error in either step is stored in
+   * {@link problem}.
+   */
   async load(restore: (state: T) => void): Promise<void> {
     try {
       const { format, ...state } = JSON.parse(await readFile(this.#file, 'utf8'));

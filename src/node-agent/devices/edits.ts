@@ -16,7 +16,7 @@ export function mergeEdits(all: readonly ContainerEdits[]): ContainerEdits {
   };
 }
 
-/** Device plugins may also name CDI devices in annotations. */
+/** Whether the edits use CDI devices, either directly or through `cdi.k8s.io/` annotations from a device plugin. */
 export function needsCdi({ cdiDevices, annotations }: ContainerEdits): boolean {
   return cdiDevices.length > 0 || Object.keys(annotations).some((key) => key.startsWith('cdi.k8s.io/'));
 }

@@ -1,8 +1,8 @@
 /**
  * The devices of one node: device plugins, DRA drivers and the pod-resources API.
  *
- * A node without devices pays only for two listening sockets and a directory watch. The code for each part is loaded
- * when a plugin, a client, a pod with a claim or a checkpoint first needs it.
+ * On a node without devices, only two listening sockets and a directory watch are active. The code for each part is
+ * loaded when a plugin, a client, a pod with a claim or a checkpoint first needs it.
  */
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, rm } from 'node:fs/promises';
@@ -34,7 +34,7 @@ const CLAIMS_FILE = 'claims.json';
 export interface NodeDevicesOptions {
   readonly nodeName: string;
   readonly folder: KubeletFolder;
-  /** Holds the checkpoints. It is outside the kubelet directory, parts of which plugins mount. */
+  /** The directory for the checkpoints. It is outside the kubelet directory, because plugins mount parts of that. */
   readonly stateDir: string;
   /** @throws Error when the container runtime would ignore CDI devices */
   requireCdi(): Promise<void>;
@@ -55,7 +55,10 @@ export class NodeDevices implements PodDevices {
     this.#options = options;
   }
 
-  /** Call before any pod is started. The node's other pods run even if the sockets cannot be created. */
+  /**
+   * Must be called before any pod is started. A failure to create the sockets is only logged, so that pods without
+   * devices still run.
+   */
   async start(node: NodeAccess): Promise<void> {
     const { stateDir, logger } = this.#options;
     this.#node = node;
@@ -67,7 +70,7 @@ export class NodeDevices implements PodDevices {
         logger.error({ err: outcome.reason }, 'cannot set up a socket for device plugins or the pod-resources API');
   }
 
-  /** Pods keep their devices. */
+  /** Closes the sockets and plugin connections. Pods keep their devices. */
   async stop(): Promise<void> {
     (await this.#loadingPlugins)?.stop();
     (await this.#loadingClaims)?.stop();
@@ -114,7 +117,10 @@ export class NodeDevices implements PodDevices {
     return this.#plugins?.usable() ?? new Map();
   }
 
-  /** For the Node's status. Undefined on a node that never had a device plugin. */
+  /**
+   * Returns the device plugins' capacity and allocatable amounts for the Node's status. Undefined on a node that never
+   * had a device plugin.
+   */
   amounts(): DeviceAmounts | undefined {
     return this.#plugins?.amounts();
   }
@@ -123,7 +129,8 @@ export class NodeDevices implements PodDevices {
     const { folder, logger } = this.#options;
     const directory = folder.devicePlugins;
     await mkdir(directory, { recursive: true, mode: 0o750 });
-    // A running plugin registers again when its own socket disappears, or when kubelet.sock appears.
+    // Removes the existing sockets, so that running plugins register again. A plugin does so when its own socket
+    // disappears or when kubelet.sock appears.
     for (const entry of await readdir(directory, { withFileTypes: true }))
       if (entry.isSocket()) await rm(join(directory, entry.name), { force: true });
     const load = async () => {

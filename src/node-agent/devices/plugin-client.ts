@@ -87,7 +87,7 @@ export class PluginClient {
     const stream = this.#client.makeServerStreamRequest(path, requestSerialize, responseDeserialize, {});
     this.#streams.add(stream);
     stream.on('data', (message) => this.#streams.has(stream) && onMessage(message));
-    // The status carries the same error.
+    // Ignores the error event, because the status event carries the same error.
     stream.on('error', () => undefined);
     return new Promise((resolve) => {
       stream.on('status', (status) => {

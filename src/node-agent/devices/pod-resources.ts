@@ -13,7 +13,7 @@ import { unary, unaryServer } from './unary-server.ts';
 import type { SocketServer } from './unix-listener.ts';
 
 export interface PodResourceSources extends Pick<NodeAccess, 'activePods' | 'exclusiveCpus'> {
-  /** Each is undefined until the node has such devices. */
+  /** `plugins` and `claims` return undefined until the node first uses a device plugin or DRA, respectively. */
   plugins(): DevicePlugins | undefined;
   claims(): DynamicResources | undefined;
 }

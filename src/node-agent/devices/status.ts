@@ -4,7 +4,10 @@ import type { WantedPod } from '../pod/types.ts';
 import { startOrder } from './requests.ts';
 import type { PodDevices } from './types.ts';
 
-/** Once the devices are released, their last health stays in the status: it may explain why the pod failed. */
+/**
+ * Adds the health of each container's devices to the status. After the devices are released, their last health is kept,
+ * because it may explain why the pod failed.
+ */
 export function withDeviceHealth(
   status: PodStatus,
   previous: PodStatus | undefined,

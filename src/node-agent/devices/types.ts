@@ -18,7 +18,7 @@ export interface ContainerEdits {
   readonly cdiDevices: readonly string[];
 }
 
-/** A pod cannot have its devices yet. The step is retried. */
+/** Thrown when a pod's devices cannot be allocated or prepared yet. The pod worker retries. */
 export class DeviceError extends Error {
   override readonly name = 'DeviceError';
   /** The reason of the pod's event. */
@@ -36,9 +36,12 @@ export interface PodDevices {
   prepare(pod: WantedPod): Promise<void>;
   /** Call before each container is created. @throws Error when the container would run without a device */
   editsFor(pod: WantedPod, container: Container): Promise<ContainerEdits | undefined>;
-  /** Call when no container of the pod runs or will run again. @throws Error when a driver has not released them */
+  /**
+   * Call when no container of the pod runs or will run again. @throws Error when a driver fails to release the pod's
+   * devices
+   */
   release(podUid: string): Promise<void>;
-  /** True until {@link release} has succeeded. */
+  /** Whether the pod holds devices. It holds them until {@link release} has succeeded. */
   holds(podUid: string): boolean;
   /** The UIDs of all pods that hold devices. */
   holders(): string[];

@@ -1,7 +1,7 @@
 /**
  * Serves unary gRPC methods to clients on this machine.
  *
- * It uses the lean server because older Go clients send the socket's path as `:authority`, which node:http2 rejects.
+ * It uses `LeanServer` because older Go clients send the socket's path as `:authority`, which node:http2 rejects.
  */
 import {
   create,

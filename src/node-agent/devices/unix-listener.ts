@@ -32,7 +32,8 @@ export async function listenOnDemand(
   const listener = createServer((socket) => void serve(socket));
   listener.maxConnections = MAX_CONNECTIONS;
   await rm(path, { force: true });
-  // A socket path has at most 107 bytes. The directory stays open, since closing the listener unlinks this path.
+  // Listens through /proc/self/fd, because a socket path is limited to 107 bytes. The directory descriptor stays open,
+  // because closing the listener unlinks the socket through that path.
   const folder = await open(dirname(path), 'r');
   const close = async () => {
     listener.close();

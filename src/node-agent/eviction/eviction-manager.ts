@@ -20,7 +20,7 @@ import { type Crossing, type EvictionSettings, ThresholdTracker } from './tracke
 
 /** How long past its grace period an evicted pod can delay the next eviction. */
 const WAIT_FOR_EVICTED_MS = 30_000;
-/** The minimal grace period of an eviction for a hard threshold or a storage limit. */
+/** The grace period for a pod that is evicted because of a hard threshold or a storage limit. */
 const NODE_GRACE_MS = 1_000;
 const DEFAULT_POD_GRACE_S = 30;
 
@@ -119,7 +119,10 @@ export class EvictionManager {
     target.evict(message, graceMs);
   }
 
-  /** A hard threshold does not wait for the grace period of a soft eviction. */
+  /**
+   * Whether the next eviction must wait for the previously evicted pod to terminate. A hard threshold does not wait for
+   * the grace period of a soft eviction.
+   */
   #isWaiting({ isSoft }: Crossing): boolean {
     if (!this.#evicted) return false;
     const { target, atMs, graceMs } = this.#evicted;

@@ -40,7 +40,7 @@ export class ThresholdTracker {
     this.#settings = settings;
   }
 
-  /** Hard thresholds first, and memory first among each kind. */
+  /** Returns the crossed thresholds: hard before soft, and memory first within each kind. */
   observe(signals: readonly Signal[], nowMs: number): Crossing[] {
     return [...this.#observe('hard', signals, nowMs), ...this.#observe('soft', signals, nowMs)];
   }

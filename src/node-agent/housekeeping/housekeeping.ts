@@ -143,7 +143,7 @@ export class Housekeeping {
    */
   async look(): Promise<void> {
     const nowMs = this.#options.clock.monotonicMs();
-    // Limits the rate: this is called much more often while the node is not ready.
+    // Limits the rate of rounds, because this method is called much more often while the node is not ready.
     if (this.#isLooking || nowMs < this.#roundDueMs) return;
     this.#roundDueMs = nowMs + MIN_ROUND_MS;
     this.#isLooking = true;

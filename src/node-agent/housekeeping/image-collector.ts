@@ -1,4 +1,7 @@
-/** Removes unused images when disk usage crosses the high threshold, and all of them to avoid evicting pods. */
+/**
+ * Removes unused images when disk usage crosses the high threshold. Before pods are evicted for disk pressure, it
+ * removes all collectable images.
+ */
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Runtime, RuntimeImage } from '../runtime/runtime.ts';
@@ -9,7 +12,7 @@ const MIN_AGE_MS = 120_000;
 
 export interface ImageCollectorOptions {
   readonly runtime: Runtime;
-  /** Returns the image names of all existing containers. */
+  /** Returns the names and IDs of the images that the node's pods use. */
   readonly used: () => ReadonlySet<string>;
   /** Usage of the image file system, in percent, at which removal starts and stops. */
   readonly highPercent: number;
@@ -51,7 +54,7 @@ export class ImageCollector {
     if (maxAgeSeconds !== undefined && (await this.#remove(Number.POSITIVE_INFINITY, maxAgeSeconds * 1000)) > 0)
       await this.#note();
     this.#path = (await runtime.imageFileSystem()).path;
-    // The directory may not be visible to the agent.
+    // Tolerates a failure, because the image directory may not be visible to the agent.
     const disk = await fileSystemUsage(this.#path).catch(() => undefined);
     const over = disk ? bytesOver(disk, highPercent, lowPercent) : 0;
     if (over > 0) await this.#remove(over);

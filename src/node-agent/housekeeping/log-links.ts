@@ -1,5 +1,5 @@
 /**
- * Keeps kubelet's `/var/log/containers`, where log collectors find each container's log through a link named
+ * Maintains kubelet's `/var/log/containers`, where log collectors find each container's log through a link named
  * `POD_NAMESPACE_CONTAINER-ID.log`.
  */
 import { mkdir, readdir, readlink, rm, stat, symlink } from 'node:fs/promises';
@@ -25,7 +25,7 @@ export class LogLinks {
     this.#logger = logger;
   }
 
-  /** Never rejects: a container runs without its link, and `reconcile` tries again. */
+  /** Creates the link. A failure is only logged: the container runs without the link, and `reconcile` tries again. */
   async add(log: ContainerLog): Promise<void> {
     try {
       await mkdir(this.#directory, { recursive: true, mode: 0o755 });

@@ -40,7 +40,8 @@ export async function rotateLog(
 ): Promise<number> {
   const stats = await stat(path).catch(() => undefined);
   if (!stats) {
-    // An agent was killed after renaming the log, and the runtime still writes to the renamed file.
+    // If the log is missing but rotated files exist, an agent was killed after renaming it. The runtime still writes to
+    // the renamed file, so it must reopen the log.
     if ((await rotatedFiles(path)).length > 0) await reopen();
     return 0;
   }
@@ -70,7 +71,7 @@ async function cleanUp(path: string, { maxFiles, maxBytes }: RotationLimits, kep
   const keep = maxFiles - 2;
   const folder = dirname(path);
   const names = await rotatedFiles(path);
-  // Left by an agent that exited during compression.
+  // Removes temporary files left by an agent that exited during compression.
   for (const name of names.filter((one) => one.endsWith('.tmp'))) await rm(join(folder, name), { force: true });
   const rotated = names.filter((name) => !name.endsWith('.tmp')).sort();
   const excess = rotated.slice(0, Math.max(0, rotated.length - keep));

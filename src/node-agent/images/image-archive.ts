@@ -149,7 +149,10 @@ class ArchiveReader {
     return descriptor;
   }
 
-  /** Old `docker save` stores a layer that two images share once, and links to it. */
+  /**
+   * Returns an archive entry, following links. Old versions of `docker save` store a layer that two images share only
+   * once, and link to it.
+   */
   #resolve(name: string): TarFile {
     let entry = this.#entries.get(name);
     for (let hops = 0; entry?.linkTarget !== undefined && hops < 8; hops++) {
@@ -184,7 +187,10 @@ class ArchiveReader {
   }
 }
 
-/** containerd's own annotation holds a full name; the standard one often holds a tag only. */
+/**
+ * Returns the image's names. containerd's annotation is preferred because it holds a full name, while the standard OCI
+ * annotation often holds only a tag.
+ */
 function ociNames(descriptor: Descriptor, dockerNames: readonly string[]): string[] {
   const full = descriptor.annotations?.['io.containerd.image.name'];
   if (full !== undefined) return [normalizeReference(full)];

@@ -16,7 +16,9 @@ interface PulledImage {
   readonly atMs: number;
   /** Keyed by repository, because the same image can be in several repositories with different permissions. */
   readonly access: Readonly<Record<string, ImageAccess>>;
-  /** By full image name: the manifest digest that it resolved to, and when. Absent in files of earlier versions. */
+  /**
+   * The manifest digest that each full image name resolved to, and when. Absent in files written by earlier versions.
+   */
   readonly answers?: Readonly<Record<string, { readonly digest: string; readonly atMs: number }>>;
 }
 
@@ -43,8 +45,8 @@ export class ImageRecords {
   /** The number of pulls in progress in this agent process, by image name. */
   readonly #pulling = new Map<string, number>();
   /**
-   * Pulls that a previous agent process started. The runtime may have completed them, so only a successful pull clears
-   * the entry.
+   * The images whose pull a previous agent process started. The runtime may have completed such a pull, so only a
+   * successful pull clears the entry.
    */
   readonly #cutOff = new Set<string>();
   /** By image id. */
@@ -64,9 +66,9 @@ export class ImageRecords {
   }
 
   /**
-   * Whether a pod with these credentials must contact the registry although the image is present. A pulled image may
-   * also have been preloaded under another repository's name, and then counts as preloaded for that name. That does not
-   * apply to a pod that refers to the image by ID.
+   * Whether a pod with these credentials must contact the registry although the image is present. If the image was
+   * pulled from one repository and preloaded under the name of another, it counts as preloaded under that name, but not
+   * when a pod refers to it by ID.
    */
   mustVerify(image: string, { id, names = [] }: FoundImage, credentials: readonly Credential[]): boolean {
     const record = this.#pulled.get(id);

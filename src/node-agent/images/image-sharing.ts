@@ -23,7 +23,10 @@ export class NodeImages {
     this.#options = options;
   }
 
-  /** Resolves after the first attempt; later ones follow until one succeeds. */
+  /**
+   * Starts sharing, and resolves after the first attempt. Failed attempts are retried in the background until one
+   * succeeds.
+   */
   async start(): Promise<void> {
     const { socket, logger } = this.#options;
     try {
@@ -41,15 +44,15 @@ export class NodeImages {
     await this.#sharing?.prepare();
   }
 
-  /** Runs `pull` while the image name is resolved, for containerd, to the recorded digest. */
+  /** Runs `pull`. While it runs, containerd is told that the image name resolves to the recorded digest. */
   async during<T>({ name, digest }: RegistryAnswer, pull: () => Promise<T>): Promise<T> {
     if (!this.#sharing) return pull();
     return this.#sharing.during(name, digest, pull);
   }
 
   /**
-   * Resolves an image name through the cluster's cache. Undefined means that its registry must be queried. @throws
-   * RegistryLimitError
+   * Resolves an image name through the cluster's pull-through cache. Returns undefined if the image's registry must be
+   * queried directly. @throws RegistryLimitError
    */
   async cached(name: string): Promise<CachedAnswer | undefined> {
     const [, registry = '', path = '', reference = ''] = /^([^/]+)\/([^:@]+)[:@](.+)$/.exec(name) ?? [];

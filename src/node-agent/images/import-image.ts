@@ -140,7 +140,10 @@ async function nextAnswer<T>(answers: AsyncIterator<T>, digest: string): Promise
   return answer.value;
 }
 
-/** An existing blob may lack the labels that protect its children from garbage collection. */
+/**
+ * Adds the labels that protect a blob's children from garbage collection, because a blob that already existed may lack
+ * them.
+ */
 async function label(content: GrpcClient<typeof Content>, blob: Blob): Promise<void> {
   const keys = Object.keys(blob.gcLabels);
   if (keys.length === 0) return;
@@ -170,7 +173,7 @@ async function storeImage(images: GrpcClient<typeof Images>, name: string, targe
   }
 }
 
-/** Until the CRI service knows the images, a pod that uses them would try to pull. */
+/** Waits until the CRI service sees the images. Before that, a pod that uses them would try to pull them. */
 async function waitUntilVisible(socket: string, names: readonly string[]): Promise<void> {
   const cri = containerdClient(ImageService, socket);
   const deadline = Date.now() + CRI_VISIBLE_TIMEOUT_MS;

@@ -9,7 +9,10 @@ export function masterApis(slice: EndpointSlice | undefined): string[] {
   return hosts.map((host) => (host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`));
 }
 
-/** Every HOST:PORT under which images may name the built-in registry. The current masters come first. */
+/**
+ * Returns every HOST:PORT by which an image reference may address the built-in registry. The current masters come
+ * first.
+ */
 export function registryHosts(configured: readonly string[] | undefined, slice: EndpointSlice | undefined): string[] {
   return [...new Set([...masterApis(slice), ...(configured ?? []), ...publishedHosts(slice)])];
 }

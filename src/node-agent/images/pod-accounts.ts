@@ -1,6 +1,6 @@
 /**
  * Pods pull from the built-in registry with their service account, without pull secrets. The node requests a token
- * whose audience is only that registry, and never sends it to another.
+ * whose only audience is that registry, and never sends it to another registry.
  */
 import type { WantedPod } from '../pod/types.ts';
 import type { Token, TokenAsk } from '../volumes/pod-tokens.ts';
@@ -34,8 +34,9 @@ export class PodAccounts {
   }
 
   /**
-   * Undefined if the image is from another registry. If no token can be issued, as when no master responds, the
-   * password is empty: the pull can still succeed from other nodes.
+   * Returns the pod's credential for the built-in registry, or undefined if the image is from another registry. If no
+   * token can be issued, for example because no master responds, the password is empty. The pull can then still succeed
+   * from other nodes.
    */
   async credential(image: string, pod: AccountPod): Promise<Credential | undefined> {
     const secret = this.reference(image, pod);

@@ -40,8 +40,9 @@ export async function listTar(file: FileHandle): Promise<Map<string, TarFile>> {
 }
 
 /**
- * The entry whose headers start at `start`, with the offset of its data; undefined at the end of the archive.
- * A stream parser cannot seek, so each entry gets its own, which is dropped before the data.
+ * Returns the entry whose headers begin at `start`, with the offset of its data, or undefined at the end of the
+ * archive. A stream parser cannot seek, so each entry gets a new parser, which is destroyed once it has read the
+ * headers.
  */
 async function readEntry(file: FileHandle, start: number): Promise<{ header: Header; offset: number } | undefined> {
   const first = await readBlock(file, start);

@@ -20,8 +20,9 @@ const snapshotter = 'overlayfs';
 const within = (ms: number) => ({ deadline: Date.now() + ms });
 
 /**
- * `name` is visible to CRI, and its blobs are those of `archive`. A layer that containerd cannot apply is left to the
- * image's first use, where the pod reports it. @throws Error when containerd does not respond or the sync fails
+ * Unpacks the image `name`, which must already be visible to CRI and consist of the blobs in `archive`. If containerd
+ * cannot apply a layer, unpacking is left to the image's first use, and the pod then reports the error. @throws Error
+ * when containerd does not respond or the sync fails
  */
 export async function unpackImage(socket: string, leaseId: string, archive: ImageArchive, name: string): Promise<void> {
   const images = containerdClient(ImageService, socket);
@@ -35,7 +36,7 @@ export async function unpackImage(socket: string, leaseId: string, archive: Imag
       .unary(Snapshots.method.stat, { snapshotter, key: chainId }, within(callTimeoutMs))
       .catch(unless(grpc.status.NOT_FOUND));
     if (present) return true;
-    // The lease holds the uncommitted snapshot, so it is garbage-collected when the import ends.
+    // Only the lease references this uncommitted snapshot, so it is garbage-collected when the import ends.
     const active = { snapshotter, key: `trimast-unpack-${randomUUID()}` };
     const { mounts } = await snapshots.unary(Snapshots.method.prepare, { ...active, parent }, within(callTimeoutMs));
     const request = { diff: { mediaType: layer.mediaType, digest: layer.digest, size: BigInt(layer.size) }, mounts };
@@ -88,14 +89,20 @@ function chainIds(diffIds: readonly string[]): string[] {
   return chain;
 }
 
-/** CRI has chosen the platform, so the manifest is the one that names its configuration. */
+/**
+ * Returns the layers of the manifest that references `configDigest`, which is the configuration of the platform that
+ * CRI chose.
+ */
 async function layersOf(archive: ImageArchive, configDigest: string): Promise<readonly Descriptor[]> {
   const manifest = archive.blobs.find(({ gcLabels }) => Object.values(gcLabels).includes(configDigest));
   if (!manifest) return [];
   return JSON.parse(Buffer.concat(await Array.fromAsync(archive.read(manifest, 0))).toString()).layers ?? [];
 }
 
-/** The first layer is a bind mount, and the others are overlays. */
+/**
+ * Returns the directory that holds a layer's files: the source of the bind mount for the first layer, and the overlay's
+ * `upperdir` for the others.
+ */
 function layerDirectory([mount]: readonly Mount[]): string {
   const prefix = 'upperdir=';
   return mount!.options.find((option) => option.startsWith(prefix))?.slice(prefix.length) ?? mount!.source;

@@ -1,4 +1,7 @@
-/** Decisions are tested without connecting. Connections go only to receivers of this test, on a loopback address. */
+/**
+ * The routing decisions are tested without connecting. The connection tests reach only receivers that this file starts
+ * on a loopback address.
+ */
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';

@@ -14,7 +14,10 @@ export interface TenantRouteOptions {
   readonly forbidden: BlockList;
 }
 
-/** For `Reach.route`. */
+/**
+ * Returns the function to use as `Reach.route`, which resolves a destination to its allowed addresses and throws if
+ * there is none.
+ */
 export function tenantRoute({
   namespace,
   view,
@@ -43,7 +46,8 @@ export function tenantRoute({
       return rotated(rules.endpointsOf(target) ?? [target]).find(isAllowed) ?? [];
     });
     const [first] = allowed;
-    // A proxy may choose any address of the name, and any endpoint.
+    // Refuses if no target is allowed. Through a proxy, any refused target is enough, because the proxy may choose any
+    // of the host name's addresses and any endpoint.
     if (refusals.length > 0 && (!first || isProxied)) throw new Error(refusals[0]);
     if (!first && !isProxied) throw new Error('the Service has no ready endpoint');
     const samePort = allowed.filter((target) => target.port === first?.port);

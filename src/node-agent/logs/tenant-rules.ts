@@ -71,7 +71,8 @@ export class TenantRules {
       return 'no Service has an endpoint for that port';
     const pods = [...this.#view.pods.values()].filter(({ spec }) => !spec?.hostNetwork);
     const receivers = pods.filter(({ status }) => status?.podIPs?.some(({ ip }) => isTarget(ip))).map(policyPod);
-    // An unknown address in a pod CIDR may be a node's bridge, or a pod whose labels are not known yet.
+    // Refuses an address in a pod CIDR that belongs to no known pod. It may be a node's bridge, or a pod whose labels
+    // are not known yet.
     if (receivers.length === 0 && this.#podRanges().some((range) => rangeContains(range, target.address)))
       return 'no pod has that address';
     const own = pods.filter(({ metadata }) => metadata?.namespace === this.#namespace).map(policyPod);
@@ -122,7 +123,10 @@ export class TenantRules {
   }
 }
 
-/** Stands in for the pods of a namespace that has none left, whose logs are still to be sent. */
+/**
+ * Returns a pod without labels, which represents the namespace when it has no other pod to evaluate the policies for.
+ * For example, the logs of deleted pods may still have to be sent.
+ */
 function unlabeledPod(namespace: string): PolicyPod {
   return { key: '', uid: '', namespace, labels: {}, addresses: [], node: '', hostNetwork: false, ports: [] };
 }

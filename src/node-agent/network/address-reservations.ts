@@ -38,8 +38,9 @@ export class AddressReservations {
   }
 
   /**
-   * A power cut leaves recent reservations empty. They name no sandbox, so the plugin would never release them. This
-   * runs once, before the agent's first sandbox, when the plugin is not writing any.
+   * Removes the empty reservation files that a power cut can leave. They name no sandbox, so the plugin would never
+   * release them. This runs once, before the agent creates its first sandbox, so the plugin is not writing a
+   * reservation at the same time.
    */
   async #releaseEmpty(): Promise<void> {
     try {

@@ -19,7 +19,7 @@ import { type Link, LinkVoice } from './addresses/link-voice.ts';
 import { tellNeighbours } from './ip.ts';
 
 const retryMs = 1_000;
-/** Equals the time that the masters wait for a node's heartbeats. */
+/** The lifetime of each address. It equals the time that the masters wait for a node's heartbeats. */
 const lentSeconds = 10;
 const renewalMs = 2_000;
 /** The delays of the repeated announcements, for neighbors that missed the first. */
@@ -148,7 +148,7 @@ export class Announcer {
 
   async #apply(wanted: ReadonlySet<string>): Promise<void> {
     const { logger } = this.#options;
-    // Release first: until then, two nodes serve these addresses.
+    // Removes unassigned addresses first, because two nodes may be serving them until then.
     const gone = new Map([...this.#held].filter(([address]) => !wanted.has(address)));
     await this.#host.release(gone);
     for (const [address, link] of gone) {
@@ -178,18 +178,21 @@ export class Announcer {
     this.#listen();
     this.#reportLinkDown([...links.values()].some(({ isUp }) => !isUp));
     await this.#announce(taken);
-    // The other addresses have been applied despite the failure.
+    // Throws the first failure only now, so that one failed address does not block the others.
     if (problems.length > 0) throw problems[0];
   }
 
-  /** Reuses the link on which a previous agent process may have left the address. */
+  /**
+   * Returns the link for an address: its known link, else the link on which a previous agent process left it, else the
+   * link that routes to it.
+   */
   #linkOf(address: string, known: Link | undefined): Promise<Link> {
     const before = known ?? this.#before.get(address);
     this.#before.delete(address);
     return before ? this.#host.refresh(before) : this.#host.linkTo(address);
   }
 
-  /** Also monitors the addresses that were released as a precaution. */
+  /** Listens for conflicts on the held addresses, and on the addresses that were released as a precaution. */
   #listen(): void {
     const { yielded } = this.#book;
     for (const address of this.#left.keys()) if (!yielded.includes(address)) this.#left.delete(address);

@@ -10,7 +10,7 @@ import { openRouteNetlink, type RouteNetlink } from './addresses/route-netlink.t
 import { ip, ipBatch, ipJson } from './ip.ts';
 
 const link = 'lo';
-/** Shorter than the five seconds after which resolvers retry. */
+/** The lifetime of an address. It is shorter than the five seconds after which resolvers retry. */
 const lentSeconds = 4;
 const lifetime = ['valid_lft', String(lentSeconds), 'preferred_lft', String(lentSeconds)];
 
@@ -51,7 +51,7 @@ export async function giveUpDnsAddresses(addresses: readonly string[]): Promise<
   const lines: string[] = [];
   for (const address of addresses)
     if (await hasFallbackRoute(address)) lines.push(`address delete ${withLength(address)} dev ${link}`);
-  // An address with a lifetime may have expired already.
+  // Uses `force`, because an address with a lifetime may have expired already.
   if (lines.length > 0) await ipBatch(lines, { force: true });
 }
 
@@ -74,7 +74,10 @@ async function hasFallbackRoute(address: string): Promise<boolean> {
   return (await ip(family, 'route', 'show', withLength(address), 'proto', String(routeProtocol))).trim() !== '';
 }
 
-/** Without a route of the kernel's own, which would stay before the one to the next node. */
+/**
+ * Returns the `ip address` arguments for a DNS address. IPv6 gets `noprefixroute`, because the kernel's prefix route
+ * would take precedence over the fallback route to another node.
+ */
 function ownAddress(address: string): string[] {
   return [withLength(address), 'dev', link, ...(isIPv6(address) ? ['noprefixroute'] : [])];
 }

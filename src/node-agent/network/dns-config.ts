@@ -10,7 +10,10 @@ interface Settings {
   readonly stubDomains?: Readonly<Record<string, readonly string[]>>;
 }
 
-/** Omits the cluster's own DNS addresses, which would cause a loop. @throws Error for an invalid address */
+/**
+ * Returns the upstream servers and stub domains. Omits the cluster's own DNS addresses, which would cause a loop.
+ * @throws Error for an invalid address
+ */
 export function dnsServers(settings: Settings, nameservers: readonly string[], own: readonly string[]) {
   const parse = (all: readonly string[]) =>
     all
@@ -24,7 +27,10 @@ export function dnsServers(settings: Settings, nameservers: readonly string[], o
   };
 }
 
-/** `192.0.2.1`, `192.0.2.1:5353`, `2001:db8::1`, `[2001:db8::1]:5353`. @throws Error for anything else */
+/**
+ * Parses a DNS server in one of these forms: `192.0.2.1`, `192.0.2.1:5353`, `2001:db8::1`, `[2001:db8::1]:5353`.
+ * @throws Error for anything else
+ */
 export function parseServer(text: string): Server {
   if (isIPv6(text)) return { address: text, port: defaultPort };
   const match = /^(?:\[([^\]]+)\]|([^:]+))(?::(\d{1,5}))?$/.exec(text);

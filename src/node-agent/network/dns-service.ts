@@ -100,7 +100,10 @@ export class DnsService {
     return this.#server.responses();
   }
 
-  /** Takes the host's current resolvers. An unchanged list keeps the order that the forwarder has learned. */
+  /**
+   * Replaces the upstream servers. An unchanged list is ignored, which preserves the server order that the forwarder
+   * has learned.
+   */
   setServers(servers: readonly Server[]): void {
     if (isDeepStrictEqual(servers, this.#servers)) return;
     this.#servers = servers;

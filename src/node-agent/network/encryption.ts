@@ -1,8 +1,9 @@
 /**
  * Manages the encryption of pod traffic on one node. {@link PodNetwork} calls it, never concurrently.
  *
- * Once on, encryption stays on until a master reports `none`: the key directory records this across restarts, and a
- * master without the setting changes nothing. The nftables guard is installed before any step that can fail.
+ * Once on, encryption stays on until a master reports `none`. The key directory records this across restarts, and a
+ * master that does not send the setting changes nothing. The guard, an nftables table that blocks unencrypted pod
+ * traffic, is installed before any step that can fail.
  */
 import { writeFile } from 'node:fs/promises';
 import type { Node } from '../../api/generated/types/core-v1.ts';
@@ -38,7 +39,10 @@ export interface EncryptionOptions {
   readonly keyDir: string;
   readonly view: NetworkView;
   readonly nftables: Nftables;
-  /** Resolves when a master has sent the full state. Until then the view may be older than the device. */
+  /**
+   * Resolves when a master has sent the full state. Until then the cached view may be older than the WireGuard device's
+   * configuration.
+   */
   readonly live: Promise<void>;
   /** Merges annotations into this node's Node. Null removes one. */
   annotate(annotations: Record<string, string | null>): Promise<unknown>;
@@ -82,7 +86,8 @@ export class Encryption {
   }
 
   /**
-   * Resolves when pods may start. After a reboot, the CNI configuration already exists before the guard is installed.
+   * Resolves when pods may start: encryption is off, or the nftables guard is installed. The CNI configuration alone is
+   * not enough, because after a reboot it exists before the guard does.
    */
   get guarded(): Promise<void> {
     return this.#guarded.promise;
@@ -93,7 +98,10 @@ export class Encryption {
     return { isOn: true, error: this.#error, problems: this.#problems.slice(0, maxReportedProblems) };
   }
 
-  /** `plan` is undefined while the node has no pod range. @throws Error when pod traffic cannot leave the node */
+  /**
+   * Installs the nftables guard and configures the WireGuard device and routes. `plan` is undefined while the node has
+   * no pod CIDR. @throws Error when pod traffic cannot leave the node
+   */
   async apply(plan: PodNetworkPlan | undefined, links: readonly IpLink[]): Promise<void> {
     const { nodeName, view, nftables } = this.#options;
     const { device } = this;
@@ -103,7 +111,7 @@ export class Encryption {
     const routing = { device, ownRanges, nodeAddresses: otherNodeAddresses(nodeName, nodes, reserved) };
     this.#isRemoved = false;
     await new Promise<void>((resolve) => {
-      // A table that the kernel rejects is retried forever, which must not keep the agent from stopping.
+      // Lets `stop` end this wait, because a table that the kernel rejects is retried forever.
       this.#stopWaiting = resolve;
       if (this.#isStopped) resolve();
       else void nftables.set(guardTable({ ...routing, protectedRanges: reserved })).then(resolve);
@@ -113,7 +121,8 @@ export class Encryption {
     if (!plan) return;
     const link = links.find(({ ifname }) => ifname === device);
     try {
-      // A previous agent's device may know newer keys and nodes than the cached view.
+      // Leaves a previous agent's device unchanged until a master has sent its state, because the device may have newer
+      // keys and peers than the cached view.
       const isAdopted = !this.#isLive && this.#publicKey === undefined && link !== undefined;
       if (!isAdopted) {
         await this.#connect(plan, link, nodes);
@@ -143,7 +152,7 @@ export class Encryption {
     this.#isRemoved = true;
   }
 
-  /** The device, its sessions and the guard stay. */
+  /** Stops the timers. The WireGuard device, its sessions and the nftables guard stay in place. */
   stop(): void {
     this.#isStopped = true;
     this.#stopWaiting?.();
@@ -173,7 +182,8 @@ export class Encryption {
 
   async #bringUp({ mtu, ranges }: PodNetworkPlan, link: IpLink | undefined): Promise<void> {
     const { device } = this;
-    // Replies to marked Service traffic arrive here, while the unmarked route to their source leads elsewhere.
+    // Sets loose reverse path filtering. Replies to Service traffic that was routed by packet mark arrive on this
+    // device, but the route to their source without the mark uses another link.
     await writeFile(`/proc/sys/net/ipv4/conf/${device}/rp_filter`, looseReversePath);
     const present = new Set(link?.addr_info?.map(({ local }) => local));
     const commands = [

@@ -26,8 +26,9 @@ const SUSPECTS_LIFE_MS = 5_000;
 /** The whole view is written as one file, at most this often. */
 const SAVE_DELAY_MS = 15_000;
 /**
- * Until the feed has left a master that lost power, pods are still sent to that master. Large clusters ping less often,
- * which keeps the masters at about 200 pings a second up to 1,000 nodes.
+ * The keepalive ping interval. It is short, because pods' API requests are still routed to a master that lost power
+ * until the feed switches to another master. It grows with the number of nodes, so that the masters receive about 200
+ * pings a second up to 1,000 nodes.
  */
 const PING_MS = { min: 1_000, max: 5_000, perNode: 5 };
 const CHANNEL_OPTIONS: grpc.ClientOptions = {
@@ -36,13 +37,13 @@ const CHANNEL_OPTIONS: grpc.ClientOptions = {
   'grpc.use_local_subchannel_pool': 1,
 };
 
-/** No master resumes from this revision. */
+/** A revision from which no master resumes a stream. */
 const UNRESUMABLE = '1';
 
 interface CachedState extends NetworkState {
   /**
-   * The revision, if the pods are scoped. `revision` is then {@link UNRESUMABLE}, so that an older agent that reads the
-   * file asks for all pods.
+   * The real revision, if the view holds only the pods in this node's scope. `revision` is then {@link UNRESUMABLE}, so
+   * that an older agent that reads the file requests all pods.
    */
   readonly scopedRevision?: string;
 }
@@ -218,7 +219,7 @@ export class NetworkFeed {
     onEncryption?.();
   }
 
-  /** Returns false if the view's pods differ from the master's. */
+  /** Applies a message to the view. Returns false if the view's pods then differ from the master's pod digest. */
   #take({ changes, revision, suspects, encryption, podDigest: expected }: WatchNetworkResponse): boolean {
     const told = changes.map(({ action, resource, namespace, name, object }): ToldObject => {
       const isSet = action === Assignment_Action.SET;

@@ -34,10 +34,10 @@ import { NetworkMetrics } from './network-metrics.ts';
 import { PodNetwork } from './pod-network.ts';
 import { Routers } from './routers.ts';
 
-/** Changes within this time are handled together. */
+/** Changes of links, addresses, routes and rules within this time are handled together. */
 const settleMs = 50;
 const tableCheckMs = 2_000;
-/** The host's resolvers and its forwarding sysctls are polled. */
+/** The interval at which the host's resolvers and forwarding sysctls are checked. */
 const hostCheckMs = 5_000;
 /** Opened in the host firewall, because a master on the same host sees the pods' own source addresses. */
 const apiPort = 6443;
@@ -60,7 +60,7 @@ export interface NetworkingOptions {
   readonly cniConfDir: string;
   readonly ipamDir: string;
   readonly overlay: Overlay;
-  /** False leaves that part to other software. */
+  /** Setting `podNetwork`, `serviceProxy` or `networkPolicy` to false leaves that function to other software. */
   readonly podNetwork: boolean;
   readonly serviceProxy: boolean;
   readonly networkPolicy: boolean;
@@ -110,7 +110,7 @@ export interface Networking {
   metrics(): Promise<string>;
   /** Withdraws the BGP routes before a host shutdown, so that routers stop sending load balancer traffic. */
   withdrawRoutes(): void;
-  /** Leaves routes and rules as they are: existing connections go on, and the next agent adopts them. */
+  /** Leaves routes and rules in place, so that existing connections continue and the next agent process adopts them. */
   stop(): Promise<void>;
 }
 

@@ -1,7 +1,7 @@
 /**
  * Reconciles the node's pod network with the plan, in the agent's network namespace, and repairs it after external
- * changes. Passes run one at a time, each with the latest plan. containerd notices a changed CNI configuration on its
- * own.
+ * changes. Reconciliations run one at a time, each with the latest plan. containerd notices a changed CNI configuration
+ * on its own.
  *
  * If a third-party CNI configuration exists, the pod network is left to that plugin. The exception is a cluster that
  * encrypts pod traffic, which another plugin would carry unencrypted.
@@ -39,7 +39,10 @@ import { forwardIPv6 } from './forward-ipv6.ts';
 import { type IpLink, ip, ipBatch, ipJson } from './ip.ts';
 
 const configName = '10-trimast.conflist';
-/** A pass can fail briefly, because a device that is being deleted is still listed while its routes are removed. */
+/**
+ * The delay before a failed reconciliation is retried. Brief failures are normal, because a device that is being
+ * deleted is still listed while its routes are removed.
+ */
 const retryMs = 300;
 const maxRetryMs = 5_000;
 const settleMs = 100;
@@ -62,7 +65,9 @@ export interface PodNetworkOptions {
   /** Called after something that was removed externally has been restored. */
   onRepaired(what: string): void;
   onEvent(type: 'Warning', reason: string, message: string): void;
-  /** The pod ranges of all nodes; none while another CNI plugin runs the pod network. */
+  /**
+   * Called with the pod CIDRs of all nodes, or with an empty list while another CNI plugin provides the pod network.
+   */
   onRanges(ranges: readonly string[]): void;
 }
 
@@ -83,7 +88,7 @@ export class PodNetwork {
   constructor(options: PodNetworkOptions) {
     this.#options = options;
     options.view.subscribe((changes, complete) => {
-      // An incomplete set of nodes would remove the routes to the missing ones.
+      // Waits for the complete view, because an incomplete set of nodes would remove the routes to the missing ones.
       if (complete && changes.some(({ resource }) => resource === 'nodes')) this.check();
     });
   }
@@ -100,7 +105,10 @@ export class PodNetwork {
     this.#later(settleMs);
   }
 
-  /** `sysctl --system` turns forwarding off on hardened hosts, which cuts pods off. */
+  /**
+   * Schedules a reconciliation if IP forwarding has been turned off. `sysctl --system` does that on hardened hosts,
+   * which disconnects the pods.
+   */
   checkForwarding(): void {
     if (this.#plan && !this.#hasLeft && forwardingTurnedOff(this.#plan).length > 0) this.check();
   }
@@ -232,7 +240,8 @@ export class PodNetwork {
         const args = routeArguments(route, plan);
         const key = [destination, ...args].join(' ');
         await ip(family, 'route', 'replace', ...args);
-        // The route changed because the plan did, so this does not count as a repair.
+        // Forgets earlier routes to this destination, so that a route that changes back with the plan does not count as
+        // a repair.
         for (const old of this.#applied)
           if (old !== key && old.startsWith(`${destination} `)) this.#applied.delete(old);
         if (this.#first(key)) this.#options.logger.info({ ...route }, 'route set');

@@ -1,6 +1,6 @@
 /**
- * The Node's `status.declaredFeatures`, sorted as the API demands. The scheduler and the admission of resizes rely on
- * them, so a name belongs here only when the agent implements the feature.
+ * The Node's `status.declaredFeatures`, sorted as the API requires. The scheduler and the admission of pod resizes rely
+ * on this list, so it must name only features that the agent implements.
  */
 export const DECLARED_FEATURES: readonly string[] = [
   'ExtendWebSocketsToKubelet',

@@ -50,7 +50,10 @@ export async function readMachine(dataDir: string): Promise<Machine> {
   };
 }
 
-/** The initial user namespace maps all ids to themselves. A kernel without user namespaces has no map. */
+/**
+ * Whether the UID map belongs to a user namespace other than the initial one, which maps all IDs to themselves. The map
+ * is empty on a kernel without user namespaces.
+ */
 export function isUserNamespace(uidMap: string): boolean {
   return uidMap !== '' && !/^0\s+0\s+4294967295$/.test(uidMap);
 }

@@ -33,7 +33,8 @@ export function reservedOf(
   const sum = (name: string) => lists.reduce((total, list) => total + (list.get(name) ?? 0), 0);
   const kept = (name: SignalName, capacity: number) => thresholdOf(thresholds[name] ?? '0', capacity);
   const hugePageBytes = (machine.hugePages ?? []).reduce((total, { totalBytes }) => total + totalBytes, 0);
-  // The static policy keeps a CPU for the shared pool, which the scheduler must not promise to a Guaranteed pod.
+  // Reserves one CPU under the static policy if no CPU reservation is set. That CPU stays in the shared pool, so the
+  // scheduler must not count it as available to Guaranteed pods.
   const cpuMilli = sum('cpu') || (cpuManagerPolicy === 'static' ? 1000 : 0);
   return {
     cpuMilli: reservedSystemCPUs === undefined ? cpuMilli : parseCpuList(reservedSystemCPUs).length * 1000,

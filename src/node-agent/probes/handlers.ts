@@ -47,7 +47,7 @@ export async function runHandler(handler: Handler, target: HandlerTarget, timeou
     return { ok: false, message: 'handler of a kind that this node does not support' };
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
-    // A command that times out counts as a failure of the container.
+    // A runtime error makes the result unknown, except a timeout, which counts as a failure of the container.
     const isUnknown = error instanceof RuntimeError && error.code !== 'timeout';
     return { ok: false, message, ...(isUnknown && { isUnknown }) };
   }

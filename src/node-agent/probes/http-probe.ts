@@ -28,7 +28,7 @@ export async function probeHttp(first: HttpQuestion, isHttps: boolean, timeoutMs
   }
 }
 
-/** A probe's own Host header applies to relative redirects only. */
+/** Returns the request that follows a redirect. A custom Host header is kept only for a relative redirect. */
 function redirected(question: HttpQuestion, to: URL, isAbsolute: boolean): HttpQuestion {
   const defaultPort = { 'http:': 80, 'https:': 443 }[to.protocol];
   if (defaultPort === undefined) throw new Error(`redirect to the unsupported scheme "${to.protocol}"`);

@@ -28,7 +28,7 @@ export function isRedirect(status: number): boolean {
   return [301, 302, 303, 307, 308].includes(status);
 }
 
-/** A released export. Probes use `httpAnswer`. */
+/** Returns only the response's status code. Kept because released versions export it; probes use `httpAnswer`. */
 export async function httpStatus(question: HttpQuestion, timeoutMs: number): Promise<number> {
   return (await httpAnswer(question, timeoutMs)).status;
 }

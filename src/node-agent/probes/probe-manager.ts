@@ -201,7 +201,10 @@ function earliestDue(states: readonly ProbeState[], inFlight: ReadonlySet<ProbeK
   return Math.min(...runnableProbes(states, inFlight).map(({ dueAtMs }) => dueAtMs));
 }
 
-/** Due times are monotonic, so that probes go on when the wall clock is set back. */
+/**
+ * Returns the initial states of the container's probes. Due times use the monotonic clock, so that probes continue when
+ * the wall clock is set back.
+ */
 function statesOf({ container, startedAtMs, before }: ProbeTarget, clock: Clock): ProbeState[] {
   const ageMs = Math.max(0, clock.nowMs() - startedAtMs);
   const states: ProbeState[] = [];

@@ -73,7 +73,7 @@ export class Driver {
       ? DRAResourceHealth
       : (DRAResourceHealthV1alpha1 as unknown as typeof DRAResourceHealth);
     void this.#watchHealth(health, clock);
-    // A driver that is killed leaves its registration socket behind.
+    // Detects disconnects through the channel state, because a killed driver leaves its registration socket behind.
     client.monitor((isConnected) => {
       if (isConnected === this.#isConnected) return;
       this.#isConnected = isConnected;
@@ -85,7 +85,7 @@ export class Driver {
     return this.#isConnected;
   }
 
-  /** The devices of each claim, by its UID. @throws Error unless all claims were prepared */
+  /** Prepares the claims and returns their devices by claim UID. @throws Error unless all claims were prepared */
   async prepare(claims: ClaimRef[]): Promise<Map<string, PreparedDevice[]>> {
     const response = await this.#client.call(this.#methods.nodePrepareResources, { claims }, CALL_TIMEOUT_MS);
     const devicesOf = (claim: ClaimRef) =>

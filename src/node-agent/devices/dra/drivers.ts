@@ -2,8 +2,9 @@
  * The DRA drivers of this node. During a rolling update a driver has two instances, and the newest connected one is
  * used.
  *
- * The ResourceSlices of a driver that stays away are deleted, so that no more pods are scheduled for its devices. Only
- * drivers that have registered here are affected: slices that others publish for this node are left alone.
+ * The ResourceSlices of a driver that stays disconnected are deleted, so that no more pods are scheduled for its
+ * devices. This applies only to drivers that have registered with this agent; slices of other drivers are never
+ * deleted.
  */
 import type { ResourceSlice } from '../../../api/generated/types/resource-v1.ts';
 import { isReason } from '../../../api/status.ts';
@@ -17,7 +18,7 @@ export const SLICE_GRACE_MS = 30_000;
 const DRIVER_NAME = /^[a-z\d]([-.a-z\d]{0,61}[a-z\d])?$/i;
 
 export class Drivers {
-  /** Drivers that may have slices. They are part of the checkpoint. */
+  /** The names of the drivers that may have ResourceSlices. They are saved in the checkpoint. */
   readonly #known = new Set<string>();
   /** Oldest first. */
   #instances: Driver[] = [];

@@ -3,12 +3,12 @@ import type { ResourceHealth } from '../../../api/generated/types/core-v1.ts';
 import type { Clock } from '../../../lib/clock.ts';
 
 const DEFAULT_TIMEOUT_S = 30;
-/** Timers cannot be set for longer than 24 days. */
+/** Caps the expiry timer at one day. A Node.js timer cannot be longer than about 24 days. */
 const MAX_TIMER_MS = 86_400_000;
 /** The limit of `ResourceHealth.message`. */
 const MAX_MESSAGE_BYTES = 1024;
 const MAX_DEVICES = 65_536;
-/** By the value of the enum `HealthStatus`. */
+/** Health names, indexed by the numeric value of the `HealthStatus` enum. */
 const HEALTH = ['Unknown', 'Healthy', 'Unhealthy'];
 
 export type Health = Omit<ResourceHealth, 'resourceID'>;

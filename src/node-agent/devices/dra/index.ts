@@ -14,11 +14,11 @@ import { Drivers } from './drivers.ts';
 import { type AllocatedClaim, type ClaimUse, claimUses, devicesOfUse, fetchClaims } from './pod-claims.ts';
 
 interface Claim extends AllocatedClaim {
-  /** Undefined unless all of its drivers have prepared it. */
+  /** The claim's devices. Undefined until all of the claim's drivers have prepared it. */
   devices?: readonly PreparedDevice[] | undefined;
 }
 
-/** Claim UIDs by local name. */
+/** Claim UIDs, keyed by the claim's name in the pod's `resourceClaims`. */
 type PodClaims = Readonly<Record<string, string>>;
 
 interface State {
@@ -95,7 +95,8 @@ export class DynamicResources {
   async cdiDevicesFor(pod: WantedPod, container: Container): Promise<string[]> {
     if (claimUses(pod, container).length === 0) return [];
     const own = this.#pods.get(pod.metadata.uid);
-    // The pod's sandbox may have been created by an agent version that did not prepare claims.
+    // Prepares the claims if they have not been prepared: the pod's sandbox may have been created by an agent version
+    // without DRA support.
     if (!own || Object.values(own).some((uid) => !this.#claims.get(uid)?.devices)) await this.prepare(pod);
     return this.used(pod, container).flatMap(({ devices }) => devices.flatMap(({ cdiDevices }) => cdiDevices));
   }
@@ -115,7 +116,8 @@ export class DynamicResources {
       this.#pods.delete(podUid);
     });
     this.#options.onChange();
-    // A stale entry is harmless, since the next agent releases it again. A full disk must not block the pod's deletion.
+    // Only logs a failed write, so that a full disk does not block the pod's deletion. The stale entry is harmless,
+    // because the next agent process releases it again.
     await this.#checkpoint.save().catch((err) => this.#options.logger.warn({ err }, 'device checkpoint not written'));
   }
 
@@ -133,7 +135,7 @@ export class DynamicResources {
       for (const { driver, pool, device, cdiDevices } of devices) {
         const resourceID = cdiDevices[0] ?? `${driver}/${pool}/${device}`;
         const health = this.drivers.find(driver)?.health.of(pool, device) ?? { health: 'Unknown' };
-        // Devices can share a CDI name, and a fault of any of them must show.
+        // Several devices can share a CDI name. The entry is then unhealthy if any of them is.
         if (!byId.has(resourceID) || health.health === 'Unhealthy') byId.set(resourceID, { resourceID, ...health });
       }
       return byId.size > 0 ? { name: statusName, resources: [...byId.values()] } : [];

@@ -25,7 +25,7 @@ export interface ClaimUse {
   readonly localName: string;
   /** Undefined means all of the claim's requests. */
   readonly request: string | undefined;
-  /** Its name in `allocatedResourcesStatus`. */
+  /** The name of this use in the container's `allocatedResourcesStatus`. */
   readonly statusName: string;
 }
 
@@ -33,7 +33,8 @@ export interface ClaimUse {
 export async function fetchClaims(pod: WantedPod, api: NodeApi): Promise<Map<string, AllocatedClaim>> {
   const { namespace, uid: podUid } = pod.metadata;
   let uses = deviceClaimsOf(pod);
-  // A pod that sets `nodeName` can reach the agent before its claims are created.
+  // Fetches the pod's current status if a claim name is still unknown. A pod that sets `nodeName` can reach the agent
+  // before its claims are created.
   if (uses.some(({ name }) => name === undefined))
     uses = deviceClaimsOf({ ...pod, status: (await api.get<Pod>(resources.pods, pod.metadata)).status });
   const extended = pod.status?.extendedResourceClaimStatus?.resourceClaimName;

@@ -18,7 +18,7 @@ import { Inventory, type Resource } from './inventory.ts';
 import { Plugin } from './plugin.ts';
 
 const API_VERSION = 'v1beta1';
-/** A qualified name. The API server would refuse the Node's whole status for any other. */
+/** Matches a qualified name. The API server would reject the Node's whole status if a resource name did not match. */
 const RESOURCE_NAME =
   /^(?=[^/]{1,244}\/)([a-z\d]([-a-z\d]*[a-z\d])?(\.(?!\/)|\/))+[A-Za-z\d]([-\w.]{0,61}[A-Za-z\d])?$/;
 
@@ -112,7 +112,7 @@ export class DevicePlugins {
     const edits: ContainerEdits[] = [];
     for (const resource of this.#resourcesOf(pod, container)) {
       const find = () => this.assignments(pod, container).find((one) => one.resource === resource);
-      // The pod started before the resource had a plugin, or the checkpoint was lost.
+      // Allocates a missing assignment: the pod started before the resource had a plugin, or the checkpoint was lost.
       if (!find()) await this.#allocate(pod, resource);
       const assignment = find()!;
       if (assignment.needsPreStart)
@@ -126,7 +126,8 @@ export class DevicePlugins {
     if (!this.#pods.delete(podUid)) return;
     this.#allocated.delete(podUid);
     this.#options.onChange();
-    // A stale entry is harmless, since the next agent releases it again. A full disk must not block the pod's deletion.
+    // Only logs a failed write, so that a full disk does not block the pod's deletion. The stale entry is harmless,
+    // because the next agent process releases it again.
     await this.#checkpoint.save().catch((err) => this.#options.logger.warn({ err }, 'device checkpoint not written'));
   }
 
@@ -158,7 +159,10 @@ export class DevicePlugins {
     return { capacity: list(({ devices }) => devices.size), allocatable: list((one) => healthyIds(one).length) };
   }
 
-  /** @throws Error when it is unknown which resources have plugins */
+  /**
+   * Returns the container's requested resources that device plugins provide. @throws Error when the container requests
+   * an extended resource and the checkpoint is unreadable
+   */
   #resourcesOf(pod: WantedPod, container: Container): string[] {
     const requested = extendedRequests(pod, container).map(([name]) => name);
     if (requested.length > 0 && this.#checkpoint.problem) throw this.#checkpoint.problem;

@@ -1,7 +1,8 @@
 /**
  * The resources of device plugins and their devices.
  *
- * A resource is never forgotten, because a pod that requests an unknown extended resource runs without a device.
+ * A resource is never removed, because a pod that requests an unknown extended resource would be started without a
+ * device.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../../lib/clock.ts';
@@ -14,7 +15,7 @@ const MAX_RESOURCES = 256;
 
 export interface Resource {
   readonly devices: DeviceList;
-  /** The plugin has sent a list on a stream that is still open. */
+  /** Whether the plugin has sent a device list on a stream that is still open. */
   readonly isConnected: boolean;
 }
 

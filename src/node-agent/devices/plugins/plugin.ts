@@ -56,7 +56,10 @@ export class Plugin {
     };
   }
 
-  /** Reports each list, and each end of the stream. The stream is opened again until the plugin is closed. */
+  /**
+   * Calls `onList` for each device list, and `onLost` each time the stream ends. Reopens the stream until the plugin is
+   * closed.
+   */
   async follow(clock: Clock, onList: (devices: DeviceList) => void, onLost: (why: string) => void): Promise<void> {
     for (let failures = 1; !this.#client.isClosed; failures++) {
       const { details } = await this.#client.stream(method.listAndWatch, ({ devices }) => {
@@ -75,7 +78,10 @@ export class Plugin {
     }
   }
 
-  /** `onNode` maps a host path as the plugin sees it. */
+  /**
+   * Calls Allocate for one container. `onNode` translates a host path as the plugin sees it to the real path on the
+   * node.
+   */
   async allocate(devicesIds: string[], onNode: (path: string) => string): Promise<ContainerEdits> {
     const request = { containerRequests: [{ devicesIds }] };
     const [response] = (await this.#client.call(method.allocate, request, ALLOCATE_TIMEOUT_MS)).containerResponses;

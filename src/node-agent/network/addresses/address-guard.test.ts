@@ -10,7 +10,7 @@ const address = '192.0.2.1';
 const foreign = { address, mac: '02:00:00:00:00:ff' };
 
 /**
- * Starts node `a`, which the masters assigned the address at revision 5. `answers` holds each other node's claim;
+ * Starts node `a`, to which the masters assigned the address at revision 5. `answers` holds each other node's claim;
  * undefined means that the node is unreachable.
  */
 function start(answers: Record<string, Claim | undefined>) {

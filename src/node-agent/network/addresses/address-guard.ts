@@ -21,21 +21,30 @@ const tellMs = 300;
  * can arrive slightly earlier.
  */
 const settleMs = 40;
-/** The limit per round. It is safe because a node that sees one conflict checks all its addresses. */
+/**
+ * The maximum number of addresses announced at once. Omitting the rest is safe, because a node that sees one conflict
+ * checks all its addresses.
+ */
 const maxAnnounced = 256;
 const askLimitMs = 300;
 const tellLimitMs = 600;
 /**
  * A previous holder that has not responded for this long is notified less often, and only one of its addresses is
- * announced. That conflict makes it check the others.
+ * announced. When it sees that conflict, it checks its other addresses too.
  */
 const longMs = 60_000;
 const longTellMs = 3_000;
-/** If no node has responded by then, the nodes are probably unreachable, and the masters are queried as well. */
+/**
+ * If no node has responded to a query within this time, the nodes are probably unreachable, and the masters are queried
+ * as well.
+ */
 const quickMs = 100;
 const pollMs = 20;
 const maxAsked = 6;
-/** A conflict that persists this long after others confirmed our assignment comes from a host outside the cluster. */
+/**
+ * A conflict is attributed to a host outside the cluster if it persists this long after other nodes or a master
+ * confirmed this node's assignment.
+ */
 const foreignMs = 2_000;
 /** DEFEND_INTERVAL of RFC 5227: an address is defended at most once in this time, to avoid an endless exchange. */
 const defendMs = 10_000;
@@ -281,7 +290,10 @@ export class AddressGuard {
     return answers.filter(Boolean).length;
   }
 
-  /** Returns the ring neighbors plus some random nodes, because the neighbors may be isolated too. */
+  /**
+   * Returns the nodes to query: this node's neighbors in the probing ring, plus some random nodes, because the
+   * neighbors may be isolated too.
+   */
   #others(): Neighbour[] {
     const { view, nodeName, random } = this.#options;
     const known = new Map<string, Neighbour>();

@@ -6,8 +6,8 @@ import { openRouteNetlink } from './route-netlink.ts';
 
 export interface HostAddresses {
   /**
-   * Returns all addresses of the host with their links: `lent` are dynamic and deprecated, like those that `hold` adds,
-   * and `kept` are the rest.
+   * Returns all addresses of the host with their links. `lent` holds those with the flags `dynamic` and `deprecated`,
+   * such as the ones that `hold` adds, and `kept` holds the rest.
    */
   present(): Promise<{ lent: ReadonlyMap<string, Link>; kept: ReadonlyMap<string, Link> }>;
   /** Returns the link through which the address is routed. @throws Error when there is none, or the address is local */
