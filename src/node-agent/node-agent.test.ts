@@ -169,7 +169,7 @@ describe('static pods', () => {
     master.set({ ...pod, metadata: { ...pod.metadata, uid } });
   };
 
-  it('run without any master, follow their file and outlive the agent', async () => {
+  it('run without a master, are updated and removed with their manifest, and survive an agent restart', async () => {
     master.stop();
     const runtime = new FakeRuntime(Date.now);
     await write('app:1');

@@ -80,7 +80,7 @@ describe('createCgroups', () => {
     expect(readCgroupFeatures('/p', root).hasHugetlb).toBe(false);
   });
 
-  it('limits huge pages and lifts the quota for exclusive CPUs in v2, but skips a running pod that requests no huge pages', async () => {
+  it('in v2, limits huge pages and lifts the CPU quota of a pod with exclusive CPUs, but sets no huge page limit on a running pod that requests none', async () => {
     const files = ['cgroup.controllers', 'cgroup.subtree_control', 'cpu.max', 'hugetlb.2MB.max', 'hugetlb.1GB.max'];
     const classes = ['p/kubepods/burstable', 'p/kubepods/besteffort'];
     for (const at of ['', 'p', 'p/kubepods', ...classes, 'p/kubepods/poda', 'p/kubepods/podb']) {
@@ -101,7 +101,7 @@ describe('createCgroups', () => {
     expect(await read('p/cgroup.subtree_control')).toBe('+cpu +hugetlb');
   });
 
-  it('delegates controllers in v2', async () => {
+  it('enables the available controllers for child cgroups in v2', async () => {
     const files = ['cgroup.controllers', 'cgroup.subtree_control', 'cpu.weight', 'cpu.max', 'memory.max', 'pids.max'];
     for (const at of ['', 'p', 'p/kubepods', 'p/kubepods/poda', 'p/kubepods/burstable', 'p/kubepods/besteffort']) {
       await folder(at, files);

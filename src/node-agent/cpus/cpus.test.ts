@@ -27,7 +27,7 @@ afterEach(() => rmSync(folder, { recursive: true }));
 
 describe('CPU lists', () => {
   it('are normalized', () => expect(formatCpuList(parseCpuList('8, 0-2,1,3,10\n'))).toBe('0-3,8,10'));
-  it.each(['', '1-', '3-1', 'a', '0-99999999'])('refuse "%s"', (text) => {
+  it.each(['', '1-', '3-1', 'a', '0-99999999'])('are rejected if invalid: "%s"', (text) => {
     expect(() => parseCpuList(text)).toThrow('not a list of CPUs');
   });
 });
@@ -97,7 +97,7 @@ describe('CpuManager', () => {
     expect(pools).toEqual(['0,8', '0-15']);
   });
 
-  it('keeps the CPUs of started pods across restarts, unless the settings rule them out', () => {
+  it('keeps the CPUs of started pods across restarts, unless one of those CPUs has become reserved', () => {
     const first = start();
     for (const uid of ['never-started', 'a', 'gone']) first.assign(pod(uid, '2'));
     for (const uid of ['a', 'gone']) first.save(uid);
@@ -127,7 +127,7 @@ describe('CpuManager', () => {
     expect(manager.assign(pod('b', '2'))?.reason).toBe('UnexpectedAdmissionError');
   });
 
-  it('keeps pods off the reserved CPUs with strict-cpu-reservation, while there are others', () => {
+  it('keeps pods off the reserved CPUs with strict-cpu-reservation, as long as another CPU is unassigned', () => {
     const manager = start({ reservedSystemCPUs: '0', cpuManagerPolicyOptions: ['strict-cpu-reservation'] });
     expect(manager.cpusOf('other', 'app')).toBe('1-15');
     manager.assign(pod('a', '15'));

@@ -7,7 +7,7 @@ it.each([
   ['v1.7.27', false, 'set enable_cdi = true'],
   ['v2.1.0', false, 'set enable_cdi = true'],
   ['unknown', undefined, 'set enable_cdi = true'],
-])('containerd %s with enable_cdi %s would ignore CDI devices', (version, isEnabled, remedy) => {
+])('reports that containerd %s with enable_cdi %s would ignore CDI devices', (version, isEnabled, remedy) => {
   expect(cdiProblem(version, isEnabled)).toContain(remedy);
 });
 

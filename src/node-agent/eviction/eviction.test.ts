@@ -111,7 +111,7 @@ describe('admit under pressure', () => {
 });
 
 describe('EvictionManager', () => {
-  it('reports a soft threshold at once, evicts after its grace period, and uses a short grace for a hard one', async () => {
+  it('reports a soft threshold at once and evicts after its grace period, and gives the pod only 1 s to stop under a hard threshold', async () => {
     const clock = new ManualClock(0);
     const graces: number[] = [];
     const { pod } = usage('a', 1);

@@ -20,7 +20,7 @@ it('makes a soft threshold due once it has stayed crossed for its grace period',
   expect(at(120, 199)).toEqual(['soft true']);
 });
 
-it('holds a crossed threshold until the minimum is reclaimed', () => {
+it('keeps a threshold crossed until the minimum reclaim amount has been freed', () => {
   const tracker = new ThresholdTracker({
     evictionHard: { 'memory.available': '100' },
     evictionMinimumReclaim: { 'memory.available': '5%' },

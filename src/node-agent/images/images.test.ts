@@ -139,7 +139,7 @@ describe('normalizeReference', () => {
     ['docker.io/nginx', 'docker.io/library/nginx:latest', true],
     ['index.docker.io/user/app:1', 'docker.io/user/app:1', false],
     ['nginx:1.27@sha256:00', 'docker.io/library/nginx@sha256:00', false],
-  ])('%s', (given, full, latest) => {
+  ])('normalizes %s', (given, full, latest) => {
     expect(normalizeReference(given)).toBe(full);
     expect(isLatest(given)).toBe(latest);
   });
@@ -157,7 +157,7 @@ describe('isLatest', () => {
     ['HOST/A:latest', false],
     ['0'.repeat(64), false],
     ['', false],
-  ])('"%s": %s, as in kube-apiserver', (given, latest) => {
+  ])('for "%s" returns %s, as kube-apiserver does', (given, latest) => {
     expect(isLatest(given)).toBe(latest);
   });
 });
@@ -172,7 +172,7 @@ describe('isValidReference', () => {
     ['nginx latest', false],
     ['nginx:', false],
     ['', false],
-  ])('"%s": %s', (given, valid) => {
+  ])('for "%s" returns %s', (given, valid) => {
     expect(isValidReference(given)).toBe(valid);
   });
 });

@@ -61,7 +61,7 @@ function routeIn(
   return tenantRoute({ namespace: 'a', view, lookup, forbidden });
 }
 
-describe('decisions', () => {
+describe('routing decisions', () => {
   const api = {
     metadata: { annotations: { [hostsAnnotation]: '203.0.113.9:6443' } },
     endpoints: [{ addresses: ['203.0.113.2'] }],
@@ -107,7 +107,7 @@ describe('decisions', () => {
     ['203.0.113.77', [denyEgress], policies],
     ['10.1.0.2', [], '10.1.0.2:80'],
     ['10.1.0.2', [policy('a/deny', { policyTypes: ['Ingress'] })], policies],
-  ])('case %#: %s', async (host, more, expected) => {
+  ])('case %#: allows or refuses the destination %s', async (host, more, expected) => {
     const outcome = await routeIn(
       viewOf([...cluster, ...more]),
       names,
@@ -119,7 +119,7 @@ describe('decisions', () => {
     else expect(outcome).toContain(expected);
   });
 
-  test('nothing is allowed before the policies are known', async () => {
+  test('refuse a destination until the NetworkPolicies have been received', async () => {
     await expect(routeIn(new NetworkView())({ host: '203.0.113.77', port: 80, protocol: 'tcp' })).rejects.toThrow(
       'yet',
     );
@@ -149,7 +149,7 @@ describe('connections', () => {
     ...['forward', 'loki', 'elasticsearch', 's3', 'syslog'].map((type) => ({ type })),
     ...['grpc', 'http'].map((protocol) => ({ type: 'otlp', protocol })),
     { type: 'syslog', transport: 'udp' },
-  ])("%j reaches a Service's endpoint only if that is allowed", async (own) => {
+  ])("the output %j reaches a Service's endpoint only if the tenant rules allow it", async (own) => {
     const isUdp = 'transport' in own;
     const protocol = isUdp ? 'UDP' : 'TCP';
     const [front, endpoint] = [await startReceiver(isUdp), await startReceiver(isUdp)];

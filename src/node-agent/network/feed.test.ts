@@ -145,7 +145,7 @@ const peerChange = { ...service('peer', '2'), resource: 'pods' };
 it.each([
   ['a master whose pods in scope differ', { podsScoped: true, podDigest: podDigest([]) }],
   ['an older master', {}],
-])('requests the full set after resuming a scoped stream at %s', async (_, resumed) => {
+])('requests the full set when it resumes a pod-scoped stream with %s', async (_, resumed) => {
   const master = await fakeMaster();
   const { view, until } = startFeed([master.address]);
   const lose = (stream: Stream) => stream.emit('error', { code: grpc.status.UNAVAILABLE, details: 'shutting down' });
@@ -167,7 +167,7 @@ it.each([
   expect((await master.call(5)).request.resumeRevision).toBe(6n);
 });
 
-it('saves a scoped view so that it can resume, and an older agent cannot', async () => {
+it('saves a pod-scoped view so that this version can resume from it, but an older agent cannot', async () => {
   const master = await fakeMaster();
   const { view, feed, until } = startFeed([master.address]);
   (await master.call(1)).write({ full: true, podsScoped: true, changes: [peerChange], revision: 3n });

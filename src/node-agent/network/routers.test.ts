@@ -12,7 +12,7 @@ import { Routers } from './routers.ts';
 test.each([
   ['stop', ['open']],
   ['leave', ['open', 'notification']],
-] as const)('after %s the router has received %j', async (how, expected) => {
+] as const)('after %s(), the router has received the BGP messages %j', async (how, expected) => {
   const router = createServer();
   await once(router.listen(0, ownHost), 'listening');
   const view = new NetworkView();

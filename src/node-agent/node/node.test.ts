@@ -38,7 +38,7 @@ describe('nodeStatus', () => {
     expect(status.allocatable).toEqual({ ...capacity, ...rest });
   });
 
-  it('describes pressure in the words of kubelet', () => {
+  it("uses kubelet's messages for the pressure conditions", () => {
     const messages = (isShort: boolean) => {
       const pressure = { memoryPressure: isShort, diskPressure: isShort, pidPressure: isShort };
       const { conditions = [] } = nodeStatus(identity, { ...health, ...pressure }, undefined, 1_000);

@@ -9,7 +9,7 @@ const succeeded = (state: ProbeState, times: number, delayMs = 3) => {
   return last;
 };
 
-test('probes that go on succeeding run together, a period apart', () => {
+test('steadily succeeding probes are aligned to run together, and keep their period', () => {
   const due = [1_000, 1_090, 1_170, 1_240].map((atMs) => succeeded(started(atMs), 5).dueAtMs);
   expect(new Set(due).size).toBe(1);
   const steady = succeeded(started(1_000), 5);

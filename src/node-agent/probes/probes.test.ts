@@ -142,12 +142,12 @@ describe('ProbeManager', () => {
     await new Promise((resolve) => setImmediate(resolve));
   }
 
-  it('is ready without probes', () => {
+  it('reports a container without probes as started and ready', () => {
     watch({});
     expect(probes.verdict('c')).toEqual({ started: true, ready: true });
   });
 
-  it('is ready once the readiness probe has succeeded, and unready after the threshold', async () => {
+  it('reports a container as ready once its readiness probe succeeds, and as unready at the failure threshold', async () => {
     watch({ readinessProbe: { ...exec, failureThreshold: 2 } });
     expect(probes.verdict('c').ready).toBe(false);
     await pass(0);
@@ -184,7 +184,7 @@ describe('ProbeManager', () => {
     expect(probes.verdict('c').graceS).toBe(7);
   });
 
-  it('holds the other probes back until startup has succeeded', async () => {
+  it('delays the other probes until the startup probe has succeeded', async () => {
     watch({ startupProbe: exec, readinessProbe: { exec: { command: ['ready'] } } });
     runtime.execExitCode = 1;
     await pass(0);

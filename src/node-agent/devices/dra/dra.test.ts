@@ -83,7 +83,7 @@ describe('claims', () => {
     expect(await run(pod)).toEqual(bothDevices);
   });
 
-  it('hold nothing without a driver, but are unprepared after a failed attempt', async () => {
+  it('are not held while the driver is missing, but are held from a failed prepare call until they are unprepared', async () => {
     await expect(run(podWith('one'))).rejects.toThrow(`DRA driver ${fakeDriverName} is not registered`);
     expect(node.devices.holds('one')).toBe(false);
     const driver = await register();
@@ -94,7 +94,7 @@ describe('claims', () => {
     expect(node.devices.holds('one')).toBe(true);
   });
 
-  it('are prepared again for a pod that comes after a failed release', async () => {
+  it('are prepared again for a new pod after a failed release', async () => {
     const driver = await register();
     await run(podWith('one'));
     driver.error = 'busy';
@@ -114,7 +114,7 @@ describe('claims', () => {
     expect(await run(podWith('two'))).toEqual(bothDevices);
   });
 
-  it('survive a restart without driver and API, and are prepared again for a new sandbox', async () => {
+  it('stay usable after an agent restart while the driver and API are unavailable, and are prepared again for a new sandbox', async () => {
     const first = await register();
     await run(podWith('one'));
     first.stop();
@@ -128,7 +128,7 @@ describe('claims', () => {
     expect(second.calls).toEqual(['prepare gpu', 'unprepare gpu']);
   });
 
-  it('start no container on a runtime without CDI', async () => {
+  it('prevent the container from starting if the runtime lacks CDI', async () => {
     await register();
     node.hasCdi = false;
     await expect(run(podWith('one'))).rejects.toThrow('no CDI');
@@ -140,7 +140,7 @@ describe('drivers', () => {
     expect((await register('v9')).registrationError).toContain('needs v1.DRAPlugin or v1beta1.DRAPlugin');
   });
 
-  it('hand over to a new instance, and lose their slices only when none is left', async () => {
+  it('are replaced by a newer instance, and their ResourceSlices are deleted only when no instance is left', async () => {
     const old = await register('v1', 'old.sock');
     const current = await register('v1', 'new.sock');
     await run(podWith('one'));
@@ -161,7 +161,7 @@ describe('drivers', () => {
     expect(node.apiCalls).toEqual([`list spec.nodeName=node-1,spec.driver=${fakeDriverName}`, 'delete slice']);
   });
 
-  it('lose their slices if they went while the agent was down', async () => {
+  it('have their ResourceSlices deleted if they stopped while the agent was down', async () => {
     const driver = await register();
     await node.devices.stop();
     driver.stop();
@@ -170,7 +170,7 @@ describe('drivers', () => {
     await until(() => node.apiCalls.includes('delete slice'));
   });
 
-  it('report health, which expires', async () => {
+  it('report device health, which becomes Unknown if the report is not renewed', async () => {
     const driver = await register();
     const pod = podWith('one', 'small');
     await run(pod);

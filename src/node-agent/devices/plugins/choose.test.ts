@@ -27,7 +27,7 @@ it('refuses when too few are free', async () => {
   );
 });
 
-it('uses only as many free devices as run at once, whatever the plugin prefers', async () => {
+it("allocates only as many devices as the pod's containers use at the same time, whatever the plugin prefers", async () => {
   const free = [...'abcdefghijkl'];
   const ids = fc.array(fc.constantFrom(...free, 'taken'));
   const requests = fc.array(

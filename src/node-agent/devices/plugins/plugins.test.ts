@@ -133,7 +133,7 @@ describe('allocation', () => {
     expect(judge(2)).toBeUndefined();
   });
 
-  it('ignores other extended resources, and those that a claim provides', async () => {
+  it('ignores extended resources that have no plugin or that a claim provides', async () => {
     const plugin = await register(both);
     expect(await run(podWith('one', 1, 'example.com/dongle'))).toBeUndefined();
     const requestMappings = [{ containerName: 'app', resourceName: gpu, requestName: 'r' }];
