@@ -67,7 +67,7 @@ const housekeeping = {
     max: largest,
     default: 'no limit',
     meaning:
-      'Pulled images that stay unused for this long are removed, whatever the disk usage. A restart of the agent resets the count.',
+      'Pulled images that stay unused for this long are removed, whatever the disk usage. A restart of the agent resets the timer.',
   },
   containerLogMaxBytes: { ...count, default: '10485760', meaning: "A container's log is rotated at this size." },
   containerLogMaxFiles: {
@@ -268,7 +268,7 @@ export const agentSettingFields = {
     values: ['auto', 'never'],
     default: 'auto',
     meaning:
-      'Where iptables, ufw or firewalld drop by default, the agent adds rules that accept pod traffic (`auto`), or only reports it (`never`).',
+      'If iptables, ufw or firewalld drops packets by default, the agent adds rules that accept pod traffic (`auto`), or only warns (`never`).',
   },
   cloudProvider: {
     type: 'text',

@@ -98,7 +98,10 @@ export class PluginWatcher<P extends RegisteredPlugin> {
       const found = await socketsIn(folder);
       if (this.#stopped) return;
       if (found.size > MAX_PLUGINS)
-        logger.warn({ plugins: found.size, MAX_PLUGINS }, 'more plugins than a node may have');
+        logger.warn(
+          { plugins: found.size, MAX_PLUGINS },
+          'too many plugin sockets; those beyond the limit are ignored',
+        );
       let hasLost = false;
       for (const [name, { identity }] of this.#entries)
         if (found.get(name) !== identity) hasLost = this.#forget(name) || hasLost;

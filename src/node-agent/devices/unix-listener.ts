@@ -24,7 +24,7 @@ export async function listenOnDemand(
       server ??= load();
       (await server).accept(socket);
     } catch (error) {
-      logger.error({ err: error, path }, 'socket cannot be served');
+      logger.error({ err: error, path }, 'cannot load the gRPC server for this socket');
       server = undefined;
       socket.destroy();
     }

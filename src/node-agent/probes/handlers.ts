@@ -44,7 +44,7 @@ export async function runHandler(handler: Handler, target: HandlerTarget, timeou
       return await runTcp(handler.tcpSocket.host || target.podIp, port, timeoutMs);
     }
     if (handler.grpc) return await runGrpc(handler.grpc, target, timeoutMs);
-    return { ok: false, message: 'handler of a kind that this node does not support' };
+    return { ok: false, message: 'this node does not support this kind of probe or hook handler' };
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
     // A runtime error makes the result unknown, except a timeout, which counts as a failure of the container.

@@ -101,7 +101,10 @@ export class Drivers {
     const isDue = () => !this.#stopped && this.#cleanups.get(name) === cancel;
     const cancel = clock.setTimer(delayMs, () => {
       this.#cleanUp(name, isDue).catch((error) => {
-        logger.warn({ err: error, driver: name }, 'ResourceSlices not deleted, will be tried again');
+        logger.warn(
+          { err: error, driver: name },
+          'cannot delete the ResourceSlices of a missing DRA driver, will retry',
+        );
         if (isDue()) this.#cleanUpIn(retryDelayMs(failures + 1), name, failures + 1);
       });
     });

@@ -312,8 +312,12 @@ export class AddressGuard {
     const { voice, logger, onEvent } = this.#options;
     voice.announce([address]);
     logger.warn({ address, mac }, 'a machine outside of the cluster uses an address of this node');
-    const advice = 'take the address from it, or out of network.loadBalancerPools';
-    onEvent('Warning', 'AddressInUse', `${mac} uses ${address}, which this node answers for, too: ${advice}`);
+    const advice = 'remove the address from that host or from network.loadBalancerPools';
+    onEvent(
+      'Warning',
+      'AddressInUse',
+      `${mac} uses ${address}, which this node also serves as a load balancer address: ${advice}`,
+    );
   }
 
   /** Probes the addresses that were released as a precaution, and reclaims those that are still ours. */
