@@ -9,7 +9,7 @@ export type Body =
   | { readonly object: TypedObject }
   | {
       readonly bytes: Uint8Array;
-      /** As sent; absent means JSON. */
+      /** The Content-Type as the client sent it. Undefined means JSON. */
       readonly contentType: string | undefined;
       readonly fieldValidation: FieldValidation;
     };
@@ -18,7 +18,7 @@ export interface WriteRequestOptions {
   readonly dryRun?: boolean | undefined;
   /** The owner of the written fields. Defaults to a name derived from `userAgent`. Required for apply. */
   readonly fieldManager?: string | undefined;
-  /** As the client sent it. */
+  /** The User-Agent header as the client sent it. */
   readonly userAgent?: string | undefined;
   /** Makes an apply take over fields that other managers own. */
   readonly force?: boolean | undefined;

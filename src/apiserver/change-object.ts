@@ -26,12 +26,13 @@ import { writeTurn } from './write-turn.ts';
 /** How long conflicts are retried before the caller gets a Conflict. Equals kube-apiserver's write timeout. */
 const retryForMs = 34_000;
 /**
- * Attempts before a writer queues for its object. One writer wins each round, so n racing ones would log n² entries.
+ * The number of attempts before a writer joins a per-object queue. Only one concurrent attempt can win, so without the
+ * queue n racing writers would append about n² entries to the Raft log.
  */
 const unqueuedAttempts = 2;
 const contended = new KeyedSemaphore();
 
-/** `keep`: nothing to write. */
+/** The write that a change requests. `keep` means that nothing is written. */
 export type Change =
   | {
       readonly type: 'put' | 'delete';
@@ -138,7 +139,8 @@ async function tryChange(
     current = fresh?.type === 'range' ? fresh.items[0] : undefined;
     confirmed = true;
     attempt++;
-    // All conflicting writes of one log entry fail at the same moment, so each waits for its turn before retrying.
+    // All conflicting writes in one Raft log entry fail at the same moment. Each calls `writeTurn` before retrying, so
+    // that the retries are spread out.
     const next = mayTry(attempt) ? writeTurn(context, definition) : undefined;
     if (next) {
       await next;

@@ -10,9 +10,9 @@ import type { AuthorizationWebhookConfig } from './authorization/webhook.ts';
 import type { TracingConfig } from './tracing/index.ts';
 
 export interface ApiServerConfig extends OptionalKinds {
-  /** Absent: nothing is audited. */
+  /** Audit logging. If absent, nothing is audited. */
   readonly audit?: AuditConfig | undefined;
-  /** Absent: nothing is traced. */
+  /** Request tracing. If absent, nothing is traced. */
   readonly tracing?: TracingConfig | undefined;
   /** Encryption at rest. If absent, Secrets are encrypted with keys that the cluster manages. */
   readonly encryption?: EncryptionConfig | undefined;

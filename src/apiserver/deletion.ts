@@ -62,8 +62,8 @@ export function checkPreconditions(
 }
 
 /**
- * `remove`: delete the object now. `mark`: store `object`, which was modified in place. `keep`: deletion is already in
- * progress and nothing changes.
+ * `remove`: delete the object now. `mark`: store the object, whose deletion timestamp, grace period or finalizers were
+ * changed in place. `keep`: deletion is already in progress and nothing changes.
  */
 export type DeletionStep = 'remove' | 'mark' | 'keep';
 
@@ -117,7 +117,7 @@ function markDeleted(
   meta.deletionTimestamp = timestamp(nowMs + grace * 1000);
   meta.deletionGracePeriodSeconds = grace;
   if (definition.group === '' && definition.resource === 'namespaces') {
-    // Kubernetes marks a namespace without a grace period, and sets its phase immediately.
+    // As in Kubernetes, a deleted namespace has no `deletionGracePeriodSeconds`, and becomes Terminating immediately.
     delete meta.deletionGracePeriodSeconds;
     object.status = { ...(object.status as object | undefined), phase: 'Terminating' };
   }

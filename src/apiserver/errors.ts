@@ -65,7 +65,7 @@ export function methodNotAllowedBecause(why: string): ApiError {
   return new ApiError('MethodNotAllowed', why);
 }
 
-/** `reason` describes what the caller may not do, without naming the resource. */
+/** `reason` explains the denial. It need not name the object, because the message starts with the resource and name. */
 export function forbidden(
   resource: Named,
   name: string,

@@ -36,7 +36,7 @@ export class FollowedKind<T extends TypedObject> {
         }
         this.#onChange?.();
       },
-      // A snapshot replaced the state, so reload the objects.
+      // The watch closes when a Raft snapshot replaces the store's state, so reload the objects.
       onClose: () =>
         queueMicrotask(() => {
           this.#load();

@@ -1,6 +1,6 @@
 /**
- * The cluster applies an Addon's objects with full rights, so only a user who has full rights may write one. That
- * includes its status, whose inventory says what is pruned.
+ * The cluster applies an Addon's objects with full rights, so only a user who has full rights may write an Addon. The
+ * rule also covers the Addon's status, because the inventory in the status determines which objects are pruned.
  */
 import { forbidden } from '../errors.ts';
 import type { Authorizer } from '../types.ts';

@@ -1,6 +1,6 @@
 /**
- * Kubernetes' "AlwaysPullImages": a pod gets an image only if the registry grants it, also when its node has it
- * already.
+ * Kubernetes' "AlwaysPullImages": sets the pull policy Always, so that a pod needs the registry's permission for an
+ * image even if its node has already cached the image.
  */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';

@@ -1,4 +1,4 @@
-/** Writes the result of a webhook or mutating policy back into the request, converting it to the request's version. */
+/** Writes the result of a webhook or mutating policy back into the request, converted to the request's API version. */
 import { isDeepStrictEqual } from 'node:util';
 import { decodeValue } from '../../api/codec/body.ts';
 import type { ResourceDefinition } from '../../api/definition.ts';

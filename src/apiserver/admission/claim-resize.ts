@@ -1,4 +1,7 @@
-/** Claims may grow if they are bound and their StorageClass allows it (Kubernetes, "PersistentVolumeClaimResize"). */
+/**
+ * Kubernetes' "PersistentVolumeClaimResize": a claim may grow only if it is bound and its StorageClass allows
+ * expansion.
+ */
 import type { PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
 import type { StorageClass } from '../../api/generated/types/storage-v1.ts';
 import { compareQuantities, parseQuantity } from '../../api/meta/quantity.ts';

@@ -1,6 +1,7 @@
 /**
- * The status of a ResourceClaim has several writers, and each needs a permission beyond `resourceclaims/status`:
- * schedulers `resourceclaims/binding`, and drivers `resourceclaims/driver` with their own name.
+ * The status of a ResourceClaim has several writers, and each needs a permission beyond `resourceclaims/status`. A
+ * scheduler needs `resourceclaims/binding`. A driver needs `resourceclaims/driver`, with the driver's name as the
+ * resource name.
  */
 import type { FieldError } from '../../api/definition.ts';
 import type { AllocationResult, ResourceClaim, ResourceClaimStatus } from '../../api/generated/types/resource-v1.ts';
@@ -48,7 +49,7 @@ async function accessErrors(authorizer: Authorizer, request: AdmissionRequest): 
     const needs = `changing status.allocation or status.reservedFor requires resource="resourceclaims/binding", verb="${verb}" permission`;
     if (why) errors.push(fieldForbidden('status.allocation', `${needs}: ${why}`));
   }
-  // Any user who may deallocate may also drop the device statuses.
+  // Without an allocation, no driver permission is needed: a user who may deallocate may also drop the device statuses.
   if (!status.allocation) return errors;
   const prefixes = runsOnNodeOf(user, status.allocation) ? ['associated-node', 'arbitrary-node'] : ['arbitrary-node'];
   const verbs = prefixes.map((prefix) => `${prefix}:${verb}`);

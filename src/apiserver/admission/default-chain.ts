@@ -48,7 +48,8 @@ export interface DefaultAdmissionOptions extends WebhookOptions, OptionalKinds {
 
 export function defaultAdmission(options: DefaultAdmissionOptions): readonly AdmissionPlugin[] {
   const { store, others, clock, authorizer, upgrade, config = {} } = options;
-  // An older master ignores mutating policies unless it serves their v1beta1, and all masters must admit identically.
+  // During an upgrade, mutating policies apply only if their v1beta1 API is enabled. Otherwise an older master ignores
+  // them, and all masters must admit requests identically.
   const appliesPolicies = () => options.mutatingAdmissionPolicies === true || upgrade?.isFinished() !== false;
   return [
     namespaceLifecycle,

@@ -1,6 +1,6 @@
 /**
- * Kubernetes' "DenyServiceExternalIPs": a user who can set `externalIPs` can intercept the cluster's traffic to any
- * address.
+ * Kubernetes' "DenyServiceExternalIPs": rejects new `externalIPs` in Services, because a user who can set them can
+ * intercept the cluster's traffic to any address.
  */
 import type { Service } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';

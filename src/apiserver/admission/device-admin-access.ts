@@ -1,4 +1,7 @@
-/** `adminAccess` reaches devices that other claims hold, so only a namespace with the admin label may use it. */
+/**
+ * `adminAccess` gives access to devices that are allocated to other claims, so it is allowed only in namespaces with
+ * the admin-access label.
+ */
 import type { ResourceClaim, ResourceClaimTemplate } from '../../api/generated/types/resource-v1.ts';
 import { fieldForbidden, invalid } from '../../api/meta/field-error.ts';
 import { resources, type TypedObject } from '../../api/types.ts';

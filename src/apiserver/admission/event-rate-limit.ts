@@ -25,8 +25,8 @@ export function eventRateLimit(limits: readonly EventRateLimit[], clock: Pick<Cl
       resource === 'events' && ['', 'events.k8s.io'].includes(group) && ['CREATE', 'UPDATE'].includes(operation),
     validate(request) {
       if (request.dryRun) return;
-      // Stops at the first rejection, so that a flood in one namespace does not use up the budgets listed after that
-      // limit.
+      // Stops at the first limit that rejects, so that a flood in one namespace does not use up the tokens of later
+      // limits.
       for (const { type, take } of limiters) {
         const key = keyOf(type, request);
         if (!take(key, clock.nowMs()))
@@ -36,7 +36,10 @@ export function eventRateLimit(limits: readonly EventRateLimit[], clock: Pick<Cl
   };
 }
 
-/** Returns a function that takes one token from a key's bucket. The least recently used buckets are evicted. */
+/**
+ * Returns a function that takes one token from a key's bucket and returns false if the bucket has none. The least
+ * recently used buckets are evicted.
+ */
 function buckets({
   qps,
   burst,

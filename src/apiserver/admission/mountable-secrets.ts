@@ -1,11 +1,11 @@
 /**
- * A ServiceAccount with the annotation `kubernetes.io/enforce-mountable-secrets` limits its pods to the Secrets it
- * lists. Pure.
+ * A ServiceAccount with the annotation `kubernetes.io/enforce-mountable-secrets` limits its pods to the Secrets that it
+ * lists.
  */
 import type { Container, PodSpec, ServiceAccount } from '../../api/generated/types/core-v1.ts';
 
 const annotation = 'kubernetes.io/enforce-mountable-secrets';
-/** What Go's ParseBool reads as true. */
+/** The strings that Go's ParseBool parses as true. */
 const truths = new Set(['1', 't', 'T', 'true', 'True', 'TRUE']);
 
 /**

@@ -168,7 +168,7 @@ test('a node reports only on pipelines that it runs, and only for itself', async
   const create = (name: string) =>
     add(logPipelines, 'LogPipeline', { namespace: name, name: 'p' }, { spec: { output: { type: 'stdout' } } });
   await Promise.all(['default', 'other', 'kube-system'].map(create));
-  // The node's mirror pod in that namespace grants no access.
+  // The node has a mirror pod in the namespace "other", but a mirror pod grants no access.
   await expect(node.get(logPipelines, { namespace: 'other', name: 'p' })).rejects.toThrow('no relationship');
   await node.get(logPipelines, { namespace: 'kube-system', name: 'p' });
   const write = async (as: ApiClient, status: object) =>

@@ -134,7 +134,7 @@ function judge(request: AdmissionRequest, policy: PodSecurityPolicy, pod: Templa
   }
 }
 
-/** Whether an update changes an image. The other fields that Pod Security checks are immutable. */
+/** Whether an update changes an image or adds an ephemeral container. Other updates are not checked again. */
 function isSignificant({ spec }: Pod, { spec: old }: Pod): boolean {
   const images = (list: readonly { readonly name: string; readonly image?: string | undefined }[] = []) =>
     list.map(({ image }) => image);

@@ -1,6 +1,7 @@
 /**
  * Tracks reinvocation. A mutating webhook or policy with `IfNeeded` runs once more if the object changed after its
- * call. The webhook and policy plugins each keep their own record, and the chain runs the second round.
+ * call. The webhook plugin and the policy plugin each keep their own state, and the admission chain runs all mutating
+ * plugins a second time (the second round).
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { KubernetesObject } from '../../api/types.ts';
@@ -28,7 +29,7 @@ export class Reinvocations {
 export class Round {
   readonly #request: AdmissionRequest;
   readonly #account: Account;
-  /** The round of the admission chain, starting at 0. */
+  /** 0 in the first run of the mutating plugins, and 1 in the reinvocation. */
   readonly index: 0 | 1;
 
   constructor(request: AdmissionRequest, account: Account) {

@@ -17,7 +17,7 @@ import type { AdmissionPlugin } from './types.ts';
 
 const tokenFolder = '/var/run/secrets/kubernetes.io/serviceaccount';
 const volumePrefix = 'kube-api-access-';
-/** One hour plus seven seconds. The odd value tells the API server that the client did not choose the lifetime. */
+/** One hour plus seven seconds, as in Kubernetes. The unusual value marks a lifetime that the client did not choose. */
 const tokenSeconds = 3_607;
 
 export function serviceAccount(store: Pick<Store, 'get'>): AdmissionPlugin {
@@ -33,7 +33,7 @@ export function serviceAccount(store: Pick<Store, 'get'>): AdmissionPlugin {
       // A mirror pod must not reference API objects, so it gets no service account.
       if (!spec || isMirrorPod(pod) || !creation.handles(request)) return;
       spec.serviceAccountName ||= spec.serviceAccount || 'default';
-      // The deprecated name of the same field is kept equal, as upstream does.
+      // Keeps the deprecated alias `serviceAccount` equal to `serviceAccountName`, as Kubernetes does.
       spec.serviceAccount = spec.serviceAccountName;
       const namespace = request.namespace ?? '';
       const item = store.get(objectKey(resources.serviceAccounts, namespace, spec.serviceAccountName));

@@ -10,7 +10,7 @@ import type { AdmissionPlugin } from './types.ts';
 const group = 'certificates.k8s.io';
 const signers = { group, version: '*', resource: 'signers' };
 
-/** The rule may name the signer, or all signers of its domain. */
+/** Whether the user may use the verb on the signer. The RBAC rule may name the signer itself or `DOMAIN/*`. */
 export async function mayUseSigner(
   authorizer: Authorizer,
   user: UserInfo,
@@ -38,7 +38,10 @@ export function trustBundleAttest(authorizer: Authorizer): AdmissionPlugin {
   };
 }
 
-/** Includes labels, because pods select bundles by them. Excludes the fields that the garbage collector changes. */
+/**
+ * Returns the part of a bundle that only a user with `attest` may change. It includes labels, because pods select
+ * bundles by label, and excludes the fields that the garbage collector changes.
+ */
 function attestedPart({ metadata, spec }: ClusterTrustBundle): object {
   return { spec, labels: metadata?.labels, annotations: metadata?.annotations };
 }

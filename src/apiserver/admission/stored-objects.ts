@@ -37,7 +37,7 @@ export function deriveFrom<R>(
         onEvents: () => {
           value = undefined;
         },
-        // A snapshot replaced the state, so invalidate the value and watch again.
+        // The watch closes when a Raft snapshot replaces the store's state. Invalidate the value and watch again.
         onClose: () => queueMicrotask(() => follow(resource)),
       }),
     );

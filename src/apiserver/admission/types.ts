@@ -93,9 +93,9 @@ export interface AdmissionPlugin {
   /** Checks the object as it will be stored. */
   readonly validate?: AdmissionStep | undefined;
   /**
-   * Whether the plugin would treat every copy of this new object the same way, where copies differ only in name and uid
-   * (for Events, in the occurrence). If so, a bulk create can skip the plugin for the copies. If absent, the plugin
-   * sees every copy.
+   * Whether the plugin would treat every copy of this new object the same way. Copies differ only in name and uid, or
+   * for Events in the details of the occurrence. If true, a bulk create can skip the plugin for the copies. Without
+   * this function, the plugin sees every copy.
    */
   readonly treatsAlike?: ((request: AdmissionRequest) => boolean) | undefined;
 }

@@ -111,7 +111,7 @@ export async function judge(
 async function writeCondition(client: ApiClient, service: APIService, verdict: Verdict, now: string): Promise<void> {
   const conditions = service.status?.conditions ?? [];
   const old = conditions.find(({ type }) => type === 'Available');
-  // The error message may differ on every attempt, so the condition is updated only when the status or reason changes.
+  // The error message may differ on every attempt, so the condition is updated only when its status or reason changes.
   if (old?.status === verdict.status && old.reason === verdict.reason) return;
   const lastTransitionTime = old?.status === verdict.status ? old.lastTransitionTime : now;
   if (verdict.status === 'False') apiServiceLost(service.metadata?.name ?? '', verdict.reason ?? '');

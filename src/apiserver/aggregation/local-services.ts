@@ -1,6 +1,6 @@
 /**
  * Runs on the leader. Registers an APIService for every group version that this server serves itself, as kube-apiserver
- * does. `metrics.k8s.io` gets none, so that a metrics server can register that name.
+ * does. `metrics.k8s.io` gets no APIService, so that an installed metrics server can register its own.
  */
 import type { KindRegistry } from '../../api/definition.ts';
 import type { APIService } from '../../api/generated/types/apiregistration-v1.ts';

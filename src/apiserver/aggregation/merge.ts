@@ -7,7 +7,7 @@ interface GroupDocument {
   readonly preferredVersion?: object;
 }
 
-/** Merges the unaggregated form of `/apis`. */
+/** Adds the remote groups and versions to the legacy (APIGroupList) form of `/apis`. */
 export function mergeGroupList(document: object, remotes: readonly RemoteService[]): object {
   const { groups = [] } = document as { groups?: readonly GroupDocument[] };
   const merged = groups.map((group) => mergeGroup(group, remotes) as GroupDocument);

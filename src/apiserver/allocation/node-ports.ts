@@ -28,8 +28,9 @@ export function portsOf(service: Service | undefined): number[] {
 const full = 'failed to allocate a nodePort: range is full';
 
 /**
- * Assigns the node ports that the Service lacks. `held` lists those that it already owns. As in Kubernetes, ports with
- * the same number and different protocols share a node port. A returned string is the message of an internal error.
+ * Assigns the node ports that the Service lacks. `held` lists the node ports that the Service already owns. As in
+ * Kubernetes, ports with the same number and different protocols share a node port. Returns validation errors, or a
+ * string with the message of an internal error.
  */
 export function givePorts(
   service: Service,

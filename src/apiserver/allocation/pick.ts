@@ -1,6 +1,6 @@
 /**
- * Picks a free offset in a range. It scans the dynamic band from a random start, and then the band that is reserved for
- * explicit requests. Pure.
+ * Picks a free offset in a range. The upper part of the range (the dynamic band) is scanned first, from a random start.
+ * The lower part, which is reserved for explicit requests, is scanned last.
  */
 
 /** The number of offsets that are tried before a band is considered exhausted. */

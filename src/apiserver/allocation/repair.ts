@@ -1,7 +1,7 @@
 /**
- * Repairs Service allocations after a manual edit, a restore or an older version. It reserves addresses and node ports
- * that a Service uses without a reservation, and releases orphaned reservations. Each repair is a transaction that
- * succeeds only if the observed state is unchanged.
+ * Repairs Service allocations that a manual edit, a restore or an older version left inconsistent. It reserves
+ * addresses and node ports that a Service uses without a reservation, and releases orphaned reservations. Each repair
+ * is a transaction that succeeds only if the observed state is unchanged.
  */
 import { randomUUID } from 'node:crypto';
 import type { Service } from '../../api/generated/types/core-v1.ts';

@@ -1,7 +1,7 @@
 /**
  * Allocates the addresses and node ports of Services. An address is reserved by an IPAddress object, and a node port by
- * a Trimast-specific key. The Service's transaction creates both only if they are absent, so two masters never allocate
- * the same one.
+ * a Trimast-specific key. The Service's transaction creates these reservations only if they are absent, so two masters
+ * never allocate the same address or port.
  */
 import { isIP } from 'node:net';
 import type { Service } from '../../api/generated/types/core-v1.ts';

@@ -30,7 +30,10 @@ export interface CapturedBody {
   readonly contentType: string | undefined;
 }
 
-/** A disk that hangs must not keep an administrator from opening a shell. */
+/**
+ * How long a session such as exec waits for its audit event to be flushed. The wait is bounded so that a hanging disk
+ * cannot keep an administrator from opening a shell.
+ */
 const maxFlushWaitMs = 5_000;
 
 export class Auditor {
@@ -45,8 +48,8 @@ export class Auditor {
   }
 
   /**
-   * Returns undefined if the policy does not audit the request. Rules match the caller, who could otherwise evade them
-   * by impersonation.
+   * Returns undefined if the policy does not audit the request. Rules match the authenticated caller, not the
+   * impersonated user, so that impersonation cannot evade auditing.
    */
   begin(request: Omit<AuditedRequest, 'receivedMs'>): AuditTrail | undefined {
     const decision = decide(this.#policy, request.caller, request.info);
@@ -138,7 +141,10 @@ export class AuditTrail {
     this.#write('ResponseStarted', this.#outcome(code));
   }
 
-  /** As `started`, for a session that may last until the master loses power. Resolves when the event is on disk. */
+  /**
+   * Like `started`, but also flushes the event, because a session such as exec may stay open until the master loses
+   * power. Resolves when the event is on disk, or after `maxFlushWaitMs`.
+   */
   async opened(code: number): Promise<void> {
     this.annotate('authorization.k8s.io/decision', 'allow');
     this.started(code);

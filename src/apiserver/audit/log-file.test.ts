@@ -9,7 +9,7 @@ import { AuditLogFile } from './log-file.ts';
 
 vi.mock('../../lib/fs/durable-file.ts', { spy: true });
 
-/** Each event fills a file. */
+/** By default, the size limit is so small that each event fills a log file. */
 function setUp(config = {}) {
   const directory = mkdtempSync(join(tmpdir(), 'trimast-audit-log-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));

@@ -1,7 +1,7 @@
 /**
  * Writes audit events to a file as JSON lines. A full `audit.log` is rotated to `audit-<time>.log`, and a limited
- * number of those is kept. Lines are written in order and in batches. Events that overflow the buffer are dropped and
- * counted.
+ * number of rotated files is kept. Lines are written in order and in batches. Events that overflow the buffer are
+ * dropped and counted.
  */
 
 import { createWriteStream, fstatSync, type WriteStream } from 'node:fs';
@@ -12,7 +12,7 @@ import type { Logger } from '../../lib/logger.ts';
 import { auditErrors } from './metrics.ts';
 
 export interface LogFileConfig {
-  /** `-`: standard output. */
+  /** The log file, or `-` for standard output. */
   readonly path: string;
   /** Default 100. */
   readonly maxSizeMb?: number | undefined;
@@ -24,7 +24,7 @@ export interface LogFileConfig {
 
 const defaultSizeMb = 100;
 const defaultBackups = 10;
-/** The limit on lines that are waiting to be written. */
+/** The maximum total size of the lines that are waiting to be written. */
 const maxBufferedBytes = 32 * 1024 * 1024;
 const dayMs = 24 * 3600 * 1000;
 const rotationTime = /^\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.\d{3}Z$/;
@@ -45,7 +45,10 @@ export class AuditLogFile implements AuditSink {
   #fileBytes = 0;
   #stream: WriteStream | NodeJS.WriteStream | undefined;
   #writing: Promise<void> | undefined;
-  /** Resolved by the sync after the next batch, which all callers of `flush` share. */
+  /**
+   * The promise that all current callers of `flush` share. It resolves after the next batch has been written and
+   * synced.
+   */
   #synced: PromiseWithResolvers<void> | undefined;
 
   constructor(config: LogFileConfig, logger: Logger) {
@@ -174,7 +177,7 @@ export class AuditLogFile implements AuditSink {
     const folder = dirname(path);
     const when = new Date().toISOString().replaceAll(':', '-');
     await rename(path, join(folder, `${prefix}${when}${extension}`)).catch((error: NodeJS.ErrnoException) => {
-      // Another program has rotated it.
+      // A missing file is not an error: another program has already rotated it.
       if (error.code !== 'ENOENT') throw error;
     });
     this.#fileBytes = 0;

@@ -108,7 +108,10 @@ function fits(rule: Rule, user: UserInfo, info: RequestInfo): boolean {
   });
 }
 
-/** `pods`, `pods/log`, `pods/*`, `*`, `* /scale` (without the space). */
+/**
+ * Whether a policy's resource pattern matches. A pattern is `*`, a resource such as `pods`, or a resource and
+ * subresource such as `pods/log`, in which either part may be `*`.
+ */
 function coversResource(pattern: string, resource: string, subresource: string | undefined): boolean {
   if (pattern === '*') return true;
   const [wanted, sub] = pattern.split('/');

@@ -1,14 +1,21 @@
 /**
- * `anonymous: "health"`: callers without credentials get health checks and the join routes, whatever RBAC grants them.
+ * Implements `anonymous: "health"`: callers without credentials may use only the health checks and the join routes,
+ * regardless of what RBAC grants them.
  */
 import type { Authorizer } from '../types.ts';
 
-/** `rbac`: anonymous callers may do what roles grant them. */
+/**
+ * With `rbac`, anonymous callers may do what roles grant them. With `health`, they may use only the health checks and
+ * the join routes.
+ */
 export type AnonymousAccess = 'rbac' | 'health';
 
 export const anonymousName = 'system:anonymous';
 
-/** Load balancers have no credentials, and a joining host authenticates with a token in the request body. */
+/**
+ * The paths that need no credentials. Load balancers check health without credentials, and a joining host sends its
+ * token in the request body.
+ */
 const openPaths = /^\/(livez|readyz|healthz|trimast\/join)(\/|$)/;
 
 export function isOpenToAnonymous(path: string): boolean {

@@ -1,6 +1,6 @@
 /**
  * Maintains two ConfigMaps in `kube-system`, as kube-apiserver does. One tells extension API servers which CAs and
- * headers to trust, and the other tracks legacy tokens.
+ * headers to trust. The other records when the tracking of legacy tokens began.
  */
 import type { ConfigMap } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';

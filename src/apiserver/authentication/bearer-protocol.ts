@@ -1,5 +1,5 @@
 /**
- * Browsers cannot set headers on WebSockets, so Kubernetes takes a bearer token as one of the subprotocols too
+ * Browsers cannot set headers on WebSockets, so Kubernetes also accepts a bearer token as a WebSocket subprotocol
  * (`k8s.io/apiserver/pkg/authentication/request/websocket`).
  */
 import type { IncomingHttpHeaders } from 'node:http';
@@ -23,7 +23,7 @@ export function takeAuthorization(headers: IncomingHttpHeaders): string | undefi
   headers[protocolHeader] = others.join(',');
   if (headers.authorization !== undefined) return headers.authorization;
   const encoded = tokens[0]!.slice(prefix.length);
-  // At least one other subprotocol must remain for the response to select.
+  // Requires exactly one well-formed token, and at least one other subprotocol that the response can select.
   if (tokens.length > 1 || others.length === 0 || !/^[A-Za-z0-9_-]+$/.test(encoded))
     throw new ApiError('Unauthorized', 'Unauthorized');
   return `Bearer ${Buffer.from(encoded, 'base64url').toString()}`;

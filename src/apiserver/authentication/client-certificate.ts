@@ -27,7 +27,7 @@ export function noteProblem(socket: TLSSocket, problem: string): void {
 }
 
 export function peerOf(socket: TLSSocket): PeerCertificateSource {
-  // After a resumed session the certificate is the one of the first handshake.
+  // For a resumed TLS session, this is the certificate from the original handshake.
   const { subject, serialNumber, valid_from: validFrom, valid_to: validTo } = socket.getPeerCertificate() ?? {};
   const dates = subject && { serialNumber, validFrom, validTo };
   return { authorized: socket.authorized, subject, dates, problem: (socket as Judged)[problemKey] };

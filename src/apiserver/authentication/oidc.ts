@@ -1,6 +1,6 @@
 /**
  * Authenticates ID tokens that an OpenID Connect provider signed for this cluster's audience (OpenID Connect Core,
- * 3.1.3.7).
+ * section 3.1.3.7).
  */
 import { decodeJwt, errors, type JWTPayload, jwtVerify } from 'jose';
 import type { Clock } from '../../lib/clock.ts';
@@ -13,7 +13,7 @@ import { TokenError } from './service-account-tokens.ts';
 export interface OidcConfig {
   /** An https URL that must equal the token's `iss`. */
   readonly issuer: string;
-  /** The token must be for one of these (client ids). */
+  /** The accepted client IDs. The token's `aud` must contain one of them. */
   readonly audiences: readonly string[];
   readonly caFile?: string | undefined;
   /** Default `sub`. */
@@ -33,7 +33,7 @@ export interface OidcConfig {
 export interface OidcDashboardConfig {
   /** The https addresses to which the provider may redirect users. */
   readonly addresses: readonly string[];
-  /** One of the audiences; default the first. */
+  /** The dashboard's client ID. It must be one of `audiences`, and defaults to the first. */
   readonly clientId?: string | undefined;
   /** Absent for a public client. */
   readonly clientSecretFile?: string | undefined;
@@ -57,7 +57,8 @@ export function oidcTokens(config: OidcConfig, clock: Clock): TokenAuthenticator
       currentDate: new Date(clock.nowMs()),
       clockTolerance: toleranceSeconds,
     });
-    // The clock tolerance applies only to tokens that are not yet valid, so expiry is checked exactly.
+    // jwtVerify also applies the clock tolerance to `exp`. The tolerance is meant only for tokens that are not yet
+    // valid, so expiry is checked again without it.
     if (payload.exp! * 1000 <= clock.nowMs()) throw new Error('"exp" claim timestamp check failed');
     return payload;
   };
@@ -66,7 +67,7 @@ export function oidcTokens(config: OidcConfig, clock: Clock): TokenAuthenticator
       return await verifyWith(token, set);
     } catch (error) {
       if (!(error instanceof errors.JWKSMultipleMatchingKeys)) throw error;
-      // The token names no key, so try each candidate.
+      // Several keys match the token's header, so try each of them.
       for await (const key of error) {
         try {
           return await verifyWith(token, key);
@@ -117,7 +118,8 @@ export function oidcUser(config: OidcConfig, claims: JWTPayload): UserInfo {
   }
   const name = claims[usernameClaim];
   if (typeof name !== 'string' || name === '') throw new Error(`the token has no claim ${usernameClaim}`);
-  // Some providers send a string. If the claim is present, only the boolean true counts as verified.
+  // If `email_verified` is present, only the boolean true counts as verified. Some providers send a string, and "false"
+  // must not pass.
   if (usernameClaim === 'email' && (claims.email_verified ?? true) !== true)
     throw new Error('the email is not verified');
   const given = groupsClaim === undefined ? [] : claims[groupsClaim];

@@ -37,7 +37,8 @@ export class ProviderKeys {
   }
 
   /**
-   * Returns the latest keys, or undefined if `tried` was fetched too recently to fetch again.
+   * Returns keys that are newer than `tried`, fetching them if needed. Returns undefined if there are none and the last
+   * fetch was too recent to fetch again.
    *
    * @throws Error if the provider does not respond
    */

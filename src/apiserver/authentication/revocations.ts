@@ -28,8 +28,9 @@ export interface RevocationsOptions {
   readonly store: Pick<Store, 'get' | 'range' | 'transact' | 'linearizable' | 'watch'>;
   readonly clock: Pick<Clock, 'nowMs'>;
   /**
-   * Whether a master of that name is a member, or was admitted after that revision. Masters sign their own
-   * certificates, so for them membership decides and not the time. A member can thus never be locked out.
+   * Whether the named master is a cluster member, or was admitted after `revision`. Masters sign their own
+   * certificates, so a master's revocation is decided by membership, not by the issue time. A member can therefore
+   * never be locked out.
    */
   readonly isMaster: (name: string, revision: number) => boolean;
 }
@@ -74,7 +75,10 @@ export class Revocations {
     return Math.max(clock.nowMs(), item ? decode(item.value).cutoffMs + 1 : 0);
   }
 
-  /** `issuedMs` is the issue time of a known credential. Another master's clock may have dated it in the future. */
+  /**
+   * Revokes all credentials issued for `name` so far. `issuedMs` is the issue time of a known credential, which is
+   * revoked too even if another master's clock dated it in the future.
+   */
   async revoke(name: string, issuedMs = 0): Promise<void> {
     const { store, clock } = this.#options;
     const cutoffMs = Math.max(await this.nextIssueMs(name), issuedMs);

@@ -6,7 +6,7 @@ import { createHash, createPrivateKey, createPublicKey, type KeyObject } from 'n
 import { readFileSync } from 'node:fs';
 
 export interface VerificationKey {
-  /** Hash of the public key, as upstream computes it. */
+  /** The key ID: a hash of the public key, computed as in Kubernetes. */
   readonly id: string;
   readonly algorithm: 'ES256' | 'RS256';
   readonly publicKey: KeyObject;
@@ -56,7 +56,7 @@ function describe(key: KeyObject, name: string): VerificationKey {
   throw new Error(`"${name}" holds a key of a kind that is not supported here: use RSA or P-256`);
 }
 
-/** RFC 7517, for `/openid/v1/jwks`. */
+/** Returns the public keys as a JSON Web Key Set (RFC 7517), for `/openid/v1/jwks`. */
 export function jsonWebKeySet({ verification }: ServiceAccountKeys): object {
   return {
     keys: verification.map(({ id, algorithm, publicKey }) => ({

@@ -70,7 +70,10 @@ const maxTokenLength = 16 * 1024;
 
 export interface ServiceAccountTokenOptions {
   readonly keys: ServiceAccountKeys;
-  /** `https://kubernetes.default.svc.cluster.local`: also the audience of tokens for this API. */
+  /**
+   * The issuer URL, such as `https://kubernetes.default.svc.cluster.local`. It is also the audience of tokens for this
+   * API.
+   */
   readonly issuer: string;
   readonly store: Pick<Store, 'get'>;
   readonly clock: Clock;
@@ -122,7 +125,7 @@ export class ServiceAccountTokens {
     return { token, expiresMs: expires * 1_000 };
   }
 
-  /** For a Secret of type `kubernetes.io/service-account-token`. */
+  /** Issues a legacy token for a Secret of type `kubernetes.io/service-account-token`. */
   issueForSecret(request: LegacyTokenRequest): Promise<string> {
     return issueLegacyToken(this.#options.keys, request);
   }
@@ -214,7 +217,7 @@ export class ServiceAccountTokens {
         'authentication.kubernetes.io/node-uid': [node.uid],
       }),
     };
-    // A node holds the tokens of its pods, so they are revoked with it.
+    // A node has access to the tokens of its pods, so revoking the node's credentials also revokes those tokens.
     const credential = node && { holder: identities.nodeUserPrefix + node.name, issuedMs: (claims.iat ?? 0) * 1_000 };
     const user = serviceAccountUser(namespace, serviceaccount.name, serviceaccount.uid);
     return { ...user, extra, ...(credential && { credential }) };

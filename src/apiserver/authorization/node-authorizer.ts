@@ -121,7 +121,10 @@ function claims(attributes: Attributes, node: string, store: ObjectStore): Decis
   return related(usesClaim, attributes, node, store);
 }
 
-/** Agents receive pipelines through their session. They use the API only to report delivery status. */
+/**
+ * Agents receive LogPipelines through their session with a master. They use the API only to get a pipeline and update
+ * its delivery status.
+ */
 function pipelines(attributes: Attributes, node: string, store: ObjectStore): Decision {
   const { verb, subresource } = attributes;
   const isReport = subresource === 'status' ? verb === 'update' : subresource === undefined && verb === 'get';
@@ -130,7 +133,7 @@ function pipelines(attributes: Attributes, node: string, store: ObjectStore): De
 
 function runsPipeline(store: ObjectStore, namespace: string, name: string, node: string): boolean {
   const item = store.get(objectKey(logPipelines, namespace, name));
-  // NotFound tells the agent to stop reporting.
+  // Allows access to a missing pipeline, so that the agent gets NotFound and stops reporting.
   if (!item) return true;
   const pipeline = decodeLean(recordOf(item)) as unknown as LogPipeline;
   // A node whose last pod in the namespace is gone must still be able to withdraw its problem report.
@@ -172,7 +175,10 @@ function isBoundTo(store: ObjectStore, namespace: string, name: string, node: st
   return item !== undefined && (decodeLean(recordOf(item)) as Pod).spec?.nodeName === node;
 }
 
-/** Unlike upstream, a node may get a pod that does not exist: an agent waits for that NotFound. It may not watch it. */
+/**
+ * Unlike in Kubernetes, a node may get a pod that does not exist, because an agent waits for NotFound to confirm a
+ * deletion. A node may not watch a missing pod by name.
+ */
 function isBoundOrAbsent(store: ObjectStore, namespace: string, name: string, node: string): boolean {
   return !store.get(objectKey(resources.pods, namespace, name)) || isBoundTo(store, namespace, name, node);
 }
@@ -212,7 +218,7 @@ function leases({ verb, namespace, name }: Attributes, node: string): Decision {
 }
 
 function csiNodes({ verb, subresource, name }: Attributes, node: string): Decision {
-  // The status holds only volume health, which is an alpha feature and disabled.
+  // Access to the status is denied. The status holds only volume health, an alpha feature that is disabled.
   if (subresource === 'status') return deny('CSINode status access requires CSIVolumeHealth feature');
   if (!ownVerbs.has(verb)) return deny('can only get, create, update, patch, or delete a CSINode');
   if (subresource !== undefined) return deny('cannot authorize CSINode subresources');

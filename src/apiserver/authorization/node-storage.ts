@@ -56,7 +56,10 @@ export function usesVolumeSecret(
   });
 }
 
-/** Excludes the Secrets of a driver's controller, which never runs with a node's identity. */
+/**
+ * Returns the Secrets that a node needs for the volume. The Secrets of a CSI controller are excluded, because a
+ * controller never runs with a node's identity.
+ */
 function volumeSecrets(spec: PersistentVolume['spec']): ({ name?: string; namespace?: string } | undefined)[] {
   const { csi, azureFile, cephfs, cinder, flexVolume, iscsi, rbd, scaleIO, storageos } = spec ?? {};
   const azure = azureFile && { name: azureFile.secretName, namespace: azureFile.secretNamespace };

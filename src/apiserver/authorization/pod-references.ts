@@ -1,4 +1,4 @@
-/** Which Secrets and ConfigMaps a pod's node needs to run it. */
+/** Returns the names of the Secrets or ConfigMaps that a node needs in order to run the pod. */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { referencedNamesOf } from '../../api/meta/pod-references.ts';
 

@@ -22,7 +22,7 @@ export const customResourceDefinitions = {
 
 /** The kinds that one CustomResourceDefinition adds. */
 interface Served {
-  /** The relevant parts of the CRD. The definitions are rebuilt only when this changes. */
+  /** The relevant parts of the CRD as canonical JSON. The definitions are rebuilt only when this string changes. */
   readonly identity: string;
   readonly definitions: readonly ResourceDefinition[];
   readonly ended: AbortController;
@@ -80,7 +80,7 @@ export class CustomRegistry implements KindRegistry {
         for (const event of events) this.#apply(event);
         this.#publish();
       },
-      // A snapshot replaced the state, so reload the definitions.
+      // The watch closes when a Raft snapshot replaces the store's state, so reload the definitions.
       onClose: () => queueMicrotask(() => this.#load()),
     });
   }
@@ -97,7 +97,7 @@ export class CustomRegistry implements KindRegistry {
     this.#drop(key);
     if (!isEstablished(crd)) return;
     const ended = new AbortController();
-    // Every watch of the kind adds a listener.
+    // Removes the listener limit, because every watch of the kind adds a listener.
     setMaxListeners(0, ended.signal);
     const convert = this.#options.converter?.(crd);
     const definitions = defineCustomKinds(crd, {

@@ -47,7 +47,8 @@ export async function readableAll(
     const shown = encodeForStorage(object);
     forms.set(stored, Buffer.compare(shown, stored) === 0 ? stored : shown);
   };
-  // Decoded objects can be 20 times their size, so only those that need a conversion are held together.
+  // A decoded object can take 20 times its stored size in memory, so only the objects that need a conversion are kept
+  // decoded at the same time.
   const apiVersion = apiVersionOf(definition);
   const others = new Map<Uint8Array, KubernetesObject>();
   for (const record of records) {

@@ -9,7 +9,7 @@ import type { KubernetesObject } from '../../api/types.ts';
 
 const timeoutMs = 30_000;
 const group = 'apiextensions.k8s.io';
-/** In the order of preference. */
+/** The ConversionReview versions that this server supports. The order in the CRD decides which one is used. */
 const spoken = ['v1', 'v1beta1'];
 
 /** The client that calls webhooks. */

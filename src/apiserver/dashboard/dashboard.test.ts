@@ -21,7 +21,7 @@ async function tokenOf(name: string): Promise<string> {
 const signIn = (body: object, headers: Record<string, string> = ownPage) =>
   http.call('POST', '/ui/session', { as: 'none', headers, body });
 
-/** `name=value`, as the browser sends it back. */
+/** Signs in and returns the session cookie as `name=value`, the form in which a browser sends it back. */
 async function cookieFor(body: object): Promise<string> {
   const { status, headers } = await signIn(body);
   expect(status).toBe(201);
@@ -66,7 +66,7 @@ test("opening the page returns the user's pre-rendered view, which other pages c
     { ...ownPage, cookie, 'sec-fetch-mode': 'cors' },
   ];
   for (const headers of others) expect((await open(headers)).text).toBe('<p>hello');
-  // On a navigation, the cookie is accepted only for this page.
+  // On a navigation, the cookie is accepted only for the dashboard's first page, `/ui/`.
   expect((await open({ ...opened, cookie }, '/ui/session')).status).toBe(401);
   expect((await open({ ...opened, cookie }, '/api/v1/pods')).body.message).toContain('User "system:anonymous"');
 });
@@ -120,7 +120,7 @@ test('a code signs in as the user who requested it, and works only once', async 
   expect((await http.call('POST', '/ui/codes', { as: 'none' })).status).toBe(401);
   const again = await http.call('POST', '/ui/codes', { as: 'none', headers: { ...ownPage, cookie } });
   expect(again.status).toBe(403);
-  // A sign-in code is sealed for another purpose, so it is not a valid session cookie.
+  // A sign-in code is encrypted for a different purpose, so it is not a valid session cookie.
   expect((await session(cookie.replace(/=.*/, `=${second}`))).status).toBe(401);
 });
 
@@ -214,7 +214,7 @@ test('ignores the cookie behind kubectl proxy, where pages served by pods share 
   const headers = { ...ownPage, cookie, 'x-forwarded-for': '127.0.0.1' };
   expect((await http.call('GET', '/ui/session', { as: 'eve', headers })).body).toMatchObject({ user: 'eve' });
   expect((await http.call('DELETE', '/ui/session', { as: 'eve', headers })).status).toBe(403);
-  // A reverse proxy without credentials of its own.
+  // A reverse proxy that has no credentials of its own does not disable the cookie.
   expect((await session(cookie, headers)).body).toMatchObject({ user: 'kubernetes-admin' });
 });
 

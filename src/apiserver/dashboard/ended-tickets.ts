@@ -1,7 +1,7 @@
 /**
- * Records tickets that were invalidated before their expiry: used codes and signed-out sessions. The records are
- * replicated to every master. Each is a key without a value, `…/END/ID`, and is deleted by the first `add` after it
- * expires.
+ * Records the tickets (sign-in codes and sessions) that were invalidated before their expiry, by use or by signing out.
+ * The records are replicated to every master. Each is a key without a value, `…/EXPIRY/ID`, and is deleted by the first
+ * `add` after the ticket expires.
  */
 import type { ObjectStore } from '../../store/types.ts';
 
@@ -20,12 +20,15 @@ export class EndedTickets {
     this.#store = store;
   }
 
-  /** Whether the ticket has ended, as far as this replica knows. */
+  /** Whether the ticket has been invalidated, as far as this replica knows. */
   has(ticket: Ticket): boolean {
     return this.#store.get(keyOf(ticket)) !== undefined;
   }
 
-  /** Returns false if the ticket had already ended. Exactly one of several concurrent callers gets true. */
+  /**
+   * Invalidates the ticket. Returns false if it was already invalidated. Exactly one of several concurrent callers gets
+   * true.
+   */
   async add(ticket: Ticket, nowMs: number): Promise<boolean> {
     const key = keyOf(ticket);
     const { succeeded } = await this.#store.transact({

@@ -1,6 +1,6 @@
 /**
  * Finds objects of any kind by part of their name, for the dashboard's command palette. It reads only keys, yields to
- * the event loop between slices, and searches only the kinds and namespaces that the user may list.
+ * the event loop regularly, and searches only the kinds and namespaces that the user may list.
  */
 import type { ResourceDefinition } from '../../api/definition.ts';
 import { Slices } from '../../lib/async/time-slices.ts';
@@ -17,11 +17,11 @@ const pageKeys = 1_000;
 const maxRead = 500_000;
 /** The limit on namespaces searched for a user who cannot list cluster-wide. */
 const maxNamespaces = 100;
-/** Users do not search for these resources by name. */
+/** The resources that are excluded from the search, because users do not look for them by name. */
 const left = new Set(['events', 'leases', 'endpoints', 'endpointslices', 'controllerrevisions']);
 
 export interface FoundObject {
-  /** `deployments.apps`, `pods`. */
+  /** The resource with its group, such as `deployments.apps` or `pods`. */
   readonly kind: string;
   readonly namespace: string;
   readonly name: string;
@@ -97,7 +97,8 @@ function searched(definitions: readonly ResourceDefinition[]): ResourceDefinitio
 }
 
 /**
- * Ranks a kind: 0 for objects that users name, 1 for objects generated from those, and 2 for mostly built-in objects.
+ * Ranks a kind for the search order: 0 for objects that users name themselves, 1 for pods and ReplicaSets, and 2 for
+ * the `*.k8s.io` groups other than networking, whose objects are mostly built in.
  */
 function kindRank({ group, resource }: ResourceDefinition): number {
   if (resource === 'pods' || resource === 'replicasets') return 1;

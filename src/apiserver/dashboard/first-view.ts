@@ -30,7 +30,7 @@ interface Question {
 /** The responses by key. A value is undefined if its request was rejected. */
 type Answers = Record<string, unknown>;
 
-/** What `web/first-view/draw.tsx` exports. */
+/** The exports of `web/first-view/draw.tsx`. */
 interface Drawing {
   nextQuestions(address: string, answers: Answers): readonly Question[] | undefined;
   draw(address: string, answers: Answers): FirstView;
@@ -71,7 +71,7 @@ export class FirstViews {
       const answers = await Promise.race([this.#ask(request, address, serve), inTime.promise]);
       return answers && this.#load().draw(address, answers);
     } catch (error) {
-      // The page can still render itself in the browser.
+      // The failure is only logged, because the page can still render itself in the browser.
       this.#logger?.error({ err: error }, "could not pre-render the dashboard's first view");
       return undefined;
     } finally {

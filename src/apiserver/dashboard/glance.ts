@@ -32,7 +32,7 @@ export interface Room {
 
 export interface NodeAtAGlance {
   readonly name: string;
-  /** Empty if the node is ready. */
+  /** Why the node is not ready. Empty if it is ready. */
   readonly problem: string;
   readonly isCordoned: boolean;
   readonly cpu: Room;
@@ -55,7 +55,7 @@ export interface GlanceOptions {
   readonly client: Pick<ApiClient, 'list'>;
   /** Returns all pods as a shared array, whose identity stays the same until a pod changes. */
   readonly pods: () => readonly Pod[];
-  /** `NodeMetrics`, as `metrics.k8s.io` has them. */
+  /** Returns the nodes' usage as `NodeMetrics` objects of `metrics.k8s.io`. */
   readonly usage: (nodes: readonly Node[]) => Promise<readonly object[]>;
 }
 
@@ -220,7 +220,7 @@ function isWell({ status }: Pod): boolean {
   return status?.phase === 'Running' && !status.containerStatuses?.some(({ state }) => state?.waiting);
 }
 
-/** `sums` absent: the user may not see pods. */
+/** Summarizes the nodes, the unready and fullest ones first. `sums` is undefined if the user may not list all pods. */
 export function describeNodes(
   nodes: readonly Node[],
   sums: Pick<Sums, 'byNode'> | undefined,
@@ -251,6 +251,6 @@ export function describeNodes(
 }
 
 const shareOf = ({ of, requested = 0, used = 0 }: Room) => (of > 0 ? Math.max(requested, used) / of : 0);
-/** A node that is not ready counts as completely full. */
+/** A node that is not ready sorts before even the fullest ready node. */
 const fullness = ({ problem, cpu, memory, pods }: NodeAtAGlance) =>
   problem ? Number.POSITIVE_INFINITY : Math.max(shareOf(cpu), shareOf(memory), shareOf(pods));

@@ -39,13 +39,13 @@ export interface Caller {
   readonly token: string | undefined;
 }
 
-/** Whether a pod reaches a Service. */
+/** A query for whether a pod can reach a Service. */
 export interface ReachQuestion {
   readonly namespace: string;
   readonly service: string;
   /** `NAME` or `NAMESPACE/NAME` of a pod. Absent means a client outside the cluster. */
   readonly from?: string | undefined;
-  /** Number or name. Absent: any. */
+  /** The port's number or name. If absent, any port matches. */
   readonly port?: string | undefined;
   /** Default TCP. */
   readonly protocol?: string | undefined;
@@ -130,7 +130,7 @@ export class Dashboard {
 
   async #giveCode(exchange: Exchange, { user, token, session }: Caller): Promise<void> {
     requireSignedIn(user);
-    // Otherwise a session could be extended forever and outlive its token.
+    // A session may not create sign-in codes, because it could otherwise extend itself forever.
     if (session)
       throw new ApiError(
         'Forbidden',
@@ -143,7 +143,7 @@ export class Dashboard {
   async #describe(exchange: Exchange, { user, session }: Caller): Promise<void> {
     requireSignedIn(user);
     const { name, groups } = user;
-    // For users who may not list namespaces but have roles in some.
+    // The namespaces in which the user has a RoleBinding. The page needs them for users who may not list namespaces.
     const namespaces = this.#options.api.policy.namespacesOf(user);
     const renewInMs = session?.renewAtMs && Math.max(0, session.renewAtMs - Date.now());
     await exchange.sendJson(200, { user: name, groups, namespaces, signedIn: session !== undefined, renewInMs });

@@ -11,7 +11,10 @@ import type { FirstView } from './first-view.ts';
 
 export interface BuiltFile {
   readonly type: string;
-  /** Both are base64. Gzip is needed because browsers accept Brotli only over HTTPS, and `kubectl proxy` uses HTTP. */
+  /**
+   * The compressed content. Both forms are in base64. Gzip is needed because browsers accept Brotli only over HTTPS,
+   * and `kubectl proxy` uses HTTP.
+   */
   readonly brotli: string;
   readonly gzip: string;
 }
@@ -59,7 +62,7 @@ const assets = 'assets/';
 
 /** Undefined if the dashboard has not been built. An npm installation builds it outside `src/`. */
 export function readPages(): BuiltPages | undefined {
-  // The packager replaces the first of these calls by the file's content.
+  // The packager replaces the first `readFileSync` call below with the file's content.
   const text =
     ifPresent(() => readFileSync(new URL('./pages.json', import.meta.url), 'utf8')) ??
     ifPresent(() => readFileSync(new URL('../../../dashboard.json', import.meta.url), 'utf8'));

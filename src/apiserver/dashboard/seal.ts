@@ -15,10 +15,10 @@ export type Purpose = 'session' | 'code' | 'sign-in' | 'renewal' | 'registry';
 
 export class Seal {
   readonly #key: Buffer;
-  /** Distinguishes clusters without revealing the key. */
+  /** A short hash of the key, which distinguishes clusters without revealing the key. */
   readonly name: string;
 
-  /** `secret`: a private key that all masters have. */
+  /** `secret` is a private key that all masters share. */
   constructor(secret: KeyObject) {
     const bytes = secret.export({ type: 'pkcs8', format: 'der' });
     this.#key = Buffer.from(hkdfSync('sha256', bytes, '', 'trimast dashboard', 32));

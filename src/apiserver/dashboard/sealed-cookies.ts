@@ -9,7 +9,7 @@ import type { Purpose, Seal } from './seal.ts';
 /** Browsers silently drop larger cookies. */
 const maxCookieBytes = 4_096;
 
-/** Reads a cookie of the request. Returns undefined if it is missing or was not sealed by this cluster. */
+/** Reads a cookie of the request. Returns undefined if it is missing or was not encrypted by this cluster. */
 export type TakenCookies = (purpose: Purpose) => unknown;
 
 export class SealedCookies {

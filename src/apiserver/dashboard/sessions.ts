@@ -1,10 +1,11 @@
 /**
- * Dashboard sessions. Masters keep no session state: the browser holds a sealed cookie that any master can read. It
- * contains either the sign-in token, which is verified on each request, or the user that a certificate named.
+ * Dashboard sessions. Masters store no active sessions: the browser holds an encrypted cookie that any master can read.
+ * The cookie contains either the sign-in token, which is verified on each request, or the user that a certificate
+ * named.
  *
  * **A cookie is accepted only for fetches by the dashboard's own page.** Browsers report each request's source (Fetch
- * Metadata), and pages of other origins, including other ports of the same host, cannot forge it. A navigation, for
- * example to a page that a pod serves through the API, ignores the cookie. A WebSocket must come from the same origin.
+ * Metadata), and pages of other origins, including other ports of the same host, cannot forge it. The cookie is ignored
+ * on a navigation, for example to a page that a pod serves through the API. A WebSocket must come from the same origin.
  * The only navigation that uses the cookie is to the dashboard's first page, which changes nothing and which other
  * origins cannot read (`first-view.ts`).
  */

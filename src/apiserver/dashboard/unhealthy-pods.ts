@@ -4,13 +4,13 @@ import { printedStatus } from '../../api/kinds/pod/printed-status.ts';
 
 export interface UnhealthyPods {
   readonly namespace: string;
-  /** The first pod of the group. */
+  /** The name of the group's first pod. */
   readonly name: string;
   /** The status that kubectl prints. */
   readonly text: string;
   /** `kind` is the resource with its group, such as `deployments.apps`. Absent for a pod without a workload. */
   readonly workload?: { readonly kind: string; readonly name: string };
-  /** Absent for a single pod. */
+  /** The number of pods in the group. Absent if there is only one. */
   readonly count?: number;
 }
 

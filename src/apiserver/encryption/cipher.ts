@@ -7,14 +7,21 @@ export interface Cipher {
   /** The prefix of this cipher's values, such as `k8s:enc:aesgcm:v1:key1:`. Empty for plaintext. */
   readonly prefix: string;
   seal(plain: Uint8Array, context: string): Uint8Array;
-  /** `sealed` is the value without the prefix. @throws Error */
+  /**
+   * Decrypts `sealed`, which is the stored value without the prefix.
+   *
+   * @throws Error
+   */
   open(sealed: Uint8Array, context: string): Uint8Array;
   /**
    * False if the value can still be decrypted but would be encrypted differently now. If absent, values are always
    * current.
    */
   isCurrent?(sealed: Uint8Array): boolean;
-  /** A comparison that must hold when the sealed value is committed. If it fails, the value is sealed again. */
+  /**
+   * Returns a comparison that must hold when the encrypted value is committed. If it fails, the value is encrypted
+   * again.
+   */
   guard?(): Compare | undefined;
   /** Must complete before `seal` is called. Returns undefined if there is nothing to wait for. */
   prepare?(): Promise<void> | undefined;
@@ -25,7 +32,7 @@ export interface Cipher {
   learn?(sealed: Uint8Array): Promise<void> | undefined;
 }
 
-/** Plaintext is JSON and starts with a brace, so it never has this prefix. */
+/** The prefix of every encrypted value. Plaintext is JSON and starts with a brace, so it never has this prefix. */
 const encryptedStart = Buffer.from('k8s:enc:');
 
 export function isEncrypted(value: Uint8Array): boolean {
@@ -81,7 +88,7 @@ export class CipherList {
   open(value: Uint8Array, context: string): Uint8Array {
     if (!isEncrypted(value)) return value;
     let cause: unknown;
-    // Several keys may have the same name, as in Kubernetes.
+    // Tries every cipher with a matching prefix, because several keys may have the same name, as in Kubernetes.
     for (const cipher of this.#readers) {
       if (!startsWith(value, cipher.prefix)) continue;
       try {

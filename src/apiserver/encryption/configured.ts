@@ -41,7 +41,7 @@ export function readConfiguration(file: string): readonly EncryptionRule[] {
 export interface RuleOptions {
   /** The ciphers that can always decrypt a kind. They also encrypt it if no rule applies. */
   readonly always: (kind: StoredKind) => readonly Cipher[];
-  /** As in {@link CipherList}. */
+  /** Returns false while any master cannot read encrypted values. See {@link CipherList}. */
   readonly mayWrite: () => boolean;
   readonly clock: Clock;
 }

@@ -44,7 +44,10 @@ export function dataKeyCipher(ring: KeyRing, random: (size: number) => Uint8Arra
     return writer;
   };
 
-  /** `head` begins with the data key's id and the salt, which are all that the key depends on. */
+  /**
+   * Returns a value's encryption key. `head` begins with the data key's id and the salt, from which that key is
+   * derived.
+   */
   const keyOf = (head: Uint8Array): Buffer => {
     const name = textOf(head, idLength + 1 + saltBytes);
     let found = derived.get(name);

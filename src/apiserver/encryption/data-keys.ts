@@ -27,12 +27,16 @@ export interface DataKeysRecord {
   readonly keys: readonly DataKeyEntry[];
   readonly files: Readonly<Record<string, string>>;
   /**
-   * When each wrapping key first wrapped a data key. Earlier versions neither write nor keep this and the next field.
+   * When each wrapping key first wrapped a data key. Earlier versions neither write nor preserve this field and
+   * `retired`.
    */
   readonly firstUsedAt?: Readonly<Record<string, string>> | undefined;
-  /** Wrapping keys that a rotation left out. They wrap nothing again, unless they are put first in their file. */
+  /**
+   * The wrapping keys that a rotation left out. They are not used for wrapping again, unless they are put first in
+   * their key file.
+   */
   readonly retired?: readonly string[] | undefined;
-  /** A version that records exports of the keys created this record. Earlier versions may drop the field. */
+  /** True if this record was created by a version that records key exports. Earlier versions may drop the field. */
   readonly tracksExports?: boolean | undefined;
 }
 
@@ -74,7 +78,8 @@ export function withFirstUse(before: DataKeysRecord | undefined, next: DataKeysR
 }
 
 /**
- * Also wraps every data key with each non-retired key of `wanted`. Returns undefined if no wrapping is missing.
+ * Returns the record with every data key additionally wrapped by each non-retired key of `wanted`, or undefined if no
+ * wrapping is missing.
  *
  * @throws Error if a data key cannot be unwrapped
  */
@@ -101,7 +106,7 @@ export function encodeDataKeys(record: DataKeysRecord): Uint8Array {
   return Buffer.from(JSON.stringify(record));
 }
 
-/** @throws Error when a newer version wrote it */
+/** @throws Error if the record has a newer format than this version knows */
 export function decodeDataKeys(value: Uint8Array): DataKeysRecord {
   const record = JSON.parse(Buffer.from(value).toString('utf8')) as DataKeysRecord;
   if (record.format !== 1)

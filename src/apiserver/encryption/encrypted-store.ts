@@ -41,7 +41,10 @@ export class EncryptedStore implements ObjectStore {
   readonly #store: ObjectStore;
   readonly #kinds: EncryptedKinds;
   readonly #transactions: SealedTransactions;
-  /** Keyed by revision and key, because referencing the version would retain the buffer that contains its value. */
+  /**
+   * The cache of decrypted values. It is keyed by revision and key, because a reference to the stored item would retain
+   * the buffer that contains its value.
+   */
   readonly #opened = new GenerationalCache<string, Uint8Array>(openedBudgetBytes);
   readonly #shelf = new BufferArena();
 
@@ -110,7 +113,8 @@ export class EncryptedStore implements ObjectStore {
       try {
         shown = this.#showBatch(batch);
       } catch (error) {
-        // A client that lists again gets the same error.
+        // A value cannot be decrypted, so the watch is closed with the error. A client that lists again gets the same
+        // error.
         watch.cancel();
         handlers.onClose(new StoreError('unavailable', (error as Error).message, { cause: error }));
         return;
@@ -126,7 +130,7 @@ export class EncryptedStore implements ObjectStore {
       onEvents: (events, _revision, batch) => {
         const learning = this.#learner.learn(events);
         if (!learning) return tell(batch);
-        // A paused watch delivers no events, so their order is preserved.
+        // Pauses the watch until the keys are fetched, so that later events cannot overtake this batch.
         held = batch;
         watch.pause();
         void learning.then(() => {
@@ -220,7 +224,10 @@ export class EncryptedStore implements ObjectStore {
   };
 }
 
-/** The item is stored in plain text or under an old key, so writing the same value again would change it. */
+/**
+ * Whether the item is stored in plaintext or under an old key, so that writing the same value again would change the
+ * stored bytes.
+ */
 export function isStale(item: KeyValue | undefined): boolean {
   return item instanceof OpenedItem && item.isStale;
 }

@@ -30,8 +30,8 @@ export function decodeExportedKeys(value: Uint8Array): ExportedKeys | undefined 
 const advice = 'Run "trimast backup keys FILE" on a master, and keep the old file for the older backups';
 
 /**
- * Returns a warning if the user's keys file would fail in a restore. `lastBackupAt` is the time of the newest scheduled
- * backup.
+ * Returns a warning if the keys file that the user exported could not decrypt a backup in a restore. `lastBackupAt` is
+ * the time of the newest scheduled backup.
  */
 export function exportWarning(
   record: DataKeysRecord,
@@ -44,7 +44,7 @@ export function exportWarning(
       'Secrets in state backups cannot be read without them. Unless you have a current keys file, ' +
       'run "trimast backup keys FILE" on a master, and keep the file off the hosts'
     );
-  // Earlier versions recorded no export, so a missing record does not mean that there is no file.
+  // Earlier versions did not record exports, so a missing record does not prove that the user has no keys file.
   if (!exported)
     return record.retired?.length
       ? `the encryption key was changed, so a keys file from before does not open new state backups. ${advice}`

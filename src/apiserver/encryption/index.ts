@@ -35,7 +35,10 @@ export interface EncryptionOptions {
   readonly keyFiles: WrappingKeyFiles;
   /** Queries the other masters for their wrapping keys. Absent if there are no other masters. */
   readonly askOthers?: (() => Promise<readonly OtherMaster[]>) | undefined;
-  /** Kubernetes' `EncryptionConfiguration`. Absent: Secrets are encrypted, with the cluster's own keys. */
+  /**
+   * The path of a Kubernetes `EncryptionConfiguration`. If absent, only Secrets are encrypted, with the cluster's own
+   * keys.
+   */
   readonly configurationFile?: string | undefined;
   /** Returns false while any master cannot read encrypted values. */
   readonly mayWrite: () => boolean;
@@ -145,12 +148,16 @@ export class Encryption {
     try {
       return readWrappingKeys(this.#options.keyFiles).opening.map(({ id }) => id);
     } catch {
-      // The leader's loop and a rotation report the reason.
+      // The error is ignored here, because the leader's re-encryption loop and `rotate` report it.
       return undefined;
     }
   }
 
-  /** Records which wrapping keys the user has just exported. @throws Error */
+  /**
+   * Records which wrapping keys the user has just exported.
+   *
+   * @throws Error
+   */
   async recordExport(keyIds: readonly string[]): Promise<void> {
     if (keyIds.length === 0 || keyIds.length > maxExportedKeys || !keyIds.every((id) => /^[0-9a-f]{16}$/.test(id)))
       throw new Error(`expected 1 to ${maxExportedKeys} IDs of wrapping keys`);
@@ -160,8 +167,8 @@ export class Encryption {
   }
 
   /**
-   * Returns a warning if the exported keys would fail in a restore. `lastBackupAt` is the time of the newest scheduled
-   * backup.
+   * Returns a warning if the exported keys could not decrypt a backup in a restore. `lastBackupAt` is the time of the
+   * newest scheduled backup.
    */
   exportWarning(lastBackupAt?: string): string | undefined {
     const { record } = this.#ring;
@@ -169,7 +176,7 @@ export class Encryption {
     return record && exportWarning(record, item && decodeExportedKeys(item.value), lastBackupAt);
   }
 
-  /** Resolves once the keys of stored values have been requested from the KMS plugins. */
+  /** Resolves once every request to the KMS plugins for the keys of stored values has succeeded or failed. */
   ready(): Promise<void> {
     const { store, forgetLog, logger } = this.#options;
     if (forgetLog) this.#unfollowNote ??= followOldForms(store, forgetLog, logger);

@@ -74,7 +74,7 @@ describe('a change of the wrapping key', () => {
     expect([opens(oldKey), opens(newKey)]).toEqual([false, true]);
     await lead('b', newKey, { untilOneKey: true });
     expect(opens(oldKey)).toBe(false);
-    // A restore from a keys file that holds both keys.
+    // Simulates a restore from a keys file that holds both keys. The retired key must not be used for wrapping again.
     expect(withWrappings(record(), keysOf(newKey, oldKey), keysOf(newKey))).toBeUndefined();
     giveAll(newKey);
     expect(Buffer.from(start('b').store.get(secretKey)!.value).toString()).toBe('{}');

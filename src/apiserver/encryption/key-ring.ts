@@ -105,7 +105,8 @@ export class KeyRing {
       const rotation = planRotation(record, this.#wrapping.sealing, others);
       warning = rotation.warning;
       const next = withNewKey(record, rotation.wrapping, this.#now());
-      // A key of the file that has not wrapped anything yet must not be added to the new data key later.
+      // Also retires the keys in the file that the new data key does not use, including keys that have never wrapped
+      // anything, so that they are not added to it later.
       const unused = this.#wrapping.sealing.filter((key) => !rotation.wrapping.includes(key)).map(({ id }) => id);
       return { ...next, retired: [...new Set([...(next.retired ?? []), ...unused])] };
     });

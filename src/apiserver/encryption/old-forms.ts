@@ -1,7 +1,7 @@
 /**
- * Purges old forms of values. After re-encryption, plaintext and values under old data keys remain in history, the log
- * and snapshots. The leader compacts those revisions, and writes a marker with the log index up to which every master
- * must purge:
+ * Purges the old forms of re-encrypted values. After re-encryption, plaintext and values under old data keys remain in
+ * the revision history, the Raft log and snapshots. The leader compacts those revisions, and writes a marker with the
+ * log index up to which every master must purge:
  *
  *   { "index": 1234, "rules": "..." }        index 0: there were no old forms
  *

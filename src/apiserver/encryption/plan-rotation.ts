@@ -1,7 +1,7 @@
 /**
  * Chooses the wrapping keys of a new data key. Anyone who holds a key that ever wrapped a data key can read every
- * backup that uses that data key, so an old key should not wrap the new one. It can be omitted only when every master
- * is known to have its replacement. Pure.
+ * backup that uses that data key, so an old wrapping key should not wrap the new data key. The old wrapping key can be
+ * omitted only when every master is known to have its replacement.
  */
 import { type DataKeysRecord, withoutRetired } from './data-keys.ts';
 import type { WrappingKey } from './wrapping-keys.ts';
@@ -21,7 +21,11 @@ export interface Rotation {
   readonly warning?: string;
 }
 
-/** `sealing` is what this master's file holds. @throws Error if another master could not open the new data key */
+/**
+ * `sealing` lists the wrapping keys in this master's key file, the current one first.
+ *
+ * @throws Error if another master could not unwrap the new data key
+ */
 export function planRotation(
   record: DataKeysRecord | undefined,
   sealing: readonly WrappingKey[],
@@ -45,7 +49,7 @@ export function planRotation(
   return { wrapping, warning };
 }
 
-/** Reports a key change that has not been finished by a rotation. */
+/** Returns a warning if the active data key is still wrapped with a key other than the current one, `firstId`. */
 export function olderKeyWarning(record: DataKeysRecord, firstId: string): string | undefined {
   const active = record.keys.find(({ id }) => id === record.active);
   const others = Object.keys(active?.sealed ?? {}).filter((id) => id !== firstId);

@@ -27,7 +27,7 @@ export interface Waiting {
 
 interface Queue {
   readonly waiting: Waiting[];
-  /** The queue's virtual time: its starting value plus the seats dispatched from it. */
+  /** The queue's virtual time: its starting value plus the number of seats dispatched from it. */
   served: number;
 }
 
@@ -57,8 +57,8 @@ export class PriorityLevel {
   }
 
   /**
-   * Whether `width` seats are available. `lendable` returns the seats that other levels can lend now. A request that is
-   * wider than the level runs alone.
+   * Whether `width` seats are available. `lendable` returns the seats that other levels can lend now. A request that
+   * needs more seats than the level has may run when the level is idle.
    */
   fits(width: number, lendable: () => number): boolean {
     const { nominalSeats, borrowingLimit } = this.limits;

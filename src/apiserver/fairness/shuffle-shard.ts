@@ -1,6 +1,6 @@
 /**
- * Shuffle sharding: assigns each flow a hand of queues from its hash. Two flows rarely share all their queues, so a
- * flow that floods its hand almost always leaves the others a short queue. Pure.
+ * Shuffle sharding: assigns each flow a subset of the queues (its hand), based on the flow's hash. Two flows rarely
+ * share all their queues, so a flow that floods its own queues almost always leaves each other flow a short queue.
  */
 import { createHash } from 'node:crypto';
 

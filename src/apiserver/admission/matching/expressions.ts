@@ -10,10 +10,10 @@ import type { View } from './versions.ts';
 
 export interface ExpressionInput {
   readonly request: AdmissionRequest;
-  /** The version in which expressions see the objects. */
+  /** The API version in which expressions see the objects. */
   readonly as: ResourceDefinition;
   readonly authorizer: Authorizer;
-  /** The objects, if they had to be converted in advance. */
+  /** The request's objects in the version `as`, if the caller converted them in advance. */
   readonly view?: View | undefined;
   /** Undefined if the policy takes no parameters. */
   readonly params?: KubernetesObject | null | undefined;

@@ -34,7 +34,8 @@ export function isNamespaces({ group, resource }: { readonly group: string; read
 }
 
 /**
- * Matches the request as the resource `as`, which may be another version of the same objects. Ignores `resourceNames`.
+ * Whether the rule matches the request when it is addressed to `as`, which may be another API version of the same
+ * resource. Ignores `resourceNames`.
  */
 export function ruleMatches(rule: Rule, scope: AdmissionScope, as: GroupVersionResource = scope.definition): boolean {
   const { definition, operation, subresource } = scope;
@@ -70,7 +71,7 @@ export function namesMatch(rule: Rule, name: string): boolean {
   return !rule.resourceNames?.length || rule.resourceNames.includes(name);
 }
 
-/** Other versions under which the same objects are served. */
+/** Returns the other API versions under which the same objects are served. */
 export function equivalents(
   definitions: readonly ResourceDefinition[],
   definition: ResourceDefinition,

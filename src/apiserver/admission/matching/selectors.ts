@@ -40,7 +40,7 @@ function labelled(requirements: LabelRequirements, object: KubernetesObject | un
   return object?.metadata !== undefined && matchesLabels(requirements, object.metadata.labels);
 }
 
-/** Returns undefined for cluster-scoped objects other than namespaces. */
+/** Returns the labels of the request's namespace, or undefined for cluster-scoped objects other than Namespaces. */
 function namespaceLabels(
   store: Pick<ReadStore, 'get'>,
   { definition, operation, subresource, object, namespace, name }: AdmissionRequest,

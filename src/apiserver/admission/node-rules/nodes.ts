@@ -1,4 +1,7 @@
-/** A node writes only its own Node, and not the labels and taints by which administrators steer pods. */
+/**
+ * A node may write only its own Node object, and may not change the taints and reserved labels with which
+ * administrators control scheduling.
+ */
 import type { Node } from '../../../api/generated/types/core-v1.ts';
 import { nodeMaySetLabel } from '../../../api/meta/node-labels.ts';
 import { changedLabels, type NodeRequest, same } from './rule.ts';

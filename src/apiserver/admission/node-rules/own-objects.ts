@@ -1,4 +1,4 @@
-/** Rules for objects that carry a node's name. A node may write only those with its own name. */
+/** Rules for objects that belong to one node. A node may write only the objects that carry its own name. */
 import type { CertificateSigningRequest } from '../../../api/generated/types/certificates-v1.ts';
 import type { KubernetesObject } from '../../../api/types.ts';
 import { nodeLeaseNamespace } from '../../authorization/node-authorizer.ts';

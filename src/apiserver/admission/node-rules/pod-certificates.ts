@@ -48,7 +48,12 @@ export async function admitPodCertificateRequest(nodeRequest: NodeRequest): Prom
   if (!allowed) refuse(`pod "${podKey}" does not mount a podCertificate projected volume for signer "${signerName}"`);
 }
 
-/** @throws ApiError InternalError and not Forbidden, as upstream: this replica may lag, so the node should retry. */
+/**
+ * Returns the stored object, which must have the given UID.
+ *
+ * @throws ApiError InternalError, as in Kubernetes. It is not Forbidden, because this replica may lag and the node
+ * should retry.
+ */
 function requireCurrent<T extends TypedObject>(
   store: NodeRequest['store'],
   resource: GroupVersionResource,

@@ -1,4 +1,7 @@
-/** A node creates only mirror pods that reference nothing, and changes only the status of its own pods. */
+/**
+ * A node may create only mirror pods that reference no API objects. It may delete, evict and update the status of its
+ * own pods only.
+ */
 import type { Node, Pod } from '../../../api/generated/types/core-v1.ts';
 import { apiReferenceOf, mirrorAnnotation } from '../../../api/meta/pod-references.ts';
 import { resources } from '../../../api/types.ts';

@@ -3,10 +3,10 @@ import type { PersistentVolumeClaim } from '../../../api/generated/types/core-v1
 import { type LogPipeline, maxDroppingNodes } from '../../../api/log-pipelines/types.ts';
 import { type NodeRequest, same } from './rule.ts';
 
-/** The length to which agents trim the list of problems. */
+/** The maximum number of problems that agents keep in a LogPipeline's status. */
 const maxPipelineProblems = 20;
 
-/** A node reports the progress of an expansion, and nothing else. */
+/** In a PersistentVolumeClaim, a node may change only the status fields that report the progress of an expansion. */
 export function admitClaim({ request, node, refuse }: NodeRequest): void {
   if (request.subresource !== 'status') refuse('may only update PVC status');
   if (request.operation !== 'UPDATE') refuse(`unexpected operation "${request.operation}"`);

@@ -27,7 +27,8 @@ export function admitToken(nodeRequest: NodeRequest): void | Promise<void> {
   if (pod.spec?.nodeName !== node) refuse('node requested token bound to a pod scheduled on a different node');
   if (audiences.length > 1) refuse('node may only request 0 or 1 audiences');
   const [audience = ''] = audiences;
-  // Any pod may pull from the built-in registry, and only the registry accepts that audience.
+  // The built-in registry's audience is always allowed: any pod may pull from that registry, and no other service
+  // accepts the audience.
   if (audience === registryGroup) return;
   if (pod.spec?.volumes?.some((volume) => usesAudience(store, pod, volume, audience))) return;
   return requireGrant(nodeRequest, audience);

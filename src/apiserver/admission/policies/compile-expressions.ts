@@ -29,7 +29,7 @@ export function compileExpression(
   }
 }
 
-/** Also returns the type of each variable, for compiling the expressions that use them. */
+/** Compiles a policy's variables. Also returns the type of each variable, for compiling the expressions that use it. */
 export function compileVariables(
   variables: readonly Variable[] | undefined,
   params: boolean,

@@ -28,7 +28,7 @@ export class Evaluator {
     this.left = budget;
   }
 
-  /** Each variable is evaluated when it is first read. */
+  /** Returns the policy's `variables` object. Each variable is evaluated when it is first read. */
   #composed(variables: readonly CompiledVariable[], all: Readonly<Record<string, unknown>>): object {
     const composed = {};
     for (const { name, compiled } of variables) {

@@ -36,7 +36,7 @@ export type MutatingPolicy = ReturnType<MutatingPolicies['for']>[number];
 export interface Invocation {
   readonly policy: MutatingPolicy;
   readonly binding: string;
-  /** The version in which the policy sees the object. */
+  /** The API version in which the policy sees the object. */
   readonly as: ResourceDefinition;
   readonly param: KubernetesObject | null;
   /** The remaining cost budget for the mutations. */
@@ -114,7 +114,8 @@ async function mutate(
 }
 
 /**
- * Returns the object's field type. A subresource's own body is looked up by its kind.
+ * Returns the object's field type. For a subresource with its own body, such as a Scale, the type is looked up by the
+ * body's kind.
  *
  * @throws ApiError ServiceUnavailable if that kind has no schema
  */

@@ -1,4 +1,4 @@
-/** The parameters that a binding names for its policy. */
+/** Looks up the parameter objects that a binding references for its policy. */
 import type { KindRegistry } from '../../../api/definition.ts';
 import type { ParamKind, ParamRef } from '../../../api/generated/types/admissionregistration-v1.ts';
 import { selectorMatches } from '../../../api/meta/label-selector.ts';

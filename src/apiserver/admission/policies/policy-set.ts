@@ -111,7 +111,8 @@ function matchOf(resources: MatchResources | undefined): Match {
 }
 
 /**
- * Returns the version that the rules match, or undefined. If `name` is given, resource names and exclusions apply too.
+ * Returns the API version that the rules match, or undefined. If `name` is given, resource names and exclusions apply
+ * too.
  */
 function versionFor(
   registry: KindRegistry,
@@ -141,7 +142,7 @@ function versionFor(
 export interface MatchedBinding<B> {
   readonly name: string;
   readonly spec: B;
-  /** The version in which the policy sees objects. */
+  /** The API version in which the policy sees objects. */
   readonly as: ResourceDefinition;
   /** The policy is evaluated once per parameter. An error means that the binding is misconfigured. */
   readonly params: readonly (KubernetesObject | null)[] | ConfigurationError;

@@ -25,7 +25,7 @@ export function pathsOf(schemas: SchemaSet, name: string, added: AddedFields, ou
   );
 }
 
-/** Returns the objects within `value` that have the path's last field. */
+/** Returns the objects at the path within `value` in which the path's last field is set. */
 export function holdersOf(value: unknown, [field = '', ...rest]: FieldPath): Record<string, unknown>[] {
   if (value === null || typeof value !== 'object') return [];
   const holder = value as Record<string, unknown>;

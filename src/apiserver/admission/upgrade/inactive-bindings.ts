@@ -1,6 +1,7 @@
 /**
- * Releases before Kubernetes 1.37 ignored stored mutating policies while `apiServer.mutatingAdmissionPolicies` was off.
- * An upgrade must not activate them, so their bindings get an annotation that keeps them inactive.
+ * Trimast releases that served a Kubernetes version before 1.37 ignored stored mutating policies while
+ * `apiServer.mutatingAdmissionPolicies` was off. An upgrade must not activate those policies, so their bindings get an
+ * annotation that keeps them inactive.
  */
 import { isReason } from '../../../api/status.ts';
 import type { TypedObject } from '../../../api/types.ts';
@@ -15,7 +16,11 @@ export function isActive({ metadata }: TypedObject): boolean {
   return metadata?.annotations?.[inactiveAnnotation] === undefined;
 }
 
-/** Returns the names of the bindings that it annotated. @throws ApiError */
+/**
+ * Annotates all active bindings as inactive, and returns their names.
+ *
+ * @throws ApiError
+ */
 export async function deactivateBindings(client: ApiClient): Promise<string[]> {
   const names = (await client.list(bindings)).items.filter(isActive).map(({ metadata }) => metadata!.name!);
   const patch = { metadata: { annotations: { [inactiveAnnotation]: reason } } };

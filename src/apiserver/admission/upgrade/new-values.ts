@@ -3,7 +3,7 @@ import type { Ingress } from '../../../api/generated/types/networking-v1.ts';
 import { dns1035Label } from '../../../api/meta/names.ts';
 import type { KubernetesObject } from '../../../api/types.ts';
 
-/** Names what is new in the object, for an error message. */
+/** Returns a description of each value in the object that an older master does not support, for an error message. */
 export type NewValues = (object: KubernetesObject) => string[];
 
 const wholeKind: NewValues = () => ['this kind'];
@@ -21,7 +21,7 @@ const newValues: Readonly<Record<string, NewValues>> = {
   },
 };
 
-/** An older master enforces them only if it serves their `v1beta1`. */
+/** An older master enforces these resources only if it serves their `v1beta1` API. */
 const mutatingPolicies = [
   'admissionregistration.k8s.io/mutatingadmissionpolicies',
   'admissionregistration.k8s.io/mutatingadmissionpolicybindings',

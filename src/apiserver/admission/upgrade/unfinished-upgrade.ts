@@ -42,8 +42,8 @@ export function unfinishedUpgrade(upgrade: UpgradeState, options: GuardOptions):
       (operation === 'CREATE' || operation === 'UPDATE') &&
       !upgrade.isFinished() &&
       (newValues(definition) !== undefined || addedPaths(definition).length > 0),
-    // Drops the fields before managed fields are recorded. Otherwise every repeated status write would count as a
-    // change.
+    // Drops new status fields before managed fields are recorded. Otherwise every repeated status write would count as
+    // a change.
     mutate(request) {
       if (!isGuarded(request)) return;
       for (const path of addedPaths(request.definition).filter(([first]) => first === 'status'))

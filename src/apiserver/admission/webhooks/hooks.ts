@@ -26,7 +26,7 @@ export interface Hook {
 /** A webhook whose rules match a request. */
 export interface Invocation {
   readonly hook: Hook;
-  /** The version that the rules matched. */
+  /** The API version that the rules matched. */
   readonly as: ResourceDefinition;
 }
 

@@ -27,7 +27,7 @@ export interface ReviewAnswer {
   readonly auditAnnotations: Readonly<Record<string, string>>;
 }
 
-/** Returns the webhook's first accepted version that this server supports. */
+/** Returns the first AdmissionReview version in the webhook's list that this server supports. */
 export function reviewVersion(accepted: readonly string[]): ReviewVersion | undefined {
   return accepted.find((version): version is ReviewVersion => version === 'v1' || version === 'v1beta1');
 }

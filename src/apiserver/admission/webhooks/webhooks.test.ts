@@ -51,7 +51,7 @@ beforeAll(async () => {
     const path = request.url!.split('?')[0]!;
     asked.push({ ...review, path });
     const said = answer(review, path);
-    // Undefined makes the server never respond.
+    // If `answer` returns undefined, the server never responds.
     if (!said) return;
     response.setHeader('content-type', 'application/json');
     const body = { kind: 'AdmissionReview', apiVersion: 'admission.k8s.io/v1', response: { uid: review.uid, ...said } };

@@ -68,7 +68,7 @@ export function policyObject(entry: DefaultPolicyObject): PolicyObject {
 /** The change that makes `current` grant at least what `wanted` grants. */
 export type PolicyStep =
   | { readonly type: 'create' | 'update'; readonly object: PolicyObject }
-  /** A binding's role cannot be changed. */
+  /** Deletes and recreates a binding, because its `roleRef` is immutable. */
   | { readonly type: 'replace'; readonly object: PolicyObject };
 
 export function planPolicy(wanted: PolicyObject, current: PolicyObject | undefined): PolicyStep | undefined {
@@ -100,7 +100,11 @@ function subjectName({ kind, name, namespace }: Subject): string {
   return `${kind}/${namespace ?? ''}/${name}`;
 }
 
-/** Called on the leader. @throws ApiError */
+/**
+ * Creates or repairs the default roles and bindings. Called on the leader.
+ *
+ * @throws ApiError
+ */
 export async function ensureDefaultPolicy(client: ApiClient): Promise<void> {
   const current = new Map<string, PolicyObject>();
   await Promise.all(

@@ -102,7 +102,7 @@ export class RbacPolicy {
         onEvents: (events) => {
           for (const event of events) this.#apply(event);
         },
-        // A snapshot replaced the state, so rebuild the index.
+        // The watch closes when a Raft snapshot replaces the store's state, so rebuild the index.
         onClose: () => queueMicrotask(() => this.#load()),
       });
     });

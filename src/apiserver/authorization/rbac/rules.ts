@@ -24,7 +24,10 @@ function hasAny(list: readonly string[] | undefined, value: string): boolean {
   return list?.some((one) => one === any || one === value) ?? false;
 }
 
-/** `pods`, `pods/log`, `*` (everything, subresources too) or `*` and a slash before a subresource. */
+/**
+ * Whether any pattern matches. A pattern is a resource (`pods`), a subresource (`pods/log`), `*` for everything
+ * including subresources, or a subresource with `*` as its resource.
+ */
 function resourceMatches(patterns: readonly string[], resource: string, subresource: string | undefined): boolean {
   const full = subresource === undefined ? resource : `${resource}/${subresource}`;
   return patterns.some(
@@ -62,7 +65,7 @@ function breakDown(rule: PolicyRule): PolicyRule[] {
   return parts;
 }
 
-/** `part` comes from {@link breakDown}. */
+/** Whether `rule` grants the single permission `part`, which comes from {@link breakDown}. */
 function covers(rule: PolicyRule, part: PolicyRule): boolean {
   if (!hasAny(rule.verbs, part.verbs[0]!)) return false;
   if (part.nonResourceURLs) return urlMatches(rule.nonResourceURLs ?? [], part.nonResourceURLs[0]!);

@@ -74,7 +74,11 @@ export class Provider {
     return { idToken, refreshToken };
   }
 
-  /** RFC 7009. Does nothing if the provider has no revocation endpoint. @throws ApiError */
+  /**
+   * Revokes the refresh token at the provider (RFC 7009). Does nothing if the provider has no revocation endpoint.
+   *
+   * @throws ApiError
+   */
   async revoke(refreshToken: string): Promise<void> {
     const server = await this.#describe();
     if (!server.revocation_endpoint) return;
@@ -110,7 +114,8 @@ export class Provider {
     const secret = this.#secretFile && readFileSync(this.#secretFile, 'utf8').trim();
     if (!secret) return oauth.None();
     if (methods && !methods.includes('client_secret_basic')) return oauth.ClientSecretPost(secret);
-    // oauth.ClientSecretBasic also escapes "-", "_" and ".", which fails at providers that do not decode credentials.
+    // Builds the Basic credentials by hand. oauth.ClientSecretBasic also escapes "-", "_" and ".", which fails at
+    // providers that do not decode credentials.
     const credentials = Buffer.from([this.clientId, secret].map(encodeURIComponent).join(':')).toString('base64');
     return (_server, _client, _body, headers) => headers.set('authorization', `Basic ${credentials}`);
   }

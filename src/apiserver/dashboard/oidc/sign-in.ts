@@ -1,6 +1,6 @@
 /**
  * Dashboard sign-in through an OpenID Connect provider: the authorization code flow with PKCE, and a refresh token for
- * renewal. All state is in sealed cookies, so any master can begin, finish or renew a sign-in.
+ * renewal. All state is in encrypted cookies, so any master can begin, finish or renew a sign-in.
  *
  * The provider redirects the browser to `/ui/signed-in`, which serves the dashboard's page. The page then submits the
  * code and state itself, because a request from the provider's page would carry no cookies.
@@ -24,7 +24,7 @@ import type { TakenCookies } from '../sealed-cookies.ts';
 import { type Sessions, sessionMs } from '../sessions.ts';
 import { type GivenTokens, Provider } from './provider.ts';
 
-/** Long enough for a user to look up a password. */
+/** The time limit for a sign-in at the provider: long enough for a user to look up a password. */
 const signInMs = 10 * 60_000;
 /** The fraction of an ID token's lifetime after which it is renewed. The rest leaves time for retries. */
 const renewalShare = 3 / 4;
@@ -137,7 +137,7 @@ export class OidcSignIn {
     );
   }
 
-  /** Revokes the refresh token here and at the provider. Resolves to the header that clears its cookie. */
+  /** Revokes the refresh token in this cluster and at the provider. Resolves to the header that clears its cookie. */
   async end(taken: TakenCookies): Promise<string[]> {
     const { sessions } = this.#options;
     const renewal = taken('renewal') as Renewal | undefined;

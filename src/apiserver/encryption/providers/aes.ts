@@ -1,4 +1,4 @@
-/** Kubernetes' providers `aescbc` and `aesgcm`, byte for byte. */
+/** Kubernetes' providers `aescbc` and `aesgcm`, with exactly the same stored format. */
 import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto';
 import type { Cipher } from '../cipher.ts';
 

@@ -12,7 +12,7 @@ import { KmsCipher } from './kms.ts';
 
 type Faults = Partial<Record<'status' | 'encrypt' | 'decrypt', object>>;
 
-/** Returns the socket of a plugin whose replies have these fields replaced. */
+/** Starts a KMS plugin whose responses have the fields in `faults` overridden, and returns its socket path. */
 async function startPlugin(faults: Faults): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), 'kms-'));
   const path = join(folder, `${basename(folder)}.sock`);

@@ -70,7 +70,7 @@ export class KmsCipher implements Cipher {
       this.#refreshing = undefined;
     });
     if (silentMs >= maxSilenceMs) return this.#refreshing;
-    // If the failure persists, a later write reports it.
+    // The refresh runs in the background and its failure is ignored. If the failure persists, a later write reports it.
     this.#refreshing.catch(() => undefined);
     return undefined;
   }
@@ -123,7 +123,7 @@ export class KmsCipher implements Cipher {
     const { plaintext } = await this.#call(
       this.#client.unary(KeyManagementService.method.decrypt, request, this.#options()),
     );
-    // An empty result would be cached, and no later response could correct it.
+    // Rejects an empty result, because it would be cached and no later response could correct it.
     if (plaintext.length === 0) throw this.#failure('it returned an empty plaintext');
     return plaintext;
   }
@@ -181,7 +181,7 @@ function nameOf({ encryptedDekSource, keyId }: Pick<Sealed, 'encryptedDekSource'
   return `${Buffer.from(encryptedDekSource).toString('base64')} ${keyId}`;
 }
 
-/** HKDF-Expand (RFC 5869) of one block, which is all that a key takes. */
+/** HKDF-Expand (RFC 5869) for a single block, which is enough for a 32-byte key. */
 function expand(seed: Uint8Array, info: Uint8Array): Buffer {
   return createHmac('sha256', seed).update(info).update(Buffer.of(1)).digest();
 }
