@@ -79,7 +79,7 @@ test('an outdated LogPipeline CRD is updated, and a current one is left unchange
   expect((await read()).spec).toEqual(made.spec);
 });
 
-test('default roles of an older release gain the rules and bindings of this one', async () => {
+test("bootstrap adds this release's rules and bindings to the default roles of an older release", async () => {
   const { client } = await createTestApi({ policy: true });
   const [scheduler, discovery] = [{ name: 'system:kube-scheduler' }, { name: 'system:cluster-trust-bundle-discovery' }];
   const role = await client.get<ClusterRole>(rbacResources.clusterRoles, scheduler);

@@ -14,7 +14,7 @@ test('concurrent patches without a resourceVersion all succeed', async () => {
   expect(Object.keys(data!).sort()).toEqual(names.toSorted());
 });
 
-test('of concurrent updates with the same resourceVersion, one succeeds', async () => {
+test('only one of several concurrent updates with the same resourceVersion succeeds', async () => {
   const { client } = await createTestApi();
   const created = await client.create(resources.configMaps, configMap(key.name));
   const results = await Promise.allSettled(

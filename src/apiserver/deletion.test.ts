@@ -17,7 +17,7 @@ async function boundPod() {
   return { ...made, clock, get };
 }
 
-test('a pod on a node stays, marked with its grace period, until its node removes it', async () => {
+test("a deleted pod on a node stays, with a deletion timestamp and grace period, until the node's agent removes it", async () => {
   const { api, client, get } = await boundPod();
   await client.delete(resources.pods, key);
   const marked = await get();

@@ -26,7 +26,7 @@ const write = (user: UserInfo, status: object) => t.clientFor(user).patch(claims
 const statusWriter = (name: string) =>
   grant(t.client, name, { verbs: ['patch'], apiGroups, resources: ['resourceclaims/status'] });
 
-test('allocating needs resourceclaims/binding, with the verb of the request', async () => {
+test('allocating a claim needs permission on resourceclaims/binding, with the verb of the request', async () => {
   const user = await statusWriter('scheduler');
   const binding = { apiGroups, resources: ['resourceclaims/binding'] };
   await grant(t.client, user.name, { ...binding, verbs: ['update'] });
@@ -35,7 +35,7 @@ test('allocating needs resourceclaims/binding, with the verb of the request', as
   await write(user, { allocation: allocation() });
 });
 
-test("a device's status needs resourceclaims/driver for that driver and node", async () => {
+test("writing a device's status needs permission on resourceclaims/driver for that driver and node", async () => {
   await t.client.patch(claims, key, 'merge', { status: { allocation: allocation() } }, 'status');
   const user = await statusWriter('system:serviceaccount:default:driver');
   const on = (node: string) => ({ ...user, extra: { 'authentication.kubernetes.io/node-name': [node] } });
@@ -55,7 +55,7 @@ test("a device's status needs resourceclaims/driver for that driver and node", a
   await write(on('n2'), { devices: null });
 });
 
-test('adminAccess needs the label on the namespace', async () => {
+test('adminAccess is allowed only in a namespace with the admin-access label', async () => {
   const spec = specWith({ adminAccess: true });
   const metadata = { ...key, name: 'admin' };
   const status = { allocation: allocation({ adminAccess: true }) };

@@ -35,7 +35,7 @@ const container: LimitRangeItem = {
   defaultRequest: { cpu: '100m', memory: '200Mi' },
 };
 
-test('limits default to the maximum, requests to the minimum', async () => {
+test("a LimitRange's default limit falls back to its maximum, and its default request to that limit or the minimum", async () => {
   const { range } = await apiWith({ type: 'Container', min: { cpu: '1' }, max: { memory: '1Gi' } });
   expect(range.spec?.limits[0]).toMatchObject({
     default: { memory: '1Gi' },
@@ -81,7 +81,7 @@ test('enforces the bounds of the whole pod and the maximum ratio of limit to req
   );
 });
 
-test("enforces claim bounds only in the range's namespace, and rejects a contradictory range as Invalid", async () => {
+test('enforces the storage bounds of claims, and rejects a LimitRange whose minimum exceeds its maximum as Invalid', async () => {
   const { client } = await apiWith({ type: 'PersistentVolumeClaim', max: { storage: '1Gi' } });
   const claim = (storage: string): PersistentVolumeClaim => ({
     apiVersion: 'v1',
@@ -104,7 +104,7 @@ test("enforces claim bounds only in the range's namespace, and rejects a contrad
   ).rejects.toMatchObject({ reason: 'Invalid' });
 });
 
-test('the bounds of a pod apply to its pod-level resources', async () => {
+test("a LimitRange's bounds of type Pod also apply to pod-level resources", async () => {
   const { client } = await apiWith({ type: 'Pod', max: { memory: '256Mi' } });
   const create = (whole: Requirements, own: Requirements) =>
     client.create<Pod>(resources.pods, {

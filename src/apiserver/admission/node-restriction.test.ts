@@ -99,7 +99,7 @@ test("a node can change only the expansion fields of a claim's status", async ()
     await expect(node.patch(claims, key('data'), 'merge', patch, 'status')).rejects.toThrow('fields other than');
 });
 
-test("a volume's Secrets are readable, except those of the driver's controller", async () => {
+test('a node may read the Secrets of a volume that it uses, except those meant for the CSI controller', async () => {
   const reasonOf = (name: string) => node.get(resources.secrets, key(name)).catch(({ reason }) => reason);
   const reasons = await Promise.all(['stage', 'publish', 'controller', 'expand'].map(reasonOf));
   expect(reasons).toEqual(['NotFound', 'NotFound', 'Forbidden', 'Forbidden']);
@@ -156,7 +156,7 @@ test("a node's signing request cannot name another node or a cluster identity", 
   await expect(file('kube-apiserver-client', 'CN=trimast:master:m1')).rejects.toThrow('not allowed');
 });
 
-test('a node reports only on pipelines that it runs, and only for itself', async () => {
+test('a node may report status only for the LogPipelines that it runs, and only its own entries', async () => {
   const definitions = of('apiextensions.k8s.io', 'customresourcedefinitions');
   const name = logPipelineDefinition.metadata!.name!;
   const acceptedNames = logPipelineDefinition.spec.names;

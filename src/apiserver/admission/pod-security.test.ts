@@ -32,7 +32,7 @@ test('rejects a violating pod only in the namespace that enforces the level', as
   await client.create(resources.pods, inStrict(pod('good')) as never);
 });
 
-test('admits a violating workload with a warning, after the warnings of its kind', async () => {
+test('admits a violating workload with a Pod Security warning, which follows the deprecation warnings', async () => {
   const { api, warnings, context } = await apiWith(labels('warn', 'restricted'));
   const spec = {
     selector: { matchLabels: { a: 'b' } },
@@ -49,7 +49,7 @@ test('admits a violating workload with a warning, after the warnings of its kind
   ]);
 });
 
-test('tightening a namespace warns about its violating pods; malformed labels are Invalid', async () => {
+test("tightening a namespace's level warns about its violating pods; malformed labels are Invalid", async () => {
   const { api, client, warnings, context } = await apiWith({});
   for (const name of ['b', 'a']) {
     const own = pod(name);

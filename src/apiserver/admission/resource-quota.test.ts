@@ -31,7 +31,7 @@ const pod = (name: string, requests?: Record<string, string>, spec: Partial<PodS
   spec: { containers: [{ name: 'c', image: 'i', ...(requests && { resources: { requests } }) }], ...spec },
 });
 
-test("a creation is charged with its write; one over the quota gets Kubernetes' message and is not charged", async () => {
+test("a creation is charged to the quota; one that exceeds the quota gets Kubernetes' message and is not charged", async () => {
   const { client } = await createTestApi();
   await quotaOf(client, { hard: { pods: '3', 'requests.cpu': '1', 'requests.memory': '1Gi' } });
   await client.create(resources.pods, pod('a', { cpu: '600m', memory: '256Mi' }));
@@ -124,12 +124,15 @@ test.each([
     { requests: { 'example.com/gpu': '0' }, limits: { 'example.com/gpu': '0' } },
     { limits: { 'example.com/gpu': '1' } },
   ],
-])('pod-level resources below those of the containers do not lower the charge of %s', async (charge, whole, own) => {
-  const spec = { resources: whole, containers: [{ name: 'c', image: 'i', resources: own }] };
-  const { client } = await createTestApi();
-  await quotaOf(client, { hard: { [charge.split('=')[0]!]: '0' } });
-  await expect(client.create(resources.pods, pod('a', undefined, spec))).rejects.toThrow(`requested: ${charge},`);
-});
+])(
+  "pod-level resources that are lower than the containers' total do not reduce the quota charge %s",
+  async (charge, whole, own) => {
+    const spec = { resources: whole, containers: [{ name: 'c', image: 'i', resources: own }] };
+    const { client } = await createTestApi();
+    await quotaOf(client, { hard: { [charge.split('=')[0]!]: '0' } });
+    await expect(client.create(resources.pods, pod('a', undefined, spec))).rejects.toThrow(`requested: ${charge},`);
+  },
+);
 
 test('a pod-level limit that the containers share is charged once', async () => {
   const { client } = await createTestApi();

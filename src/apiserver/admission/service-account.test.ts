@@ -15,7 +15,7 @@ async function api(account: Partial<ServiceAccount> = {}) {
   return { client, create };
 }
 
-test('a pod runs as default, with a token, the CA and its namespace mounted in every container', async () => {
+test('a pod without an account runs as "default", with a token, the CA and its namespace mounted in every container', async () => {
   const { create } = await api();
   const { spec } = await create({ initContainers: [{ name: 'i', image: 'x' }] });
   expect(spec).toMatchObject({ serviceAccountName: 'default', serviceAccount: 'default' });
@@ -53,14 +53,14 @@ test('a pod without pull secrets inherits those of its account', async () => {
   expect((await create({ serviceAccountName: 'robot' })).spec!.imagePullSecrets).toEqual([{ name: 'registry' }]);
 });
 
-test('an account that does not exist is refused', async () => {
+test('a pod that names a missing service account is rejected', async () => {
   const { create } = await api();
   await expect(create({ serviceAccountName: 'nobody' })).rejects.toThrow(
     'pods "p" is forbidden: error looking up service account default/nobody: serviceaccount "nobody" not found',
   );
 });
 
-test('an account that enforces mountable secrets admits only those that it lists', async () => {
+test('an account that enforces mountable secrets admits only pods that use the Secrets it lists', async () => {
   const annotations = { 'kubernetes.io/enforce-mountable-secrets': 'true' };
   const { client, create } = await api({
     metadata: { name: 'robot', namespace: 'default', annotations },

@@ -62,7 +62,7 @@ test('a role can grant a node a signer that the pod does not name', async () => 
   await request('granted', { signerName: 'c.test/pods' });
 });
 
-test('a node reads only its own requests, and changes none', async () => {
+test('a node may read only its own PodCertificateRequests, and may not delete them or change their status', async () => {
   await request('read');
   const [own, other] = [t.clientFor(nodeUser('n1')), t.clientFor(nodeUser('n2'))];
   await own.get(requests, key('read'));
@@ -93,7 +93,7 @@ test("updating a request's status needs `sign` for its signer", async () => {
   await deny();
 });
 
-test("writing a signer's trust bundle needs `attest`, except for what the garbage collector changes", async () => {
+test("writing a signer's trust bundle needs `attest`, except for changes to metadata such as finalizers", async () => {
   const trustBundle = (await createCa('test')).certificatePem;
   const user = await grant(t.client, 'bob', { verbs: ['*'], apiGroups: [group], resources: [bundles.resource] });
   const client = t.clientFor(user);

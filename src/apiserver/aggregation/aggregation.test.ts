@@ -247,7 +247,7 @@ test('an installed metrics server replaces the built-in metrics API, and appears
   expect(await found()).toEqual(own);
 });
 
-test("localApiServices uses kube-apiserver's priorities for built-in and custom resources", () => {
+test("localApiServices uses kube-apiserver's priorities for built-in and custom API groups", () => {
   const made = localApiServices([...createKindRegistry().definitions, { group: 'a.example', version: 'v1' }]);
   const found = Object.fromEntries(made.map(({ metadata, spec }) => [metadata?.name, spec?.groupPriorityMinimum]));
   expect(found).toMatchObject({ 'v1.': 18_000, 'v2.autoscaling': 17_500, 'v1.a.example': 1_000 });

@@ -52,7 +52,7 @@ describe('Service addresses', () => {
     expect(await names(addresses)).toEqual([]);
   });
 
-  it('go to exactly one of several concurrent requests for the same address', async () => {
+  it('go to exactly one of several concurrent requests that name the same address', async () => {
     const results = await Promise.allSettled(
       Array.from({ length: 8 }, (_, i) => create(`a${i}`, { clusterIP: '10.0.0.9' })),
     );
@@ -112,7 +112,7 @@ describe('repairs', () => {
 });
 
 describe('address arithmetic', () => {
-  it('converts addresses to numbers and back, in canonical form', () => {
+  it('converts addresses to numbers and back in canonical form, and counts the usable addresses of a range', () => {
     for (const text of ['10.1.2.3', '::', '::1', '2001:db8::', '1:0:0:2::3', 'fd00:0:0:1:2:3:4:5', '1:2:3:4:5:6:7:8'])
       expect(bigintToAddress(addressToBigint(text), text.includes(':') ? 'IPv6' : 'IPv4')).toBe(
         text === 'fd00:0:0:1:2:3:4:5' ? 'fd00::1:2:3:4:5' : text,

@@ -98,13 +98,13 @@ test('logs forbidden, impersonated and unauthenticated requests', async () => {
   expect([unknown.user, unknown.responseStatus.code]).toEqual([{ username: '' }, 401]);
 });
 
-test('the level is chosen by the caller, not by the impersonated user', async () => {
+test('the audit level depends on the authenticated caller, not on the impersonated user', async () => {
   const headers = { 'impersonate-user': 'quiet', 'impersonate-group': 'system:masters' };
   const [, complete] = await eventsOf(() => h.call('GET', '/api/v1/secrets', { headers }), 2);
   expect(complete).toMatchObject({ user: { username: 'kubernetes-admin' }, impersonatedUser: { username: 'quiet' } });
 });
 
-test('exec, attach and port forwarding are in the log file before the node is contacted', async () => {
+test('exec, attach and port forwarding are written to the log file before the node is contacted', async () => {
   const path = join(folder, 'streams', 'audit.log');
   const logged: string[] = [];
   const handleUpgrade = async () => {
@@ -129,7 +129,7 @@ test('exec, attach and port forwarding are in the log file before the node is co
   expect(logged).toEqual(streams.map((name) => `ResponseStarted ${name}`));
 });
 
-test('a hanging log only delays an exec, and the exec does not run if the client has disconnected', async () => {
+test('a hanging audit log delays an exec but does not block it, and a request whose client has disconnected does not run', async () => {
   const clock = new ManualClock();
   let flushes = 0;
   const flush = () => new Promise<void>(() => flushes++);

@@ -81,7 +81,7 @@ test('the API rejects a token for another audience', async () => {
   expect(asked.body.status).toMatchObject({ authenticated: true, audiences: ['vault'] });
 });
 
-test('forged, truncated and foreign tokens get a 401', async () => {
+test('forged, truncated and malformed tokens get a 401', async () => {
   const { body } = await request();
   const [head, payload, signature] = body.status.token.split('.');
   const claims = JSON.parse(Buffer.from(payload, 'base64url').toString());

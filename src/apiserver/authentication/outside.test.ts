@@ -90,7 +90,7 @@ test('OIDC: a token yields its user and groups, and tokens of other issuers are 
   );
 });
 
-test('OIDC: fetches a new key from the provider', async () => {
+test("OIDC: accepts a token with a new key once the provider's keys have been fetched again", async () => {
   await provider('/.well-known');
   const clock = new ManualClock(Date.now());
   const known = oidcTokens({ issuer: url, audiences: ['cluster'], caFile }, clock);

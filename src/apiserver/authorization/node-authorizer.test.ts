@@ -96,6 +96,6 @@ test.each<[verb: string, what: string, name?: string | undefined, fieldSelector?
   expect(await may(...asked)).toBe(false);
 });
 
-test('a node may get a pod that does not exist, but not watch for it', async () => {
+test('a node may get a pod that does not exist, but not watch it by name', async () => {
   expect([await may('get', 'pods', 'future'), await may('watch', 'pods', 'future')]).toEqual([true, false]);
 });

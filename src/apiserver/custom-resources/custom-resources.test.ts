@@ -191,7 +191,7 @@ it('server-side apply merges map-type lists and tracks field ownership', async (
   await expect(apply('two', [{ k: 'a', v: 3 }])).rejects.toSatisfy((error) => isReason(error, 'Conflict'));
 });
 
-it('a conversion webhook may change nothing but content, labels and annotations', async () => {
+it('a conversion webhook may change no metadata except labels and annotations', async () => {
   const definition = definitionOf(specOf({ count }));
   definition.spec.conversion = {
     strategy: 'Webhook',

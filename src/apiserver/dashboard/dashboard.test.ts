@@ -46,7 +46,7 @@ test('serves the page without credentials, with a policy that forbids framing an
   expect((await http.call('PUT', '/ui/x', { as: 'none' })).status).toBe(405);
 });
 
-test("opening the page returns the user's pre-rendered view, which other pages cannot request", async () => {
+test("navigating to the dashboard returns the user's pre-rendered view, which other origins cannot request", async () => {
   const cookie = await cookieFor({ token: await tokenOf('viewer') });
   const opened = { 'sec-fetch-site': 'none', 'sec-fetch-mode': 'navigate', 'sec-fetch-dest': 'document' };
   const open = (headers: object, path = '/ui/') => http.call('GET', path, { as: 'none', headers: { ...headers } });
@@ -109,7 +109,7 @@ test('a wrong token is refused with the reason', async () => {
   expect((await signIn([])).status).toBe(400);
 });
 
-test('a code signs in as the user who requested it, and works only once', async () => {
+test('a sign-in code authenticates as the user who requested it, and works only once', async () => {
   const { code } = (await http.call('POST', '/ui/codes')).body;
   const tries = await Promise.all([1, 2, 3].map(() => signIn({ code })));
   expect(tries.map(({ status }) => status).sort()).toEqual([201, 401, 401]);
@@ -124,7 +124,7 @@ test('a code signs in as the user who requested it, and works only once', async 
   expect((await session(cookie.replace(/=.*/, `=${second}`))).status).toBe(401);
 });
 
-test('a session from a code that was requested with a token ends when the token becomes invalid', async () => {
+test('a session ends when the token that requested its sign-in code becomes invalid', async () => {
   const headers = { authorization: `Bearer ${await tokenOf('caller')}` };
   const { code } = (await http.call('POST', '/ui/codes', { as: 'none', headers })).body;
   const cookie = await cookieFor({ code });
@@ -154,7 +154,7 @@ test('ignores the cookie for other origins, other ports of the same host and nav
   expect((await session(cookie)).status).toBe(200);
 });
 
-test('the session lists the namespaces where the user has a role, without permission to list namespaces', async () => {
+test('the session lists the namespaces where the user has a role, even if the user may not list namespaces', async () => {
   const token = await tokenOf('visitor');
   const roleRef = { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: 'view' };
   const subjects = [{ kind: 'ServiceAccount', name: 'visitor', namespace: 'default' }];

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { createMemoryStore } from '../../store/testing/memory-proposer.ts';
 import { EndedTickets } from './ended-tickets.ts';
 
-test('a ticket can be ended only once, and its record is deleted after it expires', async () => {
+test('a ticket (a session or sign-in code) can be invalidated only once, and its record is deleted after it expires', async () => {
   const { store } = createMemoryStore();
   const ended = new EndedTickets(store);
   const ticket = { id: 'a', endsMs: 1_000 };

@@ -25,7 +25,7 @@ const node = (name: string, status: 'True' | 'Unknown' = 'True') =>
 
 const waiting = { containerStatuses: [{ name: 'main', state: { waiting: { reason: 'CrashLoopBackOff' } } }] };
 
-test("sums each node's requests without terminated pods, and sorts the fullest node first", () => {
+test("sums each node's requests without terminated pods, and sorts unready nodes first, then the fullest", () => {
   const sums = sumUp([pod('one', 'Running'), pod('two', 'Pending'), pod('over', 'Succeeded')]);
   const used = [{ metadata: { name: 'n2' }, usage: { cpu: '3500000000n', memory: '1024Ki' } }];
   const nodes = describeNodes([node('n1'), node('n2'), node('gone', 'Unknown')], sums, used);

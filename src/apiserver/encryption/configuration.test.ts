@@ -17,25 +17,28 @@ function ciphersFor(text: string, group: string, resource: string) {
   return choose({ group, resource })!;
 }
 
-describe('the providers of kube-apiserver', () => {
+describe("kube-apiserver's encryption providers", () => {
   it.each([
     ['aescbc', '', 'secrets'],
     ['aesgcm', 'apps', 'deployments'],
     ['secretbox', 'batch', 'jobs'],
-  ])('%s decrypts values from kube-apiserver and its own', (provider, group, resource) => {
-    const ciphers = ciphersFor(file('configuration.yaml'), group, resource);
-    const key = kubernetes.key!;
-    const open = (value: Uint8Array) => Buffer.from(ciphers.open(value, key)).toString();
-    const theirs = Buffer.from(kubernetes[provider]!, 'base64');
-    expect(open(theirs)).toBe(kubernetes.plain);
-    expect(ciphers.isCurrent(theirs)).toBe(true);
-    const ours = ciphers.seal(Buffer.from(kubernetes.plain!), key);
-    expect(Buffer.from(ours).toString('latin1', 0, 20)).toBe(theirs.toString('latin1', 0, 20));
-    expect(open(ours)).toBe(kubernetes.plain);
-    expect(() => open(theirs.subarray(0, -1))).toThrow('cannot be decrypted');
-  });
+  ])(
+    '%s decrypts both the values that kube-apiserver wrote and those that it wrote itself',
+    (provider, group, resource) => {
+      const ciphers = ciphersFor(file('configuration.yaml'), group, resource);
+      const key = kubernetes.key!;
+      const open = (value: Uint8Array) => Buffer.from(ciphers.open(value, key)).toString();
+      const theirs = Buffer.from(kubernetes[provider]!, 'base64');
+      expect(open(theirs)).toBe(kubernetes.plain);
+      expect(ciphers.isCurrent(theirs)).toBe(true);
+      const ours = ciphers.seal(Buffer.from(kubernetes.plain!), key);
+      expect(Buffer.from(ours).toString('latin1', 0, 20)).toBe(theirs.toString('latin1', 0, 20));
+      expect(open(ours)).toBe(kubernetes.plain);
+      expect(() => open(theirs.subarray(0, -1))).toThrow('cannot be decrypted');
+    },
+  );
 
-  it('the first provider writes, and values of the others are readable but stale', () => {
+  it('the first provider encrypts new values, and values of the other providers are readable but stale', () => {
     const second = file('configuration.yaml').replace('- aescbc', '- identity: {}\n      - aescbc');
     const ciphers = ciphersFor(second, '', 'secrets');
     const theirs = Buffer.from(kubernetes.aescbc!, 'base64');
@@ -50,7 +53,7 @@ const rule = (resources: string, providers = '[{identity: {}}]') =>
   `  - {resources: ${resources}, providers: ${providers}}\n`;
 
 describe('parseEncryptionConfiguration', () => {
-  it('finds the rules of a kind, then of its group, then of everything', () => {
+  it("selects the rules that name a kind, else its group's wildcard, else the global wildcard", () => {
     const rules = parseEncryptionConfiguration(
       head +
         rule('[secrets]', '[{kms: {apiVersion: v2, name: a, endpoint: "unix:///run/kms", timeout: 1m2.5s}}]') +

@@ -114,7 +114,7 @@ describe('Encryption', () => {
     expect((await client.list(resources.secrets)).items).toEqual([]);
   });
 
-  it('rewrites a stale value on a write that changes nothing, and only a stale one', async () => {
+  it('re-encrypts a stale value on a write that changes nothing, but does not rewrite a current value', async () => {
     const { state, client, stored } = await createCluster({ mayWrite: false });
     const touch = async () =>
       (await client.patch(resources.secrets, { namespace: 'default', name: 's' }, 'merge', {})).metadata
@@ -127,7 +127,7 @@ describe('Encryption', () => {
     expect(await touch()).toBe(rewritten);
   });
 
-  it('encrypts existing Secrets once all masters can read them', async () => {
+  it('encrypts existing Secrets once all masters can read encrypted values', async () => {
     const { state, client, lead, stored, read, encryption } = await createCluster({ mayWrite: false });
     await client.create(resources.secrets, secret('s'));
     expect(stored()).toContain(encoded);
@@ -156,7 +156,7 @@ describe('Encryption', () => {
     expect(await read()).toBe(text);
   });
 
-  it('every master purges its log once, up to the last plaintext entry', async () => {
+  it('makes every master purge its Raft log once, past the last plaintext entry', async () => {
     const { raw, state, client, lead, open, stored, forgotten } = await createCluster({ mayWrite: false });
     await client.create(resources.secrets, secret('s'));
     await client.create(resources.secrets, secret('gone'));
@@ -197,7 +197,7 @@ describe('Encryption', () => {
     end();
   });
 
-  it('follows a service-account key that is replaced while a master runs', async () => {
+  it('rewraps the data keys when the service account key is replaced while a master runs', async () => {
     const { client, lead, open, encryption } = await createCluster();
     await client.create(resources.secrets, secret('s'));
     const end = lead();

@@ -88,7 +88,7 @@ describe('a change of the wrapping key', () => {
     expect((await start('a').status()).warnings?.join()).toContain('encryption rotate');
   });
 
-  it('keeps the old key while a master is unreachable, but does not restore a retired key', async () => {
+  it('keeps the old key while a master is unreachable, but does not use a retired key again', async () => {
     const { giveAll, state, rotate, opens } = await createCluster();
     giveAll(newKey, oldKey);
     state.isSecondUp = false;
@@ -101,7 +101,7 @@ describe('a change of the wrapping key', () => {
     expect([opens(oldKey), opens(newKey)]).toEqual([false, true]);
   });
 
-  it('refuses a data key that another master could not unwrap', async () => {
+  it('is refused if another master could not unwrap the new data key', async () => {
     const { give, rotate, record } = await createCluster();
     const before = record();
     give('a', thirdKey);
@@ -122,7 +122,7 @@ describe('a change of the wrapping key', () => {
 });
 
 describe('the exported keys', () => {
-  it('cause a warning from the rotation that retires them until the next export', async () => {
+  it('cause a warning after a rotation retires them, until the next export', async () => {
     const { giveAll, rotate, start } = await createCluster();
     await start('a').recordExport(idsOf(oldKey));
     expect(await rotate()).toBe('');
@@ -141,7 +141,7 @@ describe('the exported keys', () => {
     expect(await rotate()).toContain('backup keys');
   });
 
-  it('are reported as missing once there is a backup, unless an earlier version may have exported them', async () => {
+  it('cause a warning if no export is recorded and a backup exists, unless an earlier version may have exported them', async () => {
     const { start, record } = await createCluster();
     const lastBackupAt = '2026-01-02T00:00:00Z';
     expect(start('a').exportWarning(lastBackupAt)).toMatch(/no export.*restored.*Unless you have/);
@@ -151,7 +151,7 @@ describe('the exported keys', () => {
     expect(start('a').exportWarning(lastBackupAt)).toBeUndefined();
   });
 
-  it('cause a warning if they are newer than the newest backup', async () => {
+  it('cause a warning if they were all first used after the newest backup', async () => {
     const { giveAll, rotate, start, state, lead } = await createCluster();
     state.nowMs = Date.parse('2026-02-01T00:00:00Z');
     giveAll(newKey, oldKey);
@@ -164,7 +164,7 @@ describe('the exported keys', () => {
     expect(start('a').exportWarning('2026-01-31T00:00:00Z')).toBeUndefined();
   });
 
-  it('are read from format 1', async () => {
+  it('are read from a stored record of format 1', async () => {
     const { store, start } = await createCluster();
     const value = Buffer.from('{"format":1,"exportedAt":"2025-05-05T05:05:05.000Z","keyIds":["0123456789abcdef"]}');
     await store.transact({ compare: [], success: [{ type: 'put', key: exportedKeysKey, value }] });

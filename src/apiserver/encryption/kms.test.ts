@@ -34,7 +34,7 @@ const put = (value: string) => ({
   success: [{ type: 'put' as const, key, value: Buffer.from(value) }],
 });
 
-it('calls the plugin once per key, and never during a read', async () => {
+it('calls the KMS plugin only to fetch keys, not for every read or write', async () => {
   const { store } = createMemoryStore();
   const master = async () => {
     const encryption = new Encryption({

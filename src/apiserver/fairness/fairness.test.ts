@@ -82,7 +82,7 @@ test('dealHand returns distinct queues, and the same ones for the same flow', ()
   expect(dealHand('x', 3, 8).sort()).toEqual([0, 1, 2]);
 });
 
-describe('a level without lenders', () => {
+describe('a priority level that cannot borrow seats', () => {
   /** The catch-all level rejects immediately, so the tests use a queuing level with one seat. */
   beforeEach(async () => {
     const { client } = api;
@@ -166,7 +166,7 @@ describe('a level without lenders', () => {
     (await fairness.admit(user('a'), pods, one, never)).release();
   });
 
-  test('a request that is wider than the level runs alone', async () => {
+  test('a request that needs more seats than the level has runs alone', async () => {
     const { release } = await fairness.admit(user('a'), pods, () => 10, never);
     const waiting = fairness.admit(user('b'), pods, one, never);
     clock.advance(1_000);
@@ -175,7 +175,7 @@ describe('a level without lenders', () => {
   });
 });
 
-test('a level that is full borrows idle seats, and gives them back', async () => {
+test('a full priority level borrows idle seats from other levels, and returns them', async () => {
   // workload-low owns 20 of 49 seats, and can borrow more from other levels.
   const account = user('system:serviceaccount:a:x', 'system:serviceaccounts');
   /** Takes every seat that is available without waiting. */

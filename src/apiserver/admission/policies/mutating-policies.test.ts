@@ -215,7 +215,7 @@ test.each<[string, Mutation, string]>([
   expect(created).toMatchObject({ data: { a: '1' }, metadata: { labels: { before: 'yes', after: 'yes' } } });
 });
 
-test('all mutations of an evaluation share one budget', async () => {
+test('all mutations of a policy evaluation share one CEL cost budget', async () => {
   const mutations = Array.from({ length: 40 }, (_, index) => labelled(`l${index}`, `${check} ? "a" : "b"`));
   const { client } = await apiWith({ mutations, failurePolicy: 'Ignore' });
   const labels = labelsOf(await client.create(configMaps, configMap('c')));

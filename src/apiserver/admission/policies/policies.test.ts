@@ -44,7 +44,7 @@ test("a failed validation rejects the request with Kubernetes' message", async (
   });
 });
 
-test('variables can use earlier ones; the message falls back from messageExpression to message to the expression', async () => {
+test('variables can use earlier variables, and messageExpression supplies the denial message', async () => {
   const { client } = await apiWith({
     variables: [
       { name: 'count', expression: 'object.data.size()' },
@@ -61,7 +61,7 @@ test('variables can use earlier ones; the message falls back from messageExpress
   await client.create(configMaps, configMap('c', { a: '1' }));
 });
 
-test('an error in an expression follows the failure policy', async () => {
+test('an error in an expression rejects the request unless the failure policy is Ignore', async () => {
   const validations = [{ expression: "object.data.missing == 'x'" }];
   const closed = await apiWith({ validations });
   await expect(closed.client.create(configMaps, configMap('c', { a: '1' }))).rejects.toThrow(

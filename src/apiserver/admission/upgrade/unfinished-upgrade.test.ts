@@ -34,7 +34,7 @@ beforeEach(() => {
   [isFinished, isConfirmed] = [false, false];
 });
 
-test('added fields are found in lists', () => {
+test('finds the fields that Kubernetes 1.37 added, including those nested in lists', () => {
   const schemas = builtInSchemas();
   const paths = pathsOf(schemas, schemas.definitionOfKind('v1', 'Pod')!, addedFieldsOf('1.37'));
   expect(paths.map((path) => path.join('.'))).toContain(
@@ -64,7 +64,7 @@ test('a Service name that starts with a digit counts as a new feature, also in a
   expect(newValuesOf(of('networking.k8s.io', 'ingresses'), false)!({ spec })).toHaveLength(2);
 });
 
-test('a new boolean field is dropped when false, and an update cannot set it to true', async () => {
+test('during an upgrade, a new boolean field is dropped when false, and an update cannot set it to true', async () => {
   const { client } = await createTestApi({ upgrade });
   const driver = { metadata, spec: { preventPodSchedulingIfMissing: false } };
   const created = await client.create<KubernetesObject>(drivers, driver);
@@ -74,7 +74,7 @@ test('a new boolean field is dropped when false, and an update cannot set it to 
   await expect(client.patch(drivers, metadata, 'merge', patch)).rejects.toThrow(refusal);
 });
 
-test('a status write succeeds without its new fields, and repeating it changes nothing', async () => {
+test('during an upgrade, a status write succeeds but loses its new fields, and repeating it changes nothing', async () => {
   const { client } = await createTestApi({ upgrade });
   await client.create(resources.nodes, { metadata });
   const status = { nodeInfo: { osImage: 'os', runningInUserNamespace: true } };

@@ -350,7 +350,7 @@ test('a webhook can deny a CONNECT request before the connection is made', async
   ]);
 });
 
-test('a URL is cleaned as Kubernetes does it, and a bundle may hold only the server’s own certificate', async () => {
+test("a webhook URL's path is normalized as in Kubernetes, and the caBundle may be the server's own certificate", async () => {
   const url = `https://127.0.0.1:${port()}//x/../y/`;
   const { client } = await apiWith('Validating', [{ clientConfig: { url, caBundle: ownBundle } }]);
   answer = () => ({ allowed: true });
@@ -358,7 +358,7 @@ test('a URL is cleaned as Kubernetes does it, and a bundle may hold only the ser
   expect(asked.map(({ path }) => path)).toEqual(['/y']);
 });
 
-test('each call chooses an endpoint, and reuses a connection only to that one', async () => {
+test('each call chooses a Service endpoint, and reuses only connections to that endpoint', async () => {
   answer = () => ({ allowed: true });
   const connected: string[] = [];
   let id = '';

@@ -93,7 +93,7 @@ test('a single-use refresh token renews the session, even after the session has 
   delete issuer.claims.sub;
 });
 
-test('signing out revokes the refresh token here and at the provider, also for copied cookies', async () => {
+test('signing out revokes the refresh token in the cluster and at the provider, also for copied cookies', async () => {
   const { ask, begin, comeBack, jar } = browser();
   issuer.refreshTokens.clear();
   await comeBack(await begin());
@@ -133,7 +133,7 @@ test('redirects users only to configured addresses', async () => {
   expect((await browser().ask('POST', '/ui/issuers', { issuer: 'https://evil.example' })).status).toBe(400);
 });
 
-test('a configuration that cannot work is refused', () => {
+test('rejects a dashboard clientId that is not an audience, and a redirect address that is not https', () => {
   const signIn = (dashboard: NonNullable<OidcConfig['dashboard']>) =>
     new OidcSignIn({
       issuers: [{ ...config, dashboard }],

@@ -45,7 +45,7 @@ test.each<[Faults, string]>([
   [{ encrypt: { annotations: { plain: new Uint8Array() } } }, 'not a fully qualified domain name'],
   [{ decrypt: { plaintext: new Uint8Array() } }, 'empty plaintext'],
   [{ decrypt: { plaintext: new Uint8Array(32) } }, 'does not decrypt what it has encrypted'],
-])('nothing is written with a plugin that has fault %#', async (faults, problem) => {
+])('nothing is encrypted if the KMS plugin returns an invalid response (case %#)', async (faults, problem) => {
   const cipher = cipherAt(`unix://${await startPlugin(faults)}`);
   await expect(cipher.prepare()).rejects.toThrow(problem);
   expect(() => cipher.seal(Buffer.from('secret'), 'key')).toThrow();

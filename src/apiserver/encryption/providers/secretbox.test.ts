@@ -17,7 +17,7 @@ test('reads and writes the stored format, at any byte offset', () => {
   expect(openBox(key, nonce, sealBox(key, nonce, Buffer.alloc(0)))).toHaveLength(0);
 });
 
-test('refuses another key and changed or truncated data', () => {
+test('fails to decrypt with the wrong key, or if the data is modified or truncated', () => {
   expect(() => openBox(Buffer.alloc(32, 3), nonce, stored)).toThrow('another key');
   expect(() => openBox(key, nonce, stored.with(20, stored[20]! ^ 1))).toThrow('changed');
   expect(() => openBox(key, nonce, stored.subarray(0, 15))).toThrow('truncated');
