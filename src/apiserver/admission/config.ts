@@ -48,14 +48,24 @@ export const admissionFields = {
   denyServiceExternalIPs: { type: 'boolean', default: 'false', meaning: 'Refuses new `externalIPs` in Services.' },
   eventRateLimits: {
     type: 'list',
-    meaning: 'Writes of Events beyond any of these limits get 429. Each master counts by itself.',
+    meaning: 'Writes of Events that exceed any of these limits get status 429. Each master counts separately.',
     of: {
       type: 'object',
       fields: {
-        type: { type: 'text', values: limitTypes, required: true, meaning: 'What has a budget of its own.' },
+        type: {
+          type: 'text',
+          values: limitTypes,
+          required: true,
+          meaning: 'Whether the limit applies per server, namespace, user, or source and object.',
+        },
         qps: { ...positive, required: true, meaning: 'Events per second.' },
-        burst: { ...positive, required: true, meaning: 'Events at once.' },
-        cacheSize: { ...positive, max: 1_000_000, default: '4096', meaning: 'Budgets that are remembered.' },
+        burst: { ...positive, required: true, meaning: 'The maximum number of events in a burst.' },
+        cacheSize: {
+          ...positive,
+          max: 1_000_000,
+          default: '4096',
+          meaning: 'The maximum number of namespaces, users or sources that are tracked.',
+        },
       } satisfies FieldsOf<EventRateLimit>,
     },
   },
@@ -63,13 +73,17 @@ export const admissionFields = {
     type: 'object',
     meaning: "Default Pod Security levels. A namespace's labels override them.",
     fields: {
-      enforce: { ...level, meaning: 'Pods that violate it are refused.' },
-      audit: { ...level, meaning: 'Violations are noted in the audit log.' },
-      warn: { ...level, default: 'as `enforce`', meaning: 'Violations are reported to the client.' },
+      enforce: { ...level, meaning: 'Pods that violate this level are refused.' },
+      audit: { ...level, meaning: 'Violations of this level are recorded in the audit log.' },
+      warn: {
+        ...level,
+        default: 'as `enforce`',
+        meaning: 'Violations of this level are returned to the client as warnings.',
+      },
       version: { type: 'text', default: '`latest`', meaning: 'Version of the standards, such as `v1.34`.' },
       exemptions: {
         type: 'object',
-        meaning: 'Never checked, whatever the labels say.',
+        meaning: 'Pods that match an exemption are not checked, regardless of namespace labels.',
         fields: {
           namespaces: { ...texts, meaning: 'Names of namespaces.' },
           usernames: { ...texts, meaning: 'Users who write the pod themselves, not through a controller.' },
