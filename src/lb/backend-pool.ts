@@ -13,7 +13,7 @@ import { Silence } from './silence.ts';
 
 const defaultCheckTimeoutMs = 500;
 const defaultCheckIntervalMs = 200;
-/** A backend that is silent or unready for this long loses its connections. */
+/** A backend that is silent or unready for this long loses its connections, if another backend can take them. */
 const defaultUnresponsiveMs = 5_000;
 
 export interface Backend extends HostAndPort {
@@ -44,7 +44,10 @@ export class BackendPool {
   readonly #unresponsiveMs: number;
   #configured: LoadBalancerConfig['backends'] = [];
 
-  /** Checks start with {@link configure}. @throws RangeError for a list of backends that cannot work */
+  /**
+   * Health checks do not start until {@link configure} is called.
+   * @throws RangeError if the list of backends is empty or names a backend twice
+   */
   constructor(config: LoadBalancerConfig, certificates: ReloadingCertificates, logger: Logger) {
     this.balancer = new Balancer(config.backends.map((backend) => backend.name));
     this.#config = config;
@@ -63,7 +66,7 @@ export class BackendPool {
     return [...this.#backends.values()].map(({ host, port }) => `${host.includes(':') ? `[${host}]` : host}:${port}`);
   }
 
-  /** @throws RangeError for a list that cannot work */
+  /** @throws RangeError if the list is empty or has a malformed address */
   configure(backends: LoadBalancerConfig['backends']): void {
     if (backends.length === 0) throw new RangeError('load balancer: no backend is configured');
     for (const { address } of backends) parseAddress(address);
@@ -144,8 +147,8 @@ export class BackendPool {
   }
 
   /**
-   * A master that stays unready while another serves is partitioned. Earlier versions keep their watches open in that
-   * state, so the load balancer closes the connections.
+   * Ejects the backend, and closes its connections if it stays unready while another backend is ready. Such a master is
+   * probably partitioned, and older versions of Trimast keep their watches open in that state.
    */
   #onUnready(backend: Backend, { reason }: Health): void {
     this.eject(backend, reason);
@@ -153,7 +156,8 @@ export class BackendPool {
     const nowMs = performance.now();
     backend.unreadySinceMs ??= nowMs;
     if (nowMs - backend.unreadySinceMs < this.#unresponsiveMs) return;
-    // After a loss of quorum the masters become ready within moments of each other, and no client needs to move.
+    // Another backend must have been ready for a while. After a loss of quorum, the masters become ready within moments
+    // of each other, and no client needs to move.
     const isSteady = ({ readySinceMs = nowMs }: Backend) => nowMs - readySinceMs >= this.#unresponsiveMs / 2;
     this.#moveClients(backend, isSteady, 'backend not ready; connections closed');
   }
@@ -171,8 +175,8 @@ export class BackendPool {
   }
 
   /**
-   * Resets the backend's clients, but only if a steady backend exists. Otherwise they would all reconnect to the same
-   * slow master.
+   * Resets the backend's client connections, but only if some backend satisfies `isSteady`. Otherwise the clients would
+   * have no better master to reconnect to.
    */
   #moveClients(backend: Backend, isSteady: (other: Backend) => boolean, message: string): void {
     if (backend.clients.size === 0 || ![...this.#backends.values()].some(isSteady)) return;
@@ -181,8 +185,8 @@ export class BackendPool {
   }
 
   /**
-   * Watches the lifeline to detect a killed master early: the kernel closes its other connections only after freeing
-   * its memory.
+   * Watches the master's lifeline, an idle connection that breaks as soon as its process is killed. The kernel closes
+   * the master's other connections only after freeing its memory.
    */
   #watchLifeline(backend: Backend, port: number): void {
     if (backend.lifeline?.port === port && backend.lifeline.watching) return;

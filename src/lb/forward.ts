@@ -7,7 +7,7 @@ import type { Backend, BackendPool } from './backend-pool.ts';
 import type { Connections } from './connections.ts';
 
 const connectTimeoutMs = 1_000;
-/** More than any client sends before its first response. */
+/** The most data that is recorded for replay to another backend. A TLS client sends less before its first response. */
 const maxGreetingBytes = 64 * 1024;
 const keepAliveMs = 10_000;
 
@@ -77,11 +77,12 @@ function join({ connections }: Forwarding, client: Socket, upstream: Socket, bac
   connections.follow(client, upstream);
   client.pipe(upstream);
   upstream.pipe(client);
-  // Under load a health check may fail while the open connections are still served.
+  // Any data counts as a sign of life: under load, a health check may time out while the open connections are still
+  // served.
   upstream.on('data', () => backend.silence.heard());
 }
 
-/** The start of a client's TLS handshake. Until a backend has responded to it, another backend can take it. */
+/** Records the start of a client's TLS handshake, so that it can be replayed to another backend until one responds. */
 class Greeting {
   /** The recorded data, or undefined once it can no longer be replayed. */
   chunks: Buffer[] | undefined;
@@ -92,7 +93,10 @@ class Greeting {
     this.chunks = [...sent];
   }
 
-  /** Sends what earlier backends got, and records what follows. Call it in the turn that joins the two sockets. */
+  /**
+   * Sends `upstream` the data that earlier backends received, and records further client data. Must be called in the
+   * event loop turn that pipes the two sockets.
+   */
   replayTo(upstream: Socket): void {
     for (const chunk of this.chunks ?? []) upstream.write(chunk);
     this.#client.on('data', this.#record);

@@ -32,7 +32,7 @@ export interface HealthCheckOptions {
   readonly onResult: (health: Health) => void;
 }
 
-/** A backend that closes every connection at once must not make the check spin. */
+/** The delay before an early check, so that a backend that closes every connection at once causes no busy loop. */
 const minimumPauseMs = 20;
 /**
  * A check is abandoned only after this many timeouts, because a new TLS connection costs a slow backend more than the

@@ -19,9 +19,12 @@ import { parseAddress } from './parse-address.ts';
 import { takeAddress } from './take-address.ts';
 
 const maxConnections = 10_000;
-/** Most responses take much less. */
+/** How long a graceful shutdown waits for pending responses. Most responses take much less time. */
 const finishTimeoutMs = 2_000;
-/** How long a successor waits for a ready master before it takes the address over without one. */
+/**
+ * How long a load balancer that replaces a running one waits for a ready master, before it takes over the listening
+ * address anyway.
+ */
 const readyTimeoutMs = 3_000;
 
 export interface LoadBalancer {

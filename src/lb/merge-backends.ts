@@ -3,8 +3,8 @@ import type { NamedMaster } from '../lib/cluster-protocol/masters-header.ts';
 
 export interface Target extends NamedMaster {
   /**
-   * A spare gets connections only while no other backend is ready. It is a master's old or alternative address, or a
-   * removed master.
+   * A spare gets connections only while no other backend is ready and responsive. It is a master's old or alternative
+   * address, or a removed master.
    */
   readonly spare: boolean;
 }

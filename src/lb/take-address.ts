@@ -7,10 +7,10 @@ import { setTimeout } from 'node:timers/promises';
 import type { HostAndPort } from './parse-address.ts';
 
 const retryMs = 2;
-/** The predecessor normally stops listening as soon as it is signaled. */
+/** How long to retry while the predecessor holds the address. It normally stops listening as soon as it is signaled. */
 const handOverTimeoutMs = 10_000;
 
-/** @throws Error when the address stays taken */
+/** @throws Error if listening fails, for example because the address stays in use */
 export async function takeAddress(
   server: Server,
   { host, port }: HostAndPort,

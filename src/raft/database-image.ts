@@ -49,7 +49,7 @@ function withLength(bytes: Buffer): Buffer[] {
   return [Buffer.of(...varint, rest), bytes];
 }
 
-/** Yields blocks; the last may be short. */
+/** Frames the records in RocksDB's log format and yields 32 KiB blocks. The last block may be shorter. */
 function* frame(records: Iterable<Buffer>): Generator<Buffer> {
   const { full, first, middle, last } = fragmentTypes;
   let block = Buffer.alloc(blockBytes);

@@ -99,14 +99,14 @@ export function encodePackInto(target: Uint8Array, offset: number, entries: read
   return end;
 }
 
-/** The pack has an ArrayBuffer of its own, so that it can be transferred to another thread. */
+/** Encodes the entries into an ArrayBuffer of their own, which can be transferred to another thread. */
 export function encodePack(entries: readonly PackedEntry[]): Buffer<ArrayBuffer> {
   const target = Buffer.from(new ArrayBuffer(packBytes(entries)));
   encodePackInto(target, 0, entries);
   return target;
 }
 
-/** @throws EntryCorruptError that names the damaged entry, or EntryFormatError. */
+/** @throws EntryCorruptError if the pack is damaged, or EntryFormatError if its format is unknown. */
 export function decodePack(bytes: Uint8Array): Entry[] {
   if (bytes.length < packHeaderBytes) throw new EntryCorruptError('the pack is cut short');
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);

@@ -9,8 +9,8 @@
 export type StallReason = 'application' | 'disk';
 
 /**
- * How long regained leadership is kept. The time doubles up to `longestHoldMs`, and resets after `forgottenAfterMs`
- * without a transfer.
+ * How long a member keeps regained leadership before it may transfer again. The time doubles with each transfer up to
+ * `longestHoldMs`, and resets after `forgottenAfterMs` without a transfer.
  */
 export const firstHoldMs = 10_000;
 const longestHoldMs = 80_000;

@@ -81,7 +81,7 @@ async function changeRecord(key: Buffer, change: (value: Buffer) => Buffer | und
   raw.close();
 }
 
-/** Removes the journal, as if a checkpoint had started its next epoch. */
+/** Removes the journal, so that the database is the only source of entries, as it is after a checkpoint. */
 async function forgetJournal(): Promise<void> {
   rmSync(join(log, 'JOURNAL'));
 }
@@ -103,7 +103,7 @@ function killed(into = 'killed'): void {
   }
 }
 
-/** Waits for the tail mark, which is written asynchronously after a write is acknowledged. */
+/** Waits until the TAIL file records `index`. That file is written asynchronously after a write is acknowledged. */
 async function marked(index: number): Promise<void> {
   while (decodeTailMark(readFileSync(join(log, 'TAIL')))?.index !== index)
     await new Promise((resolve) => setTimeout(resolve, 1));
@@ -297,7 +297,7 @@ describe('recovery after a killed process', () => {
   test('drops a torn record that was never acknowledged', async () => {
     const storage = await RocksLogStorage.open(log, identity);
     await write(storage, { entries: range(1, 9, 1), hardState: { term: 1, vote: 2, commit: 5 } });
-    // Simulate a power loss before the next write was synced, so its tail mark was never written.
+    // Simulate a power loss before the next write was synced, by restoring the TAIL file from before that write.
     await marked(9);
     copyFileSync(join(log, 'TAIL'), join(dir, 'TAIL'));
     await write(storage, { entries: range(10, 12, 1) });
@@ -380,7 +380,8 @@ describe('reading', () => {
   });
 });
 
-// Commit 8b724f9 wrote v3-erased. It and v3-layout2 were erased once, and their last entries are in the journal only.
+// Commit 8b724f9 wrote v3-erased. The logs in v3-erased and v3-layout2 went through one `erase`, and their last entries
+// are only in the journal.
 describe.each(['v1', 'v2', 'v3', 'v3-erased', 'v3-layout2'])('the fixture of %s', (version) => {
   test('opens with the current code', async () => {
     cpSync(join(import.meta.dirname, 'fixtures', version), dir, { recursive: true });

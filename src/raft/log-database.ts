@@ -24,7 +24,7 @@ export interface Change {
 const options = {
   encoding: 'binary',
   keyEncoding: 'binary',
-  // Entries are deleted soon, and large batches of commands arrive compressed.
+  // Compression would gain little: entries are deleted soon, and large batches of commands arrive compressed.
   compression: 'none',
   // The log storage caches recent entries itself, and the scrubber must read the files.
   noBlockCache: true,
@@ -78,7 +78,8 @@ export class LogDatabase {
       this.#db = RocksDatabase.open(path, options);
     } catch (error) {
       if (!/persisted column family options/.test((error as Error).message)) throw error;
-      // The binding requires an options file, although it only repeats the options above. Every open writes a new one.
+      // Replaces the unreadable options files with a minimal one. The binding requires such a file, although it only
+      // repeats the options above, and every open writes a new one.
       for (const name of readdirSync(path)) if (name.startsWith('OPTIONS-')) rmSync(join(path, name));
       writeFileSync(join(path, 'OPTIONS-000001'), minimalOptionsFile);
       this.#db = RocksDatabase.open(path, options);
@@ -98,7 +99,7 @@ export class LogDatabase {
     return await this.#db.getManyBinary(keys);
   }
 
-  /** At most `limit` rows with `start` <= key < `end`, in order. They stay valid after later reads. */
+  /** Returns at most `limit` rows with `start` <= key < `end`, in order. Their buffers stay valid after later reads. */
   range(start: Buffer, end: Buffer, limit: number): Row[] {
     const rows: Row[] = [];
     for (const { key, value } of this.#db.getRange({ start, end, asyncIO: false })) {
@@ -119,7 +120,7 @@ export class LogDatabase {
       if (value) transaction.putSync(key, value);
       else transaction.removeSync(key);
     }
-    // Not `transactionSync`: it returns normally when the transaction was aborted.
+    // `transactionSync` is avoided, because it returns normally when the transaction was aborted.
     transaction.commitSync();
     this.#db.syncWalSync();
   }

@@ -41,7 +41,10 @@ export class LogDirectory {
   readonly db: LogDatabase;
   readonly #dir: string;
   #layout: Layout;
-  /** Releases the layout lock, which is held while db/ is not authoritative so that no other process removes it. */
+  /**
+   * Releases the layout lock. The lock is held while db/ is not the authoritative database, so that no other process
+   * removes db/.
+   */
   #unlock: (() => void) | undefined;
 
   /**
@@ -71,7 +74,7 @@ export class LogDirectory {
     // Set first: even if the switch fails, CURRENT may name the guard, so `close` must keep db/.
     this.#layout = 2;
     if (found !== 2) await switchTo(dir, guardName, { [guardName]: encodeManifest(guardMessage) });
-    // An earlier process may have died between its rename and its sync.
+    // Sync before removing the layout 1 files: an earlier process may have died between renaming CURRENT and syncing.
     else if (dataFiles(dir).length > 0) await syncFolder(dir);
     if (found === 'none') await syncFolder(dirname(dir));
     removeLayout1(dir);
@@ -147,7 +150,8 @@ function openCopy(dir: string): LogDatabase {
   mkdirSync(path);
   closeSync(openSync(join(dir, 'LOCK'), 'a'));
   const names = dataFiles(dir);
-  // The lock is taken last, so its previous holder may have added or removed files meanwhile.
+  // Detects whether another process added or removed files after they were listed. RocksDB's lock is taken only when
+  // the copy is opened.
   const checkUnchanged = () => {
     if (dataFiles(dir).join() !== names.join()) throw new StorageError('in-use', 'another process is writing to it');
   };

@@ -7,9 +7,9 @@
  * u32  number of operations, each: u8 operation, u8 key length, u32 value length, key, value
  * ```
  *
- * The `put` and `delete` operations form one atomic, ordered batch. The value of `lower` is written to the tail mark
- * and synced before the batch. The value of `raise` is written after the job is acknowledged. Replaying the journal
- * performs only `put` and `delete`.
+ * The `put` and `delete` operations form one atomic, ordered batch. `lower` and `raise` update the tail mark, the file
+ * that records how far the log was synced. The value of `lower` is written and synced before the batch. The value of
+ * `raise` is written after the job is acknowledged. Replaying the journal performs only `put` and `delete`.
  */
 import type { Entry } from './core/types.ts';
 import { encodePackInto, packBytes } from './entry-codec.ts';

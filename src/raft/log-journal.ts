@@ -38,7 +38,7 @@ import { dirname } from 'node:path';
 import { crc32 } from 'node:zlib';
 
 export const journalBytes = 512 << 10;
-/** Larger jobs go directly to RocksDB, because their size outweighs the overhead of a write. */
+/** Larger jobs go directly to RocksDB, because its fixed overhead per write is small relative to their size. */
 export const maxJournaledBytes = 16 << 10;
 const headerBytes = 18;
 

@@ -31,7 +31,10 @@ export async function removeRemains(dir: string): Promise<void> {
   for (const folder of [nextFolder(dir), oldFolder(dir)]) await rm(folder, { recursive: true, force: true });
 }
 
-/** Swaps in the next log. Both databases must be closed and the next one complete. The caller removes the old one. */
+/**
+ * Replaces the log directory with `log.next`. Both databases must be closed, and the new one must be complete. The
+ * caller removes `log.old`.
+ */
 export async function takeNext(dir: string): Promise<void> {
   renameSync(dir, oldFolder(dir));
   renameSync(nextFolder(dir), dir);

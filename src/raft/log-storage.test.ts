@@ -132,7 +132,7 @@ describe.each(implementations)('$name', ({ open, reopen }) => {
   test('erase keeps the uncompacted entries and accepts concurrent writes', async () => {
     await write({ entries: [...range(1, 5, 1), ...range(6, 9, 2)], hardState: { term: 2, vote: 1, commit: 8 } });
     storage.compact({ index: 7, term: 2 }, 6);
-    // Preparing is optional: the erase further below skips it.
+    // Calling `prepareErase` is optional: the second erase in this test skips it.
     while (!storage.prepareErase()) await new Promise((resolve) => setTimeout(resolve, 10));
     const erased = Promise.withResolvers<void>();
     expect(storage.erase(6, erased.resolve)).toBe(true);

@@ -83,7 +83,7 @@ export function storageErrorReason(error: unknown): StorageErrorReason | undefin
   return findStorageError(error)?.reason;
 }
 
-/** RocksDB calls these corruption, but a newer RocksDB causes them too. */
+/** Matches errors that RocksDB reports as corruption, but that files written by a newer RocksDB also cause. */
 const newerFormat =
   /unsupported (format_version|checksum type)|Unknown Footer version|VersionEdit: (unknown tag|.*not supported)|unknown WriteBatch tag/i;
 

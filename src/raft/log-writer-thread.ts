@@ -28,8 +28,8 @@ makeThreadUrgent();
 flushCompileCache();
 
 /**
- * Returns the tail mark to write next. It is a copy, because the Raft thread reuses the job's memory once the job is
- * acknowledged.
+ * Writes the job to disk, and returns the tail mark to write afterwards, if any. The mark is a copy, because the Raft
+ * thread reuses the job's memory once the job is acknowledged.
  */
 function perform(job: Buffer): Buffer | undefined {
   let raise: Buffer | undefined;
@@ -75,7 +75,7 @@ for (;;) {
   orEnd(() => {
     const raise = perform(job);
     mailbox.answer();
-    // The raised mark is neither awaited nor synced, because it is allowed to lag.
+    // The new tail mark is written after the acknowledgement and is not synced, because it may lag behind the log.
     if (raise) writeSync(tail, raise, 0, raise.length, 0);
   });
 }

@@ -49,9 +49,9 @@ export function recoverJournal(path: string, epoch: number): { epoch: number; ch
 export { finishRenewal, removeJournal, removeRemains, takeNext };
 
 /**
- * Increment with every change to the protocol between LogWriter and its thread. A renewal loads the thread's file
- * again, which may come from a version installed since the start. On a mismatch, renewal is skipped until the member
- * restarts.
+ * Increment with every change to the protocol between LogWriter and its thread. Moving the log to a new database
+ * (log-renewal.ts) loads the thread's file again, which may come from a version installed since the start. On a
+ * mismatch, that move is skipped until the member restarts.
  */
 export const writerProtocol = 2;
 
@@ -129,7 +129,7 @@ export class LogWriter {
     this.#ended = new Promise((resolve) => this.#worker.once('exit', () => resolve()));
   }
 
-  /** Stays false if the thread's file is missing or from another version. */
+  /** Whether the thread has loaded its code. Stays false if the thread's file is missing or from another version. */
   get isLoaded(): boolean {
     return this.#isLoaded;
   }

@@ -270,8 +270,8 @@ test('leadership does not keep rotating when every leader stalls', () => {
     // Only the leader is under load, so only the leader stalls.
     for (const member of net.members.values()) member.loop.checkProgress(member === leader ? 2_001 : 0, 2_000);
   }
-  // Each member transfers once at once, then after 10 and 20 seconds. Without the backoff there are over a hundred
-  // changes.
+  // Each member makes its first transfer immediately, and further ones after 10 and 20 seconds. Without the backoff
+  // there are over a hundred leader changes.
   expect(changes).toBeLessThanOrEqual(8);
   expect(changes).toBeGreaterThan(3);
 });

@@ -2,10 +2,10 @@
  * The node loop: connects the core to a disk, a network and an application. It has no timers, threads or sockets of its
  * own, so the simulator runs the same code.
  *
- * Each round (see core/ready.ts) first passes reads and committed entries to the application, where callers wait. It
- * then sends the immediate messages, so that followers write in parallel with this member (dissertation, 10.2.1), then
- * writes, and finally sends the messages that depend on the write. Inputs only record work; `schedule` runs one round
- * per event loop turn.
+ * Each iteration (see core/ready.ts) first passes reads and committed entries to the application, where callers wait.
+ * It then sends the immediate messages, so that followers write in parallel with this member (dissertation, 10.2.1),
+ * then writes, and finally sends the messages that depend on the write. Inputs only record work; `schedule` runs the
+ * iteration later, so that inputs are batched.
  */
 import { assert } from '../lib/assert.ts';
 import type { Prng } from '../lib/prng.ts';
@@ -27,18 +27,18 @@ import { type PendingProposal, type ProposalFailure, ProposalTracker } from './p
 import { type PendingRead, ReadTracker } from './read-tracker.ts';
 import type { RaftPeer, RaftStatus } from './types.ts';
 
-/** The target size of the commands in one forward or one local append. */
+/** The target size of the commands in one batch that is forwarded to the leader or appended locally. */
 const maxBatchBytes = 1 << 20;
 /** The limits on entries that the application has received but not applied. */
 const maxUnappliedBytes = 16 << 20;
 const maxUnappliedBatches = 256;
 /**
- * How long a commit update waits to be piggybacked on entries. It is sent at once if a caller on the follower waits for
- * it, or if the previous commit is older than this: at such a low write rate, waiting would only delay the followers'
- * watchers.
+ * How long a new commit index waits to be piggybacked on entries. It is sent at once if a caller on the follower waits
+ * for it, or if the previous commit is older than this: at such a low write rate, waiting would only delay the
+ * followers' watchers.
  */
 const commitUpdateDelayMs = 2;
-/** By this age a master has compiled most of its hot code; see {@link RaftLimits.warmAfterTicks}. */
+/** After this uptime, a master has JIT-compiled most of its hot code; see {@link RaftLimits.warmAfterTicks}. */
 const warmAfterMs = 30_000;
 const expireEveryTicks = 5;
 const autopilotEveryTicks = 20;
@@ -48,7 +48,10 @@ const defaultAutopilotStableMs = 1_000;
 const maxKeptFactor = 10;
 /** The disk counts as stalled when a write takes longer than both this and two election timeouts. */
 const minDiskStallMs = 1_000;
-/** If all disks are slow, a write counts as stalled only at this multiple of the typical duration. */
+/**
+ * A member gives up leadership or campaigning over a slow write only if it takes this many times longer than usual,
+ * which matters when all disks are slow.
+ */
 const diskStallFactor = 4;
 /** See {@link RaftLimits.stallTicks} and {@link RaftLimits.maxDiskTicks}. */
 const replicationStallMs = 2_000;
@@ -98,7 +101,9 @@ export interface Transport {
   send(to: number, messages: readonly Message[]): void;
   /** Sends the buffered messages. Without a flush they are buffered at most until the end of the event loop turn. */
   flush(): void;
-  /** Returns false if the forward was certainly not sent. A forward must never be delivered twice. */
+  /**
+   * Sends proposals to the leader. Returns false if they were certainly not sent. They must never be delivered twice.
+   */
   forward(to: number, forward: Forward): boolean;
   refuse(to: number, refusal: ForwardRefusal): void;
   /** Transfers the snapshot's content to the peer, followed by `message`. */
@@ -241,7 +246,7 @@ export class NodeLoop {
   }
 
   receiveRefusal({ reason, message, origin, attempt }: ForwardRefusal): void {
-    // A refusal may be meant for the process before a restart, and attempt numbers start again in every process.
+    // Ignores a refusal meant for this member's previous process, because attempt numbers restart in every process.
     if (origin !== this.#options.origin) return;
     // Requeued proposals wait for the next tick, so that a refusing peer is not retried in a busy loop.
     if (reason === 'overloaded') this.#proposals.overloaded(attempt);
@@ -254,7 +259,10 @@ export class NodeLoop {
     this.#schedule();
   }
 
-  /** Records that a peer is running, and the facts that it reports; see {@link Raft.meet}. */
+  /**
+   * Records that a peer is running, and what it reports about leader terms and committed entries; see
+   * {@link Raft.meet}.
+   */
   peerMet(id: number, certainty: Certainty | undefined): void {
     this.core.meet(id, certainty);
     this.#schedule();
@@ -322,7 +330,7 @@ export class NodeLoop {
   }
 
   restored(index: number): void {
-    // A newer snapshot may have arrived meanwhile, and no entry may be applied between the two.
+    // Resumes applying entries only once the newest snapshot is restored. Another may have arrived during this restore.
     if (index >= this.#restoringIndex) {
       this.#restoringIndex = 0;
       this.#freeSnapshots();
@@ -330,7 +338,9 @@ export class NodeLoop {
     this.applied(index);
   }
 
-  /** Keeps old snapshots while a restore is pending: a slow application may have to read several in turn. */
+  /**
+   * Lets old snapshots be deleted, unless a restore is pending: a slow application may have to read several in turn.
+   */
   #freeSnapshots(): void {
     if (this.#restoringIndex === 0) this.#options.onSnapshotsUnused();
   }
@@ -401,7 +411,7 @@ export class NodeLoop {
     };
   }
 
-  // --- one round ---
+  // --- one iteration ---
 
   #schedule(): void {
     if (this.#scheduled || this.#running || this.#stopped) return;
@@ -441,7 +451,7 @@ export class NodeLoop {
     later(() => {
       this.#commitTimerPending = false;
       if (this.#stopped) return;
-      // Usually an append sent meanwhile has already carried the commit index.
+      // Sends the commit index unless an append has carried it meanwhile, which is the usual case.
       if (this.core.isCommitUntold(index)) {
         this.core.tellCommit(index);
         this.#schedule();
@@ -455,7 +465,7 @@ export class NodeLoop {
     for (const { context, index } of reads) {
       const safe = this.#reads.answered(context);
       if (safe.length > 0) this.#options.application.readsReady(safe, index);
-      // Reads that arrived meanwhile start their own round.
+      // Starts a new read-index request for the reads that arrived meanwhile.
       this.#reads.begin(this.#options.nowMs(), this.#options.electionTimeoutMs[0], (next) => this.core.readIndex(next));
     }
     if (committed.length > 0) this.#handOut(committed);
@@ -565,7 +575,7 @@ export class NodeLoop {
     }
   }
 
-  /** A membership change is always alone in its batch. */
+  /** Proposes a batch to the local core. A membership change is always alone in its batch. */
   #proposeHere(proposals: readonly ProposedEntry[]): ChangeResult {
     const [first] = proposals;
     if (first?.kind !== 'change') return this.core.propose(proposals);

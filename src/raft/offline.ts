@@ -182,8 +182,8 @@ function* entriesFrom(log: RocksLogStorage, first: number): Generator<Entry> {
 }
 
 /**
- * Returns undefined if there is no log. The record is JSON, since format 2 preceded by a four-byte checksum that is
- * verified when the log is opened.
+ * Returns the log's owner, or undefined if there is no log. The record is JSON. Since format 2, a four-byte checksum
+ * precedes it, which is verified when the log is opened.
  */
 async function readIdentity(dataDir: string): Promise<MemberIdentity | undefined> {
   const dir = join(dataDir, 'log');
@@ -194,7 +194,8 @@ async function readIdentity(dataDir: string): Promise<MemberIdentity | undefined
     directory = new LogDirectory(dir);
     const [owner] = await directory.db.getMany([Buffer.from('i')]);
     if (!owner) return undefined;
-    // A checksum may contain a brace, so test the fifth byte: in format 1 it is part of "clusterId".
+    // The JSON starts at the fifth byte if that byte is a brace; in format 1 it is a letter of "clusterId". The first
+    // byte would be ambiguous, because a checksum may contain a brace.
     const json = owner[checksumBytes] === openingBrace ? owner.subarray(checksumBytes) : owner;
     return JSON.parse(json.toString()) as MemberIdentity;
   } catch (cause) {

@@ -100,7 +100,7 @@ test('a member that was down too long catches up from a snapshot, and restarts f
   await cluster.stop(3);
   const leader = await cluster.leader();
   const { node, machine } = cluster.members.get(leader)!;
-  // The leader retains the log for a follower that is still active.
+  // Waits until member 3 counts as inactive, because the leader retains the log for an active follower.
   const answers = async () => (await node.status()).peers.find(({ id }) => id === 3)?.active;
   await expect.poll(answers).toBe(false);
   for (let round = 0; round < 6; round++)

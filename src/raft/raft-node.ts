@@ -36,15 +36,14 @@ const maxInflightProposals = 16_384;
 const maxInflightBytes = 64 << 20;
 const maxWaitingReads = 65_536;
 /**
- * How often apply progress is reported to the Raft thread. That thread allows sixteen times as many unapplied bytes,
- * and twice as many batches even at the outbox's maximum batching (committed-outbox.ts), so it never stalls on a
- * missing report.
+ * Apply progress is reported to the Raft thread after this many deliveries or bytes. That thread's limits on unapplied
+ * entries (node.ts) are higher, so it never stalls waiting for a report.
  */
 const reportEveryBatches = 16;
 const reportEveryBytes = 1 << 20;
 /**
- * The bytes of commands applied per event loop turn. Deliveries are usually smaller, unless the commands are
- * compressed.
+ * The target number of command bytes to apply per event loop turn. A delivery from the Raft thread is usually smaller,
+ * unless its commands are compressed.
  */
 const portionBytes = 2 << 20;
 const noCommand = new Uint8Array(0);
@@ -97,7 +96,9 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
   #health: RaftHealth = { warnings: [], diskMs: 0 };
   #appliedIndex = 0;
   #appliedTerm = 0;
-  /** Messages from the Raft thread that are held back until the remaining portions of a delivery are applied. */
+  /**
+   * Messages from the Raft thread that are held back until the rest of a large batch of committed entries is applied.
+   */
   #deferredMessages: FromWorker[] | undefined;
   /** The batches and bytes applied since the last progress report. */
   #unreportedBatches = 0;
@@ -331,7 +332,8 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
       const answer = await this.#request((requestId) => ({ type: 'forget', requestId, index }));
       if (answer.type !== 'forgotten') throw new ProposalError('stopped', 'this member has stopped');
       if (answer.ok) return;
-      // The first refusal only means that no snapshot covers the index yet. Later ones mean a high write rate, so wait.
+      // The first failure usually means that no snapshot covers the index yet. Later failures mean a high write rate,
+      // so wait before retrying.
       if (tries > 0) await new Promise((resolve) => setTimeout(resolve, forgetRepeatMs));
       while (this.#snapshot) await this.#snapshot;
       if (this.#maySnapshot() && this.#appliedIndex >= index) await this.#takeSnapshot();
@@ -603,8 +605,8 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
   }
 
   /**
-   * A joining member does not know the membership until it applies a configuration. An earlier snapshot would lack it,
-   * and so would any member that restored that snapshot.
+   * Whether a snapshot may be taken. A joining member must first apply a configuration; otherwise its snapshot would
+   * lack the membership, and so would any member that restored it.
    */
   #maySnapshot(): boolean {
     return !this.#stopped && this.#configuration.members.length > 0;

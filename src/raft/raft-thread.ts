@@ -226,7 +226,7 @@ export class RaftThread<Network extends ThreadTransport> {
           for (const forward of forwards) this.loop.receiveForward(from, forward);
           for (const refusal of refusals) this.loop.receiveRefusal(refusal);
         } catch (error) {
-          // The stream is not at fault, and throwing would only make it reconnect forever.
+          // Fails the thread. Throwing would only close the stream, which is not at fault and would reconnect forever.
           fail(error as Error);
         }
       },

@@ -1,6 +1,6 @@
 /**
- * Tracks this process's read barriers. All reads that arrive during a round share the next one. An unanswered round is
- * retried with a new context, which is always safe because reads change nothing.
+ * Tracks this process's read barriers. All reads that arrive while a read-index request is in flight share the next
+ * request. An unanswered request is retried with a new context, which is always safe because reads change nothing.
  *
  * A response covers every read that was waiting when its request was sent, even if the request has since been retried.
  * Otherwise no read would complete when responses take longer than the retry interval.

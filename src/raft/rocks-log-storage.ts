@@ -59,7 +59,10 @@ const packLimitBytes = 256 << 10;
 const readPacks = 8;
 const scanRows = 1000;
 const inUseRetryMs = 50;
-/** A command that tries to open the log of a running member holds a lock for a moment. */
+/**
+ * How long to wait for the log's lock when reopening it after an erase. A CLI command that tries to open a running
+ * member's log holds the lock briefly.
+ */
 const reopenTimeoutMs = 5_000;
 
 interface SnapshotRecord {
@@ -80,7 +83,7 @@ export interface RocksLogStorageOptions {
   readonly onError?: ((error: Error) => void) | undefined;
   /** How long to wait for another process to release the log, in case it is exiting. Default 0. */
   readonly inUseTimeoutMs?: number | undefined;
-  /** Forbids writes, and keeps an older version's log in the layout that this older version reads. */
+  /** Forbids writes, and leaves a log written by an older version in its existing directory layout. */
   readonly isReadOnly?: boolean | undefined;
 }
 
@@ -138,7 +141,7 @@ export class RocksLogStorage implements LogStorage {
   /** The jobs held back while the log moves to a new database; undefined at other times. */
   #held: HeldJob[] | undefined;
   #renewal = Promise.resolve();
-  /** True from the start of a renewal until the old database is removed. */
+  /** True from the start of a move to a new database (log-renewal.ts) until the old database is removed. */
   #isRenewing = false;
   #erasedTo = 0;
   #hardState: HardState = { term: 0, vote: 0, commit: 0 };
@@ -236,7 +239,7 @@ export class RocksLogStorage implements LogStorage {
   entries(low: number, high: number, maxBytes: number): readonly Entry[] {
     const cacheFirst = this.#last - this.#cache.length + 1;
     if (low >= cacheFirst) return limitBytes(this.#cache.slice(low - cacheFirst, high - cacheFirst), maxBytes);
-    // RocksDB has these entries: those only in the journal are far fewer than the cache holds.
+    // Entries older than the cache are always in RocksDB, because the journal is much smaller than the cache.
     return limitBytes(this.#read(low, Math.min(high, cacheFirst, low + scanRows), maxBytes), maxBytes);
   }
 
@@ -246,7 +249,8 @@ export class RocksLogStorage implements LogStorage {
     const first = entries[0]?.index;
     const lastAfter = entries.at(-1) ?? snapshot ?? this.#lastEntry();
     const untouched = snapshot?.index ?? (first === undefined ? this.#last : first - 1);
-    // The lowered mark is synced before the batch, so it must use the hard state that is already on disk.
+    // A write that shortens the log first lowers the tail mark. That mark is synced before the batch, so it must use
+    // the hard state that is already on disk.
     if (untouched < this.#last)
       operations.push({ type: 'lower', value: this.#mark(this.#hardState, this.#edge(untouched)) });
     if (hardState)
@@ -302,7 +306,8 @@ export class RocksLogStorage implements LogStorage {
 
   erase(index: number, done: () => void): boolean {
     assert(index <= this.#cut, 'only compacted entries can be erased', { index, cut: this.#cut });
-    // While the databases are swapped only the cache is readable, so it must hold the whole remaining log.
+    // Refuses unless the cache holds the whole remaining log, because only the cache is readable while the databases
+    // are swapped.
     if (this.#isRenewing || this.#last - this.#cache.length > this.#cut) return false;
     this.#held = [];
     this.#isRenewing = true;
@@ -366,7 +371,7 @@ export class RocksLogStorage implements LogStorage {
     try {
       this.#directory.close();
     } catch (error) {
-      // On close, RocksDB repeats a failure that was already reported.
+      // Ignores the error after an earlier failure, because RocksDB repeats that failure on close.
       if (!this.#hasFailed) throw error;
     }
   }
@@ -395,7 +400,8 @@ export class RocksLogStorage implements LogStorage {
     const mark = this.#mark(this.#hardState, this.#lastEntry());
     this.#packs = packs.map((pack) => pack[0]!.index);
     this.#journaled = [];
-    // The writer threads do the last close and the first open, which sync, so this thread never waits for the disk.
+    // This close does no I/O. The writer threads perform the last close and the first open, which sync, so this thread
+    // never waits for the disk.
     this.#directory.close();
     // A failed writer has already reported its error, so the renewal never completes.
     if (!(await this.#writer.close({ job: { sync: true, operations }, mark }))) return await new Promise(() => {});
@@ -681,7 +687,7 @@ export class RocksLogStorage implements LogStorage {
     return { snapshot: { index: numbers[0], term: numbers[1] }, cut: { index: numbers[2], term: numbers[3] } };
   }
 
-  /** Uses one batch, so a crash leaves either version 1 or the current version. */
+  /** Rewrites a version 1 log in one batch, so a crash leaves either version 1 or the current version. */
   #upgradeFromV1(identity: MemberIdentity): void {
     const changes: Change[] = [];
     for (;;) {

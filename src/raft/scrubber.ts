@@ -11,7 +11,7 @@ import { snapshotPath, verifySnapshot } from './snapshot-file.ts';
 import { TokenBucket } from './token-bucket.ts';
 
 export const defaultScrubBytesPerSecond = 4 << 20;
-/** The pause between two rounds. */
+/** The pause between two complete scrubs. */
 export const scrubPauseMs = 10 * 60_000;
 const burstBytes = 1 << 20;
 

@@ -194,7 +194,7 @@ export async function verifySnapshot(
   for await (const chunk of readSnapshot(path, meta)) await pace(chunk.length);
 }
 
-/** Removes the complete and partial snapshots that are older than `keep`. */
+/** Removes the complete and partially received snapshots that are older than `keep`. */
 export async function removeOtherSnapshots(dir: string, keep: SnapshotMeta): Promise<void> {
   const kept = snapshotPath('', keep);
   for (const name of await readdir(dir)) {

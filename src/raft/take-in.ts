@@ -5,7 +5,7 @@
 import type { CallOptions, RaftNode, RaftPeer } from './types.ts';
 
 /**
- * Works through any member. Repeating the call with the same disk ID changes nothing.
+ * May be called on any member. Repeating the call with the same disk ID changes nothing.
  *
  * @throws ProposalError `refused` while the old member still appears to respond
  */

@@ -7,7 +7,7 @@ test('an amount within the burst needs no pause, and an excess needs a proportio
   expect(bucket.take(60, 1_000, 0)).toBe(20);
   // After 20 ms the debt is repaid and the bucket is empty.
   expect(bucket.take(50, 1_000, 20)).toBe(50);
-  // A slower rate applies from the call that passes it.
+  // The refill rate is the one passed to each call, here ten times slower.
   expect(bucket.take(10, 100, 70)).toBeGreaterThan(90);
 });
 

@@ -283,7 +283,10 @@ export class Transcript {
     this.#print('status', this.#core(id));
   }
 
-  /** After the first term, sends timeout-now as a leadership transfer would, to bypass leader stickiness. */
+  /**
+   * Makes the member campaign. After the first term, it sends timeout-now as a leadership transfer would, so that
+   * members that still hear the leader vote too.
+   */
   #stand(core: Raft): void {
     const { id, term } = core;
     if (term > 0) core.step(message({ type: 'timeout-now', from: 0, to: id, term }));

@@ -130,8 +130,8 @@ export interface Proposer<Result> {
    */
   propose(command: Uint8Array, options?: CallOptions): Promise<Result>;
   /**
-   * Settles once this replica has applied everything that was committed when the call was made (Raft dissertation,
-   * section 6.4). Calls of one turn of the event loop share a round.
+   * Resolves once this replica has applied everything that was committed when the call was made (Raft dissertation,
+   * section 6.4). The calls of one event loop turn share one read-index request.
    * @throws ProposalError
    */
   readBarrier(options?: CallOptions): Promise<void>;
@@ -213,7 +213,7 @@ export interface RaftNodeOptions {
     readonly keyFile: string;
     readonly peerOrganization: string;
   };
-  /** Default 50. */
+  /** The interval between the leader's heartbeats; default 50. */
   readonly heartbeatIntervalMs?: number;
   /** Lowest and highest random election timeout; default [150, 300]. */
   readonly electionTimeoutMs?: readonly [number, number];
@@ -239,8 +239,9 @@ export interface RaftNodeOptions {
    */
   readonly heapBytes?: () => number;
   /**
-   * Lets peers detect the exit of this process at once. The caller holds it on the `listen` host, the Raft thread ties
-   * it, and the caller releases it once the member has started.
+   * Lets peers detect the exit of this process at once (src/lib/cluster-protocol/lifeline.ts). The caller creates it
+   * with `holdLifeline` on the `listen` host, the Raft thread calls `tieLifeline`, and the caller releases it once the
+   * member has started.
    */
   readonly lifeline?: LifelineEnd;
   /** Overrides the Raft thread's entry file in bundles; default worker.ts. */

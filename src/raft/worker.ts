@@ -16,7 +16,7 @@ import { defaultScrubBytesPerSecond, Scrubber, scrubPauseMs } from './scrubber.t
 import type { Log, ToWorker, WorkerData } from './thread-messages.ts';
 import { GrpcTransport } from './transport/grpc-transport.ts';
 
-/** Long enough for all startup code to be loaded. */
+/** The delay before the compile cache is flushed, long enough for all startup code to be loaded. */
 const compileCacheDelayMs = 5_000;
 /** How long to wait for the log's lock, which a killed predecessor holds until its disk I/O completes. */
 const inUseTimeoutMs = 30_000;
@@ -28,7 +28,10 @@ function endThread(error: Error): void {
   });
 }
 
-/** Ties the lifeline and returns its port, or undefined on failure. */
+/**
+ * Makes the lifeline, through which peers detect this process's exit, depend on this thread too. Returns its port, or
+ * undefined on failure.
+ */
 async function tied({ port, descriptor }: LifelineEnd, log: Log): Promise<number | undefined> {
   try {
     await tieLifeline(descriptor);

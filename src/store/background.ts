@@ -28,8 +28,8 @@ export async function hashUpTo(state: State, revision: number): Promise<Revision
 }
 
 /**
- * Whether the version was current at `revision` or written later. Replicas free the other versions at different times,
- * so those must not be hashed.
+ * Whether the version is a value that was current at `revision`, or was written later. Replicas free the other versions
+ * at different times, so those must not be hashed.
  */
 function isReadable(version: Version, next: Version | undefined, revision: number): boolean {
   if (version.modRevision > revision) return true;

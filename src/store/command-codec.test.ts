@@ -62,7 +62,7 @@ it('uses format 2 only for commands that need it, so that older members can read
     '0201000104030001618000000000000000040503017001760000000000000005050c01710006970001016100030400010407000102000' +
       '16e01040000017200',
   );
-  // A command that claims format 2 but needs only format 1 is rejected.
+  // A command is rejected if it declares a higher or lower format than it needs, or an unknown one.
   expect(() => decodeCommand(Uint8Array.from([2, ...sample.subarray(1)]))).toThrow(StoreError);
   expect(() => decodeCommand(Uint8Array.from([1, ...newer.subarray(1)]))).toThrow(StoreError);
   expect(() => decodeCommand(Uint8Array.from([4, ...newer.subarray(1)]))).toThrow(/upgrade this member/);

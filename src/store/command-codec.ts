@@ -57,7 +57,7 @@ import type {
 } from './types.ts';
 import { StoreError } from './types.ts';
 
-/** The newest command format. A command that needs it is written only once all members support it. */
+/** The newest command format. A command that needs this format is written only once all members support it. */
 export const newestFormat = 3;
 const kinds = [
   'transaction',

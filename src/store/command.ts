@@ -37,7 +37,7 @@ export type Command = {
       readonly type: 'lease-checkpoint';
       readonly leases: readonly (SeenLease & { readonly remainingMs: number })[];
     }
-  /** Every replica records its state hash at this log position. */
+  /** Makes every replica record its state hash at this log position. */
   | { readonly type: 'hash-mark' }
 );
 
@@ -48,7 +48,7 @@ export function checkTransaction(transaction: Transaction): void {
   const left = { items: 3 * maxTransactionItems };
   checkItems(transaction, left, 1);
   for (const branch of [transaction.success, transaction.failure ?? []]) {
-    // A branch with a single plain operation cannot have a conflict.
+    // Checks for conflicting writes, except in a branch with a single non-nested operation, which cannot have any.
     if (branch.length > 1 || branch[0]?.type === 'transaction') checkIntervals(branch);
   }
 }

@@ -26,7 +26,7 @@ export interface StoreOptions {
   readonly knownFormat?: (() => number) | undefined;
   /** Whether all members support compressed batches of commands. Default: false. */
   readonly mayCompress?: (() => boolean) | undefined;
-  /** 64 random bits. */
+  /** Returns 64 random bits, for lease IDs. */
   readonly randomId?: (() => bigint) | undefined;
 }
 

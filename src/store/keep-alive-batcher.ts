@@ -49,7 +49,7 @@ export class KeepAliveBatcher {
     const calls = this.#calls;
     this.#calls = [];
     this.#leases = 0;
-    // The same lease twice in a batch is one renewal.
+    // A lease that appears twice in the batch is renewed once.
     const ids = [...new Set(calls.flatMap((call) => call.ids))];
     this.#propose(ids, {}).then(
       (ttlSeconds) => {

@@ -52,7 +52,7 @@ export class KeyHistory {
     return position > 0 ? older[position - 1] : undefined;
   }
 
-  /** Every version, oldest first, with the one before it. */
+  /** Visits every version, oldest first, together with the version before it. */
   forEach(visit: (version: Version, previous: Version | undefined) => void): void {
     let previous: Version | undefined;
     for (const version of this.#older ?? []) {
@@ -75,7 +75,10 @@ export class KeyHistory {
     return first > 0 && isNeeded(this.#older[first - 1]!) ? first - 1 : first;
   }
 
-  /** Returns how many of the `count` oldest versions to take until their total cost reaches `budget`; at least one. */
+  /**
+   * Returns how many of the `count` oldest versions are needed for their total cost to reach `budget`, or `count` if it
+   * stays below.
+   */
   affordable(count: number, budget: number, cost: (version: Version) => number): number {
     let spent = 0;
     for (let i = 0; i < count; i++) {

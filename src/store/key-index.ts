@@ -28,7 +28,7 @@ export class KeyIndex<V> {
     return leaf.keys[position] === key ? leaf.records[position] : undefined;
   }
 
-  /** Adds or replaces. */
+  /** Adds the record, or replaces the key's existing one. */
   set(key: string, record: V): void {
     if (this.#leaves.length === 0) {
       this.#leaves.push({ keys: [key], records: [record] });
@@ -96,7 +96,8 @@ export class KeyIndex<V> {
 
   #split(leafPosition: number): void {
     const leaf = this.#leaves[leafPosition]!;
-    // Keys that arrive in order (a snapshot) fill leaves instead of leaving each half empty.
+    // The last leaf is split near its end, so that keys arriving in order (from a snapshot) fill their leaves instead
+    // of leaving each half empty.
     const appended = leafPosition === this.#leaves.length - 1;
     const half = appended ? maxLeafKeys - 1 : maxLeafKeys >>> 1;
     this.#leaves.splice(leafPosition + 1, 0, { keys: leaf.keys.splice(half), records: leaf.records.splice(half) });

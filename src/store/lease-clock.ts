@@ -68,7 +68,7 @@ export class LeaseClock {
         expired.push({ id: lease.id, renewals: lease.renewals });
         keys += lease.keys.size;
       }
-      // Expired leases count too, because they stay due until they are revoked.
+      // Expired leases count towards the earliest deadline too, because they stay due until they are revoked.
       if (atMs < earliestMs) earliestMs = atMs;
     }
     this.#earliestMs = earliestMs;

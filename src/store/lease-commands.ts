@@ -45,7 +45,8 @@ export function applyLeaseCommand(state: State, command: LeaseCommand, observer:
       const revoked: bigint[] = [];
       for (const { id, renewals } of command.leases) {
         const lease = leases.get(id);
-        // A renewal precedes this expiry in the log. Its client was promised that the lease is alive, so it stays.
+        // Skips a lease that is gone, or was renewed after the leader found it expired. That renewal promised its
+        // client that the lease is alive.
         if (lease?.renewals !== renewals) continue;
         revoke(state, lease, observer);
         revoked.push(id);

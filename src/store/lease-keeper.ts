@@ -12,9 +12,11 @@ export const leaseTickMs = 200;
 export const leaseCheckpointMs = 60_000;
 /** A new leader gives every lease at least this much time, because clients could not renew during the election. */
 export const leaseGraceMs = 5_000;
-/** A tick that is later than this means that the process was paused, so renewals may be waiting in its sockets. */
+/**
+ * A tick that is late by more than this means that the process was paused, so renewals may be waiting in its sockets.
+ */
 const maxTickDelayMs = 300;
-/** Keys that one command deletes, unless a single lease has more. */
+/** An expiry command takes no further leases once those in it hold this many keys. */
 const maxKeysPerCommand = 1_000;
 
 export interface LeaseKeeperOptions {

@@ -108,7 +108,7 @@ describe('a lease', () => {
     await store.grantLease({ id: 7n, ttlSeconds: 10 });
     lead(1);
     await pass(1_000);
-    // A long pause runs no timers; the first one afterwards comes late.
+    // Simulates a long process pause: no timer runs during it, and the next one fires late.
     const { setTimer } = clock;
     clock.setTimer = (delayMs, callback) => setTimer.call(clock, delayMs + 30_000, callback);
     await pass(200);

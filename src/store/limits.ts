@@ -15,7 +15,7 @@ export const maxCommandBytes = 8 * 1024 * 1024;
 export const maxTransactionItems = 4_096;
 /** The maximum nesting depth of transactions. */
 export const maxTransactionDepth = 128;
-/** Leases that one command renews, revokes or checkpoints. */
+/** The maximum number of leases that one command renews, revokes or checkpoints. */
 export const maxLeasesPerCommand = 1_000;
 /** The maximum number of leases that exist at once. */
 export const maxLeases = 1_000_000;
@@ -24,20 +24,25 @@ export const minLeaseTtlSeconds = 2;
 export const maxLeaseTtlSeconds = 9_000_000_000;
 /** The maximum size of a snapshot chunk. */
 export const maxSnapshotChunkBytes = 1024 * 1024;
-/** Events per call while a watch catches up with history; a revision is never cut in two. */
+/**
+ * The target number of events per call while a watch catches up with history. A revision is never split across calls.
+ */
 export const maxCatchUpEvents = 1_000;
-/** Keys that one compaction command of format 1 visits. It must never change, because stored logs are replayed. */
+/**
+ * The maximum number of keys that one compaction command of format 1 visits. It must never change, because stored logs
+ * are replayed.
+ */
 export const maxCompactionKeys = 4_096;
 /** The work budget of one compaction command: about 2 ms of CPU, so that it does not delay the commands behind it. */
 export const compactionUnits = 500;
-/** Versions that a watch looks at per turn of the event loop while it catches up. */
+/** The target number of versions that a watch scans per event loop turn while it catches up. */
 export const maxCatchUpVersions = 10_000;
 /**
  * How long an idle watch waits for a progress notification, if it requested them. etcd waits 10 minutes, but history is
  * compacted here after 5, and a client needs a newer revision before then to be able to resume.
  */
 export const progressIntervalMs = 60_000;
-/** The number of recent hash marks that a replica keeps. */
+/** The number of recent state hashes, recorded by `hash-mark` commands, that a replica keeps. */
 export const maxHashMarks = 64;
 /** The maximum number of open watches. */
 export const maxWatches = 100_000;

@@ -255,7 +255,7 @@ describe('the store agrees with a model that copies the whole map at every revis
         const replica = createStore();
         for (const entry of log.slice(0, middle)) replica.stateMachine.apply(entry);
         const snapshot = replica.stateMachine.snapshot();
-        // The state moves on before the snapshot is read.
+        // More entries are applied before the snapshot's chunks are read.
         for (const entry of log.slice(middle)) replica.stateMachine.apply(entry);
         const late = createStore();
         await late.stateMachine.restore(recut(snapshot as Iterable<Uint8Array>, chunkBytes), middle);

@@ -16,8 +16,8 @@ export interface Quota {
   /** The limit for data in the JavaScript heap: keys and version records. */
   readonly heapBytes: number;
   /**
-   * Returns the reason to refuse a transaction that puts a value, or undefined to admit it. By default, all of them are
-   * refused while the alarm is on.
+   * Returns the reason to refuse a transaction that puts a value, or undefined to admit it. By default, every
+   * transaction with a put is refused while the alarm is on.
    */
   readonly refusal?: ((transaction: Transaction, usage: StoreUsage) => string | undefined) | undefined;
 }

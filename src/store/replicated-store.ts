@@ -276,7 +276,8 @@ export class ReplicatedStore implements Store {
 
   #encode(command: Command): Uint8Array {
     const bytes = encodeCommand(command);
-    // Compaction uses only a supported format, so only a long key can need a newer one.
+    // Refuses a format that some member does not support. Only a long key can need one, because compaction checks the
+    // supported format itself.
     if (bytes[0]! > 2 && bytes[0]! > this.#knownFormat())
       throw new StoreError(
         'too-large',
@@ -330,7 +331,10 @@ function notConfirmed(error: unknown): StoreError {
   return new StoreError(outcomeOf(error), `the write was not confirmed: ${messageOf(error)}`, { cause: error });
 }
 
-/** Matches by code, not by class, because the store imports only Raft's types. */
+/**
+ * Returns `unavailable` if the proposal certainly was not committed. It matches by code, not by class, because the
+ * store imports only Raft's types.
+ */
 function outcomeOf(error: unknown): 'unavailable' | 'unknown-outcome' {
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
   return code === 'refused' || code === 'overloaded' || code === 'no-leader' ? 'unavailable' : 'unknown-outcome';

@@ -173,7 +173,10 @@ async function loadRecord(state: State, input: BlockReader, format: number): Pro
   state.load(new Version(key, createRevision!, modRevision!, versionNumber!, lease), body.subarray(keyLength));
 }
 
-/** The bytes are not what was written. An unknown format under a valid checksum is a plain StoreError. */
+/**
+ * The snapshot's bytes differ from what was written. An unknown format with a valid checksum throws a plain StoreError
+ * instead.
+ */
 export class DamagedSnapshotError extends StoreError {
   constructor(why: string) {
     super('invalid', `the snapshot cannot be used: ${why}`);

@@ -21,7 +21,7 @@ export class StateHash {
   #a = 0;
   #b = 0;
 
-  /** Adds the hash of the version's current bytes. */
+  /** Adds the version's hash, computed from the bytes that are stored now. */
   add(version: Version): void {
     hashVersion(version);
     this.#a = (this.#a + laneA) | 0;
@@ -52,12 +52,12 @@ export class StateHash {
     this.#b = (this.#b - laneB) | 0;
   }
 
-  /** 16 hexadecimal digits. */
+  /** Returns the hash as 16 hexadecimal digits. */
   digest(): string {
     return hex(this.#a) + hex(this.#b);
   }
 
-  /** The first lane, unsigned. */
+  /** Returns the first 32 bits of the hash, unsigned. */
   word(): number {
     return this.#a >>> 0;
   }

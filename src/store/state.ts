@@ -246,7 +246,9 @@ export class State {
     this.#keepsDeletions = keepsDeletions;
   }
 
-  /** Starts a scan of the current versions, which can be read in slices while writes continue. */
+  /**
+   * Starts a scan of all versions that exist now, including history. It can be read in slices while writes continue.
+   */
   scan(options: { readonly rehash?: boolean } = {}): StateScan {
     const scan = new StateScan(this, this.#revision, options.rehash ?? false);
     this.#scans.add(new WeakRef(scan));

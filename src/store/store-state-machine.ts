@@ -45,7 +45,7 @@ export class StoreStateMachine implements StateMachine<ApplyResult> {
     return this.#appliedIndex;
   }
 
-  /** Oldest first. */
+  /** The recent state hashes recorded by `hash-mark` commands, oldest first. */
   get hashMarks(): readonly HashMark[] {
     return this.#hashMarks;
   }

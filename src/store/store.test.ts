@@ -233,7 +233,7 @@ describe('watch', () => {
     for (const value of ['1', '2', '3', '4']) await put(store, 'k', value);
     const live = recorder();
     store.watch({ key: 'k' }, live.handlers);
-    // Proposed before the watch begins, so that it is applied before the watch has its first turn.
+    // The compaction is proposed before the watch begins, so it is applied before the watch reads any history.
     const compaction = store.compact(4);
     const late = recorder();
     store.watch({ key: 'k', startRevision: 2 }, late.handlers);
@@ -278,8 +278,8 @@ describe('watch', () => {
         copy.store.watch({ key: '', end: '', startRevision }, later.handlers);
       const resumeRevision = format > 2 ? 4 : 5;
       expect(watchFrom(resumeRevision - 1)).toThrow(expect.objectContaining({ code: 'compacted', resumeRevision }));
-      // Format 2 snapshots lack that revision's tombstones, so a restored replica refuses the watch rather than omit
-      // them.
+      // A watch from `resumeRevision` succeeds. With format 2, that is the revision after the compacted one, because
+      // the snapshot lacks the compacted revision's tombstones.
       watchFrom(resumeRevision)();
       await later.until(format > 2 ? 3 : 1);
       expect(later.summary()).toEqual([...(format > 2 ? ['delete a@4 ', 'put b@4 3'] : []), 'put a@5 4']);

@@ -214,7 +214,7 @@ export type StoreErrorCode =
   | 'compacted'
   | 'future-revision'
   | 'fenced'
-  /** A watcher that did not keep up. */
+  /** A paused watch fell behind the compacted revision. */
   | 'slow'
   /** The write was certainly not applied. */
   | 'unavailable'
@@ -285,7 +285,10 @@ export interface StoreUsage {
   readonly allocatedBytes: number;
 }
 
-/** The state's hash right before log entry `index`: equal on all replicas that applied the same log. */
+/**
+ * The state's hash when the `hash-mark` command at log `index` was applied. It is equal on all replicas that applied
+ * the same log.
+ */
 export interface HashMark {
   readonly index: number;
   readonly revision: number;
@@ -368,9 +371,9 @@ export interface Store {
 
   /** Hash over the whole state at the current applied index; equal on replicas that applied the same log. */
   stateHash(): { readonly appliedIndex: number; readonly revision: number; readonly hash: string };
-  /** Appends a mark to the log, at which every replica records its hash in {@link hashMarks}. */
+  /** Appends a `hash-mark` command to the log, at which every replica records its state hash in {@link hashMarks}. */
   markHash(options?: WriteOptions): Promise<HashMark>;
-  /** The last few marks, oldest first. */
+  /** Returns the state hashes recorded by the latest {@link markHash} calls, oldest first. */
   hashMarks(): readonly HashMark[];
   /**
    * Hashes, in slices, all readable versions up to `revision` (default: the current one). The result is equal on

@@ -96,7 +96,7 @@ export class ValueFile {
   }
 
   /**
-   * Runs one sync at a time. Unlike for a snapshot, writes do not wait for it, or their slabs would pile up in memory.
+   * Runs one sync at a time. Writes do not wait for the sync, because their slabs would pile up in memory meanwhile.
    */
   #syncSoon(): void {
     if (this.#isSyncing || this.#unsyncedBytes < syncStepBytes) return;
@@ -104,7 +104,8 @@ export class ValueFile {
     this.#unsyncedBytes = 0;
     fdatasync(this.#descriptor!, (error) => {
       this.#isSyncing = false;
-      // Checksums would not catch this: the disk may still hold a slot's earlier values, with their valid checksums.
+      // A failed sync is reported as damage, because checksums would not catch it: the disk may still hold a slot's
+      // earlier values, with their valid checksums.
       if (error) this.#report(`values did not reach the disk: ${error.message}`, error);
       else this.#syncSoon();
     });

@@ -135,7 +135,7 @@ describe('with a file', () => {
     const memory = new ValueMemory(space);
     const versions = Array.from({ length: 2_000 }, (_, number) => versionOf(memory, Buffer.alloc(200, number)));
     await vi.waitFor(() => expect(versions.slice(0, -20).every(isOnDisk)).toBe(true), { timeout: 30_000 });
-    // About a hundred slabs must be batched, because each write takes an event loop turn.
+    // About a hundred slabs are written in fewer than ten batches, because each write takes an event loop turn.
     expect(writing.mock.calls.length).toBeLessThan(10);
     expect(versions.every(({ value }, number) => Buffer.alloc(200, number).equals(value))).toBe(true);
   });

@@ -18,11 +18,17 @@ import type { Version } from './version.ts';
 const defaultSlabBytes = 128 * 1024;
 /** A value larger than this fraction of a slab gets its own exactly sized buffer, which is never moved or spilled. */
 const maxSharedPart = 1 / 8;
-/** Bounds the work of emptying a slab. It affects only tiny values, and wastes at most 32 bytes for each. */
+/**
+ * The maximum number of values in a slab, which bounds the work of emptying it. It affects only tiny values, and wastes
+ * at most 32 bytes for each.
+ */
 const maxSlabVersions = 4_096;
 /** A slab is emptied below this live fraction. At 0.7, each byte is moved about twice and at most 30 % is wasted. */
 const minLivePart = 0.7;
-/** The threshold for a slab in the file, where space is cheap and moving is expensive. */
+/**
+ * A slab in the file is emptied below this live fraction. It is lower, because disk space is cheap and moving is
+ * expensive.
+ */
 const minLivePartOnDisk = 0.4;
 /** The maximum number of sparse slabs that wait for the end of a compaction, which bounds the work of its last step. */
 const maxSparseSlabs = 384;
@@ -57,9 +63,9 @@ export const emptySlab: Slab = newSlab(newMemory(0), false, undefined);
 export const noBytes: Uint8Array = emptySlab.memory!.bytes;
 
 export interface ValueMemoryOptions extends ValueFileOptions {
-  /** Full slabs beyond this size are spilled to the file, oldest first. */
+  /** The memory budget for full slabs. Beyond it, the oldest slabs are spilled to the file. */
   readonly maxBytes: number;
-  /** At most the default, 128 KiB. */
+  /** The size of a slab. The default, 128 KiB, is also the maximum. */
   readonly slabBytes?: number;
 }
 
@@ -158,7 +164,7 @@ export class ValueMemory {
     this.#newest = slab;
     this.#allocatedBytes += this.#slabBytes;
     if (!newest) return slab;
-    // `release` skips the newest slab, so its releases are handled now.
+    // `release` skips the newest slab, so the slab that was just closed is checked now for being empty or sparse.
     if (newest.live === 0) this.#allocatedBytes -= this.#slabBytes;
     else if (isSparse(newest)) this.#empty(newest);
     else if (this.#space) {
@@ -219,7 +225,7 @@ export class ValueMemory {
       return false;
     }
     for (const [index, slab] of slabs.entries()) {
-      // The slab was emptied during the write. Any remaining reader uses its memory.
+      // Skips a slab that was emptied during the write. It keeps its memory for any remaining reader.
       if (slab.live === 0) continue;
       if (slab.shown) for (const version of slab.versions!) version.view = undefined;
       else this.#reuse(slab.memory!);

@@ -175,7 +175,7 @@ export class WatchHub {
     const { events, nextRevision } =
       watcher.request.end === undefined && isInState ? this.#historyOfKey(watcher) : this.#historyOfRange(watcher);
     if (events.length > 0) this.#deliver(watcher, { events, revision: nextRevision - 1, encodings: [] });
-    // The handler may have paused or cancelled the watch.
+    // Records the progress first, then stops if the handler has paused or cancelled the watch.
     watcher.nextRevision = Math.max(watcher.nextRevision, nextRevision);
     if ((watcher as Watcher).phase !== 'catching-up') return;
     if (watcher.nextRevision > this.#state.revision) this.#goLive(watcher);
@@ -223,7 +223,10 @@ export class WatchHub {
     if (watcher.progressWanted) this.#requestProgress(watcher);
   }
 
-  /** A live watch has missed nothing, because the revisions since its last event did not touch its range. */
+  /**
+   * Returns a live watch's next revision. It has missed nothing, because the revisions since its last event had no
+   * event for it.
+   */
   #nextOfLive(watcher: Watcher): number {
     return Math.max(watcher.nextRevision, this.#deliveredRevision + 1);
   }

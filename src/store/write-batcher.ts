@@ -1,7 +1,7 @@
 /**
  * Packs the commands of one event loop turn into as few entries as their size allows, and returns each command's own
- * result. With no entry in flight, a command does not wait for the end of the turn, which would only delay a lone
- * writer.
+ * result. If no entry is in flight, commands are proposed in a microtask, because waiting for the end of the turn would
+ * only delay a lone writer.
  */
 import type { Proposer } from '../raft/types.ts';
 import type { ApplyResult } from './apply.ts';

@@ -1,5 +1,6 @@
 /**
- * The agent's side of its lease. All times come from a clock that keeps running while the machine is suspended. Pure.
+ * The agent's side of its node's volume lease. All times come from a clock that keeps running while the machine is
+ * suspended. Pure.
  */
 import type { LeaseAnswer, LeaseAsk } from './answer.ts';
 import { leaseMs } from './terms.ts';
@@ -38,7 +39,8 @@ export class HeldLease {
     if (epoch !== this.#epoch) {
       // Ignore a late response to a request that is no newer than the one that established the current epoch.
       if (askedMs <= this.#begunMs) return;
-      // The lease was revoked. Everything mounted under it must be released before the new epoch is adopted.
+      // A different epoch means that the lease was revoked. Everything mounted under it must be released before the new
+      // epoch is adopted.
       this.#untilMs = Number.NEGATIVE_INFINITY;
       if (hasVolumes || !granted) return;
       this.#epoch = epoch;

@@ -46,8 +46,8 @@ export class PodLeases {
   }
 
   /**
-   * Must be called before mounting. Only afterwards may the caller check that the pod is still wanted, because until
-   * this call the lease may move to a new epoch.
+   * Records that the pod's volumes may be mounted. Call it before mounting, and only then check that the pod is still
+   * wanted, because until this call the lease may move to a new epoch.
    */
   begin(uid: string): void {
     this.#pods.set(uid, true);
@@ -67,7 +67,10 @@ export class PodLeases {
     return this.#lease.leftMs(this.#nowMs());
   }
 
-  /** If false, the leased pods must be stopped and none may be started. */
+  /**
+   * Whether the lease has more than `stopEarlyMs` left. If not, the leased pods must be stopped and none may be
+   * started.
+   */
   get isUsable(): boolean {
     return this.leftMs > stopEarlyMs;
   }

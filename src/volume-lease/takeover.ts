@@ -18,7 +18,7 @@ export interface TakeoverView<P extends LeasedPod> {
    * count.
    */
   readonly knownForMs: number;
-  /** The node's pods that have the leased condition. */
+  /** The node's pods that have the `trimast.io/VolumesLeased` condition. */
   readonly pods: readonly P[];
   /** PersistentVolumes that are attached to the node, or may be. */
   readonly attached: readonly string[];

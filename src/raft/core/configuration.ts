@@ -11,7 +11,7 @@ import type { Configuration, Member, Peer } from './types.ts';
 
 const formatVersion = 1;
 const utf8 = new TextDecoder();
-/** The limit counts voters and learners. */
+/** The maximum number of members, counting both voters and learners. */
 export const maxMembers = 15;
 
 /** The configuration of a joining member that has not received one yet. */

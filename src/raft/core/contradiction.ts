@@ -35,7 +35,8 @@ export function checkAppend(log: RaftLog, { from, term, index, logTerm, entries 
  */
 export function checkCommit(log: RaftLog, { from, commit, logTerm }: Message): void {
   const own = log.term(commit);
-  // An older leader does not send the term, and a member that has compacted the entry does not know it.
+  // The terms are compared only if both are known: a leader of an older version sends 0, and this member may have
+  // compacted the entry.
   if (own !== undefined && own !== logTerm && logTerm !== 0)
     throw new ContradictionError(
       `entry ${commit} is of term ${own} here, but leader ${from} has an acknowledgement of that of term ${logTerm} from here: the disk was set back`,

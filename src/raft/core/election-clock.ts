@@ -56,7 +56,10 @@ export class ElectionClock {
     this.restart();
   }
 
-  /** Restarts the timer for a new term or election attempt. `fraction` is random, from 0 to 1. */
+  /**
+   * Restarts the timer for a new term or election attempt. `fraction` is a random number from 0 to 1 that selects the
+   * timeout within `range`.
+   */
   redraw(fraction: number): void {
     this.restart();
     this.#fraction = fraction;
@@ -80,7 +83,7 @@ export class ElectionClock {
     this.#earlyDeadline = Number.POSITIVE_INFINITY;
   }
 
-  /** Cancels `hurry` by restarting the timer. Does nothing otherwise. */
+  /** Restarts the timer if `hurry` has set an early deadline, which cancels that deadline. */
   relax(): void {
     if (this.#earlyDeadline !== Number.POSITIVE_INFINITY) this.restart();
   }

@@ -21,8 +21,8 @@ export interface RaftLimits {
    */
   readonly lazyCommit: boolean;
   /**
-   * A process younger than this has not compiled the leader's code paths yet. When the leader's process is seen to
-   * exit, such a member campaigns after the others. Default 0.
+   * A process that has run for fewer ticks than this is unlikely to have JIT-compiled the leader's code paths. When the
+   * leader's process exits, such a member campaigns after the others, unless they all started even later. Default 0.
    */
   readonly warmAfterTicks: number;
   /**
@@ -30,7 +30,7 @@ export interface RaftLimits {
    * latency. Default 200.
    */
   readonly stallTicks: number;
-  /** Timeouts allow for synced writes of up to this duration. Default 500. */
+  /** The longest synced write, in ticks, that timeouts make allowance for. Default 500. */
   readonly maxDiskTicks: number;
 }
 

@@ -108,8 +108,9 @@ export class Leader {
   }
 
   /**
-   * Whether entries have waited for a quorum `factor` times longer than disk and network latency explain. Heartbeats do
-   * not reveal such a stall: they are small, have their own connection and touch no disk.
+   * Whether entries have waited for a quorum longer than `factor` times the sum of `stallTicks` and the slowest
+   * expected replication round. Heartbeats do not reveal such a stall: they are small, have their own connection and
+   * touch no disk.
    */
   isStalled(factor = 1): boolean {
     const { stallTicks } = this.#host.limits;
@@ -231,8 +232,8 @@ export class Leader {
   }
 
   /**
-   * Once the newest configuration is committed, leaves it if it is joint, or else marks this leader as removed if it is
-   * no longer a voter.
+   * Acts once the newest configuration is committed. A joint configuration is followed by the final one. If a final
+   * configuration no longer has this leader as a voter, the leader is marked as removed.
    */
   #completeChange(): void {
     const { log, id } = this.#host;

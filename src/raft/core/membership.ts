@@ -22,8 +22,8 @@ export interface MemberState {
 }
 
 /**
- * About ten seconds, enough for a member to restart at its address. Until then, a caller with the same ID at another
- * address may be a copy.
+ * The number of election timeouts (about ten seconds) for which a member must be silent before it may move to another
+ * address. This lets it restart at its old address; until then, a caller with the same ID elsewhere may be a copy.
  */
 export const movedAfterTimeouts = 32;
 
@@ -75,7 +75,8 @@ function stillThere({ configuration, state }: MembershipView, id: number, addres
   if (!member) return undefined;
   const { active, silentTimeouts = 0 } = state(id);
   const who = `member ${id}${member.name && ` (${member.name})`}`;
-  // Two processes cannot share an address, so the old one has just exited and has not timed out yet.
+  // Two processes cannot share an address, so the member's previous process has exited. It counts as active until it
+  // times out.
   if (address === member.address)
     return active ? refuse(`${who} still appears to be active: try again in a moment`) : undefined;
   if (active)

@@ -47,7 +47,7 @@ test('a follower is caught up while its replication rounds are shorter than the 
     progress.noteRound(lastIndex, tick, 10);
   };
   progress.becomeReplicate();
-  // The first round starts at tick 0, so a new follower does not count as caught up.
+  // The first round counts from tick 0, so it exceeds the limit and the new follower is not caught up.
   acknowledge(5, 50, 100);
   expect(progress.caughtUpTicks(50, 100, 10)).toBeUndefined();
   // 45 entries took 20 ticks, so the follower is behind.

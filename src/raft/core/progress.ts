@@ -82,7 +82,10 @@ export class Progress {
     this.sentCommit = 0;
   }
 
-  /** Called after an acknowledgement. Starts the next round if the current one is complete. */
+  /**
+   * Called after an acknowledgement. If the follower has completed the current replication round, updates its caught-up
+   * state and starts the next round.
+   */
   noteRound(lastIndex: number, nowTick: number, limitTicks: number): void {
     if (this.match < this.#round.end) return;
     const quick = nowTick - this.#round.since <= limitTicks || this.match === lastIndex;

@@ -7,7 +7,7 @@ import type { Configuration } from './types.ts';
 
 export type VoteResult = 'won' | 'lost' | 'pending';
 
-/** Highest index that a majority of `voters` has acknowledged. Infinity for no voters. */
+/** Returns the highest index that a majority of `voters` has acknowledged, or Infinity if there are no voters. */
 export function majorityIndex(voters: readonly number[], acknowledged: (id: number) => number): number {
   if (voters.length === 0) return Number.POSITIVE_INFINITY;
   // An insertion sort, descending. This runs several times per tick and message, so it avoids sort() and its callback.
@@ -38,7 +38,7 @@ export function majorityVote(voters: readonly number[], votes: Votes): VoteResul
   return granted + missing >= needed ? 'pending' : 'lost';
 }
 
-/** Highest index that is committed under the whole configuration. */
+/** Returns the highest index that a majority of both voter sets has acknowledged. */
 export function quorumIndex(configuration: Configuration, acknowledged: (id: number) => number): number {
   return Math.min(
     majorityIndex(configuration.incoming, acknowledged),

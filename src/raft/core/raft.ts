@@ -51,7 +51,10 @@ export interface RaftOptions extends Partial<RaftLimits> {
   readonly hardState: HardState;
   /** The index of the snapshot from which the state machine was restored. */
   readonly applied: number;
-  /** How long a starting member waits for its peers' introductions before it takes part in elections. Default 0. */
+  /**
+   * How long a starting member waits for its peers to report their state (introduction.ts) before it takes part in
+   * elections. Default 0.
+   */
   readonly introductionTicks?: number;
 }
 
@@ -113,8 +116,8 @@ export class Raft {
   /** The votes of this term. They survive the election timeout, because a vote from a slow disk is late but valid. */
   readonly #votes = new Map<number, boolean>();
   /**
-   * The candidates that this member has waited for. It waits only once for each, or a candidate that receives no
-   * responses would block all others.
+   * The candidates for which this member has postponed its own campaign. It does so only once for each; otherwise a
+   * candidate that receives no responses would block all other members.
    */
   readonly #yieldedTo = new Set<number>();
   /** The number of elections that this member has voted in since it last knew a leader. */
@@ -132,7 +135,7 @@ export class Raft {
   #leaderTerm = 0;
   /** The last leader, if its process appears to have exited and no successor is known; otherwise 0. */
   #exitedLeader = 0;
-  /** The members whose process was seen to exit. Their current processes are younger than this one. */
+  /** The members whose process was seen to exit. Any process that they run now started later than this member's. */
   readonly #restartedPeers = new Set<number>();
   /** Whether a peer has reported that this member was removed. */
   #removed = false;
@@ -294,7 +297,10 @@ export class Raft {
     return quorumVote(this.configuration, (id) => id !== this.#exitedLeader && id !== this.id) === 'lost';
   }
 
-  /** Schedules this member's campaign in ID order. With `last`, it goes after all others have had a turn. */
+  /**
+   * Schedules this member's campaign: the remaining voters take turns in ID order. With `last`, this member waits until
+   * all of them have had a turn.
+   */
   #campaignInTurn(last: boolean): void {
     const others = this.#votersLeft();
     const place = others.toSorted((a, b) => a - b).indexOf(this.id);
@@ -571,7 +577,10 @@ export class Raft {
     return this.#durable.term === this.term && this.#durable.vote === this.vote;
   }
 
-  /** Estimates how long a peer with a similar disk needs to store a vote: the write in progress, then the vote. */
+  /**
+   * Estimates how long a peer with a similar disk needs to store a vote: it finishes its write in progress, then writes
+   * the vote.
+   */
   #voteTicks(): number {
     return 2 * Math.min(this.disk.expected, this.#limits.maxDiskTicks);
   }
@@ -639,7 +648,7 @@ export class Raft {
       if (this.leaderId === 0) this.#awaitElection();
     }
     if (granted && preVote) this.#yieldTo(received);
-    // This rejection ends the candidate's turn, so campaign at once.
+    // The candidate's log is behind and it cannot win without this member's vote, so this member campaigns at once.
     if (preVote && !isUpToDate && this.#isNeededBySuccessor()) this.#clock.hurry(0);
     const response = {
       type: preVote ? 'pre-vote-response' : 'vote-response',
@@ -745,8 +754,8 @@ export class Raft {
     const committedBefore = this.log.committed;
     const last = this.log.maybeAppend(index, logTerm, commit, entries);
     if (last !== undefined) {
-      // This append only advances the commit index, and the same acknowledgement was already sent or queued in this
-      // term.
+      // Sends no response if this append only advances the commit index and the same acknowledgement was already sent
+      // or queued in this term.
       const newsOnly = entries.length === 0 && this.log.committed > committedBefore;
       const { term, index: acknowledged } = this.#acknowledged;
       if (newsOnly && term === this.term && acknowledged === last) return;
@@ -801,7 +810,10 @@ export class Raft {
     this.#afterWrite.push(messageOf(this.id, fields));
   }
 
-  /** A lost commit index is restored by the leader's next message, so it rarely needs a write of its own. */
+  /**
+   * Whether the hard state needs a write. A new commit index counts only when `#commitDue` is set, because the leader's
+   * next message restores a lost one.
+   */
   #hardStateChanged(): boolean {
     const { term, vote, commit } = this.#durable;
     return term !== this.term || vote !== this.vote || (this.#commitDue && commit !== this.log.committed);

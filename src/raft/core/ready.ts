@@ -1,16 +1,15 @@
 /**
- * What the core wants done. The contract, in this order:
+ * The work that the core requests from its host. The contract, in this order:
  *
- * 1. `messages` may leave at once; nothing in them depends on what is not on disk yet (a leader's appends and
+ * 1. `messages` may be sent at once, because they do not depend on unwritten state (a leader's appends and
  *    heartbeats, pre-votes and their responses).
- * 2. `write`: put `snapshot`, `entries` and `hardState` on disk in ONE atomic batch, synced when `mustSync`. Entries
- *    replace whatever the disk has from the first one's index on. A snapshot replaces the whole log.
- * 3. Only when the batch is on disk: send `write.messages`, and call `advance()`. Until then `ready()` gives no further
- *    `write`, but still messages, committed entries and reads, so that a slow disk delays no heartbeat.
- * 4. When `write.snapshot` was there: restore the state machine from it before anything that comes later in
- *    `committed`.
- * 5. `committed` goes to the state machine in order; all of it is on this member's disk.
- * 6. `reads`: a read of that context is safe once the state machine has applied `index`.
+ * 2. `write`: store `snapshot`, `entries` and `hardState` in ONE atomic batch, synced if `mustSync`. The entries
+ *    replace the stored log from the first one's index on. A snapshot replaces the whole log.
+ * 3. Only when the batch is on disk: send `write.messages` and call `advance()`. Until then, `ready()` returns no
+ *    further `write`. It still returns messages, committed entries and reads, so a slow disk delays no heartbeat.
+ * 4. If `write.snapshot` is set, restore the state machine from it before applying any later `committed` entries.
+ * 5. Apply `committed` to the state machine in order. These entries are all on this member's disk.
+ * 6. `reads`: the read with that `context` is safe once the state machine has applied `index`.
  */
 import type { Entry, HardState, Message, SnapshotMeta } from './types.ts';
 

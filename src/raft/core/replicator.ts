@@ -49,12 +49,18 @@ export class Replicator {
       progress.waitingTicks = progress.match < last ? progress.waitingTicks + 1 : 0;
   }
 
-  /** How long a healthy round of replication may take: an entry waits for the write in progress, then for its own. */
+  /**
+   * Returns how many ticks replicating an entry to a healthy follower may take: the maximum election timeout plus three
+   * synced writes of `diskTicks` each (capped at `maxDiskTicks`).
+   */
   roundTicks(diskTicks: number): number {
     return this.#host.electionTicks()[1] + 3 * Math.min(diskTicks, this.#host.limits.maxDiskTicks);
   }
 
-  /** A follower counts as caught up within this time. A slow disk is excused only if the leader's is as slow. */
+  /**
+   * Returns the time within which a follower must complete a replication round to count as caught up. The allowance for
+   * its disk is limited to the latency of the leader's disk.
+   */
   catchUpTicks({ diskTicks }: Progress): number {
     return this.roundTicks(Math.min(diskTicks, this.#host.diskTicks()));
   }
@@ -113,7 +119,8 @@ export class Replicator {
     this.#host.roundTrips.record(from, this.#host.now() - sentTick);
     progress.probeSent = false;
     if (progress.state === 'replicate' && progress.inflights.full()) progress.inflights.freeFirst();
-    // An empty append also detects a lost one, because the follower rejects it.
+    // Sends an append to a follower that is behind. Even an empty one reveals a lost append, because the follower
+    // rejects it.
     if (progress.match < this.#host.log.lastIndex() || progress.state === 'probe')
       this.sendAppend(from, progress, true);
     else progress.noteRound(progress.match, this.#host.now(), this.catchUpTicks(progress));
@@ -158,8 +165,9 @@ export class Replicator {
   }
 
   /**
-   * Called when `id` connects. It may have restarted from a rolled-back disk, so its acknowledgements beyond the commit
-   * index are discarded. The committed ones still count, because the introduction tells a new process about them first.
+   * Called when member `id` connects. It may have restarted from a rolled-back disk, so its acknowledgements beyond the
+   * commit index are discarded. Those up to the commit index still count, because a starting member learns what is
+   * committed before it votes (introduction.ts).
    */
   met(id: number): void {
     const progress = this.#progress.get(id);
@@ -204,7 +212,8 @@ export class Replicator {
   }
 
   /**
-   * Sends each follower as much as its window allows. Runs once per `ready`, so that one turn's entries are batched.
+   * Sends each follower as many entries as its in-flight window allows. Runs once per `ready`, so that the entries of
+   * one event loop turn are batched.
    */
   flush(): void {
     if (!this.wanted) return;
@@ -232,7 +241,8 @@ export class Replicator {
   }
 
   #sendSnapshot(to: number, progress: Progress): boolean {
-    // An inactive follower would only hold the transfer open.
+    // No snapshot is sent during the backoff after a failure, or to an inactive follower, which would only hold the
+    // transfer open.
     if (!this.isActive(to) || this.#host.now() < progress.nextSnapshotTick) return false;
     const { log } = this.#host;
     const snapshot = log.snapshot();

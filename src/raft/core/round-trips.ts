@@ -9,7 +9,7 @@ import { majorityIndex } from './quorum.ts';
 import type { Configuration } from './types.ts';
 
 const keptSamples = 15;
-/** Pre-vote, vote, the first append, and one more for jitter. */
+/** The round trips that an election timeout must cover: pre-vote, vote, the first append, and one more for jitter. */
 export const roundTripsPerElection = 4;
 /** The timeouts grow to at most this multiple of the configured ones, however slow the network is. */
 const maxStretch = 20;
@@ -41,7 +41,10 @@ export class RoundTrips {
     return this.#medians.get(peer);
   }
 
-  /** Returns the time that `self` needs to hear from a quorum. Unmeasured peers count with the last leader's value. */
+  /**
+   * Returns the round-trip time within which `self` hears from a quorum. For unmeasured peers, the value reported by
+   * the last leader is used.
+   */
   toQuorum({ incoming, outgoing }: Configuration, self: number): number {
     const nearness = (id: number) => (id === self ? 0 : -(this.#medians.get(id) ?? this.told));
     const slowest = Math.min(majorityIndex(incoming, nearness), majorityIndex(outgoing, nearness));

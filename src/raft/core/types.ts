@@ -54,8 +54,8 @@ export interface Peer {
   /** host:port of its Raft listener. */
   readonly address: string;
   /**
-   * Identifies the data directory with which the peer was added. With another directory it has lost its votes, and is
-   * not the same member. If absent, any directory is accepted.
+   * Identifies the data directory with which the peer was added. A peer with another directory has lost its votes, and
+   * is not the same member. If absent, any directory is accepted.
    */
   readonly disk?: string;
 }
@@ -114,7 +114,7 @@ export type MessageType =
   | 'pre-vote-response'
   | 'vote'
   | 'vote-response'
-  /** The receiver steps this message only after the snapshot's content is on its disk. */
+  /** The receiver passes this message to `step` only after the snapshot's content is on its disk. */
   | 'snapshot'
   | 'timeout-now'
   | 'read-index'
@@ -157,7 +157,10 @@ export interface Message {
    * any). Votes, pre-votes and their responses: the tick at which the candidate sent the request.
    */
   readonly context: number;
-  /** Marks a vote request that bypasses leader stickiness, because the leader itself requested the election. */
+  /**
+   * Marks a vote request that is considered even by members that still hear the leader, because the leader itself
+   * requested the election.
+   */
   readonly force: boolean;
   readonly snapshot: SnapshotMeta | undefined;
 }

@@ -94,7 +94,7 @@ function readBatch(reader: ProtoReader, from: number, to: number): Received {
   while (reader.next()) {
     if (reader.field === 1) {
       const message = reader.message((inner) => readMessage(inner, from, to));
-      // A snapshot message is valid only after its content, which arrives through InstallSnapshot.
+      // Drops snapshot messages: one is valid only after its content, so it must arrive through InstallSnapshot.
       if (message && message.type !== 'snapshot') messages.push(message);
     } else if (reader.field === 2) forwards.push(reader.message(readForward));
     else if (reader.field === 3) refusals.push(reader.message(readRefusal));

@@ -36,13 +36,16 @@ export interface Self {
   readonly address: string;
   /** Log index of the newest configuration that is known to be committed here. */
   configurationIndex: number;
-  /** See src/lib/cluster-protocol/lifeline.ts; 0 if there is no lifeline. */
+  /**
+   * The port of the idle connection through which peers detect this process's exit
+   * (src/lib/cluster-protocol/lifeline.ts); 0 if there is none.
+   */
   readonly lifelinePort: number;
   /** The ID of the data directory; see {@link RaftNodeOptions.disk}. */
   readonly disk?: string;
-  /** Whether this member's own configuration has it at another address. */
+  /** Whether this member's actual address differs from the one in its own configuration. */
   displaced?: boolean;
-  /** Returns the current facts for the introduction (core/introduction.ts). */
+  /** Returns the latest leader term and committed entry that this member knows (core/introduction.ts). */
   readonly certainty?: (() => Certainty) | undefined;
 }
 

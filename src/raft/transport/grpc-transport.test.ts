@@ -1,4 +1,7 @@
-/** Tests transports over real TLS: delivery, the independence of the two lanes, and resumed snapshot transfers. */
+/**
+ * Tests transports over real TLS: delivery, the independence of the heartbeat and entry streams, and resumed snapshot
+ * transfers.
+ */
 import {
   copyFileSync,
   mkdtempSync,

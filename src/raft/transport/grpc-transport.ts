@@ -23,7 +23,7 @@ import { sendSnapshot } from './snapshot-sender.ts';
 
 /** The maximum number of callers outside the known configuration. The oldest is evicted first. */
 export const maxGuests = 8;
-/** How long a refused duplicate of a member is reported after its last call. */
+/** How long a refused duplicate of a member stays in the status after its last call. */
 const strangerMs = 60 * 60_000;
 
 export interface GrpcTransportOptions {
@@ -37,13 +37,19 @@ export interface GrpcTransportOptions {
   /** The port of this process's lifeline; default 0, for none. */
   readonly lifelinePort?: number | undefined;
   /**
-   * Default {@link defaultSnapshotBytesPerSecond}. A quarter of it applies while entries for the same peer are queued.
+   * The rate limit for sending a snapshot; default {@link defaultSnapshotBytesPerSecond}. It drops to a quarter while
+   * entries for the same peer are queued.
    */
   readonly snapshotBytesPerSecond?: number | undefined;
   readonly onReceived: (from: number, received: Received) => void;
-  /** Returns the facts that this member reports to its peers (core/introduction.ts). */
+  /**
+   * Returns the latest leader term and committed entry that this member knows, for its peers (core/introduction.ts).
+   */
   readonly certainty?: () => Certainty;
-  /** Called when a stream to or from the peer opens, with the facts that the peer reports. */
+  /**
+   * Called when a stream to or from the peer opens, with the latest leader term and committed entry that the peer
+   * knows.
+   */
   readonly onPeerMet?: (id: number, certainty: Certainty) => void;
   readonly onPeerLost: (id: number) => void;
   /**
@@ -181,7 +187,7 @@ export class GrpcTransport implements Transport {
   #verifyOwn(snapshot: SnapshotMeta): void {
     const { dataDir, onCorrupt } = this.#options;
     verifySnapshot(snapshotPath(dataDir, snapshot), snapshot).catch((error: Error) => {
-      // A newer snapshot may have replaced the file during the transfer.
+      // A missing file is ignored, because a newer snapshot may have replaced it during the transfer.
       if ((error.cause as NodeJS.ErrnoException | undefined)?.code === 'ENOENT') return;
       if (storageErrorReason(error) === 'corrupt') onCorrupt(error);
     });
@@ -235,8 +241,8 @@ export class GrpcTransport implements Transport {
   }
 
   /**
-   * A connection can break for many reasons. Only together with refused new connections does it show that the process
-   * is gone.
+   * Reports the peer as gone if it refuses new connections and has no open stream to this member. A broken connection
+   * alone does not show that its process has exited.
    */
   #checkGone(id: number): void {
     if (this.#links.get(id)?.refused && !this.#server.hears(id)) this.#options.onPeerGone(id);

@@ -41,7 +41,10 @@ let lastPack:
   | { readonly first: Entry; readonly last: Entry; readonly count: number; readonly bytes: Uint8Array }
   | undefined;
 
-/** Entries are immutable and in log order, so two lists with the same first entry, last entry and length are equal. */
+/**
+ * Encodes the entries, or returns the cached pack. Entries are immutable and in log order, so two lists with the same
+ * first entry, last entry and length are equal.
+ */
 export function packOf(entries: readonly Entry[]): Uint8Array {
   const [first, last, count] = [entries[0], entries.at(-1), entries.length];
   if (!first || !last) return new Uint8Array(0);

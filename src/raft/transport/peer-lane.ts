@@ -2,7 +2,7 @@
  * One self-reconnecting stream to one peer, with a bounded send queue.
  *
  * The messages of one event loop turn are sent as one stream message. Messages are dropped while the stream is closed
- * or the queue is full; Raft retries what matters. A forward that was never written is reported as refused.
+ * or the queue is full; Raft retries what matters. Forwarded proposals that were never written are reported as refused.
  */
 
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
@@ -55,7 +55,7 @@ export interface PeerLaneOptions {
   readonly onLost: () => void;
   /** Called when {@link PeerLane.refused} becomes true. */
   readonly onRefused: () => void;
-  /** Called for a queued forward that was dropped before it was written. */
+  /** Called for forwarded proposals that were dropped from the queue before they were written. */
   readonly onDropped: (forward: Forward) => void;
   readonly onRemoved: (configurationIndex: number) => void;
   /** Called instead of `onRemoved` if this member was re-added with another disk. */
@@ -217,7 +217,7 @@ export class PeerLane {
   #lost(error: Error): void {
     const { peer, lane, logger } = this.#options;
     clearTimeout(this.#timer);
-    // Both lanes fail alike, so only one logs. It logs again when the reason changes.
+    // Only the bulk stream logs, because both streams to a peer fail alike. It logs again when the reason changes.
     const reason = withoutTime(error.message);
     if (lane === 'bulk' && this.#loggedDown !== reason)
       logger.warn(
@@ -228,7 +228,7 @@ export class PeerLane {
     const lasted = this.#open && performance.now() - this.#openedMs >= steadyMs;
     this.#teardown();
     if (this.#stopped) return;
-    // Reconnect at once, because the next attempt reveals whether the peer's process is gone.
+    // A stream that was stable reconnects at once, because that attempt reveals whether the peer's process is gone.
     if (lasted) this.#connect();
     else this.#retry();
     const refused = error.cause !== undefined && (error.cause as { code?: string }).code === 'ECONNREFUSED';

@@ -1,7 +1,7 @@
 /**
- * The link to one peer: two lanes, each with its own connection. Entries and proposals may fill every buffer towards a
- * peer that does not read, so heartbeats, votes and acknowledgements use a separate lane. Raft tolerates reordering
- * between the lanes, and appends stay in order among themselves.
+ * The link to one peer: two streams ("lanes"), each with its own connection. Entries and proposals may fill every
+ * buffer towards a peer that does not read, so heartbeats, votes and acknowledgements use a separate lane. Raft
+ * tolerates reordering between the lanes, and appends stay in order among themselves.
  */
 
 import { LifelineWatch } from '../../lib/cluster-protocol/lifeline.ts';
@@ -26,13 +26,13 @@ export interface PeerLinkOptions {
   readonly logger: Log;
   /** Called when a stream breaks. The latest writes may be lost. */
   readonly onLost: () => void;
-  /** Called when a stream opens, with the facts that the peer reports. */
+  /** Called when a stream opens, with the latest leader term and committed entry that the peer knows. */
   readonly onMet?: ((certainty: Certainty) => void) | undefined;
   /** Called when the lifeline shows that the peer's process has exited. Its streams may still look open. */
   readonly onEnded: () => void;
   /** Called when either lane's connection attempts start to be refused. */
   readonly onRefused: () => void;
-  /** Called for a queued forward that was dropped before it was written. */
+  /** Called for forwarded proposals that were dropped from the queue before they were written. */
   readonly onDropped: (forward: Forward) => void;
   readonly onRemoved: (configurationIndex: number) => void;
   readonly onReplaced?: ((configurationIndex: number) => void) | undefined;

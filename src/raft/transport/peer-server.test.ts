@@ -21,7 +21,7 @@ let address: string;
 let port: number;
 let serverTls: PeerTls;
 let received: number;
-/** Members known as removed at configuration 40. */
+/** The members that the server reports as removed, at configuration index 40. */
 let removed: Set<number>;
 const quiet = { info: () => undefined, warn: () => undefined, error: () => undefined };
 

@@ -38,7 +38,9 @@ import { certaintyOf, helloTo, keepaliveMs, maxStreamMessageBytes, protocolVersi
 import { IncomingSnapshots } from './incoming-snapshots.ts';
 import { messageFromWire } from './message-codec.ts';
 
-/** Enough for two lanes and one snapshot from each of a dozen peers, and as many again while they reconnect. */
+/**
+ * Enough for two streams and one snapshot transfer from each of a dozen peers, and as many again while they reconnect.
+ */
 export const maxConnections = 96;
 /** A peer needs only one stream per connection. */
 export const maxStreamsPerConnection = 8;
@@ -77,7 +79,10 @@ export interface PeerServerOptions {
    * @throws DoubleCaller, RevokedCaller
    */
   readonly accepts: (caller: Caller, configurationIndex: number, since?: number) => boolean;
-  /** Checked for snapshot transfers in progress, which continue through any other change of their sender's status. */
+  /**
+   * Whether the certificate belongs to a removed master. This is the only check that aborts a snapshot transfer in
+   * progress.
+   */
   readonly isRevoked?: ((commonName: string) => boolean) | undefined;
   readonly onConnected: (from: number, certainty: Certainty) => void;
   /** Called when a stream from that member ends. */
@@ -91,14 +96,17 @@ class Refusal extends GrpcError {
   }
 }
 
-/** The caller is notified of its removal, and its stream ends. */
+/** Refuses a caller that was removed from the cluster. The caller is notified of its removal, and its stream ends. */
 class RemovedCaller extends Refusal {
   constructor(id: number) {
     super(`member ${id} is not part of this cluster any more`, grpcStatus.failedPrecondition);
   }
 }
 
-/** The caller is not told that it was removed, which would stop it. A re-added member only needs to retry later. */
+/**
+ * Refuses a removed master's certificate. The caller is not notified of a removal, which would stop it, so a re-added
+ * member only needs to retry later.
+ */
 export class RevokedCaller extends Refusal {
   constructor(commonName: string) {
     super(`certificate "${commonName}" belongs to a removed master: add it with "trimast member add"`);
@@ -132,7 +140,7 @@ export class PeerServer {
   readonly #forgetCertificates: () => void;
   /** The number of open streams from each member. */
   readonly #callers = new Map<number, number>();
-  /** One callback per open stream. */
+  /** One callback per open stream, which checks its caller again. */
   readonly #rechecks = new Set<() => void>();
   #transfers = 0;
   #warned = { reason: '', atMs: 0 };
