@@ -70,7 +70,7 @@ describe('Balancer', () => {
   });
 });
 
-it('Balancer ranks a slow backend after the other healthy ones and before unhealthy ones', () => {
+it('ranks a slow backend after the other healthy ones and before unhealthy ones', () => {
   const balancer = new Balancer(['unready', 'slow', 'quick']);
   for (const name of ['slow', 'quick']) balancer.setHealthy(name, true);
   balancer.setSlow('slow', true);

@@ -147,7 +147,7 @@ describe('startLoadBalancer', () => {
     expect(await get(second, '/name')).toBe('c');
   });
 
-  it('takes over the address of its predecessor, but fails if the address is otherwise in use', async () => {
+  it('takes over the address of its predecessor, but fails on an address in use if no predecessor is given', async () => {
     const master = await startMaster('a');
     const first = await start([master]);
     const listen = `127.0.0.1:${first.port}`;
@@ -188,7 +188,7 @@ describe('startLoadBalancer', () => {
     expect(names).toEqual(new Set(['a', 'b']));
   });
 
-  it('tries the next master before the client sees a refused connection', async () => {
+  it('tries the next master when one refuses the connection, without the client noticing', async () => {
     const alive = await startMaster('alive');
     const dead = await startMaster('dead');
     await kill(dead);
@@ -197,7 +197,7 @@ describe('startLoadBalancer', () => {
     expect(names).toEqual(['alive', 'alive', 'alive', 'alive']);
   });
 
-  it('ejects a master that dies at once, without waiting for the next check', async () => {
+  it('ejects a dead master at once, without waiting for the next health check', async () => {
     const [first, second] = await Promise.all([startMaster('first'), startMaster('second')]);
     const balancer = await start([first, second], 60_000);
     await expect.poll(() => healthy(balancer)).toEqual(['first', 'second']);
@@ -257,7 +257,7 @@ describe('startLoadBalancer', () => {
     expect(closed).toBe(false);
   });
 
-  it('keeps a master whose checks are late, and prefers it to one that is not ready', async () => {
+  it('keeps a master with late health checks healthy, and prefers it to one that is not ready', async () => {
     const [unready, busy, quick] = await Promise.all(['unready', 'busy', 'quick'].map((name) => startMaster(name)));
     unready!.ready = false;
     const limits = { checkIntervalMs: 10, checkTimeoutMs: 200, unresponsiveMs: 3_600_000 };
@@ -300,7 +300,7 @@ describe('startLoadBalancer', () => {
     await expect.poll(() => cut).toBe(true);
   });
 
-  it('cuts the connections of a master that stays unready, once another one serves', async () => {
+  it('closes the connections of a master that stays unready, once another master is ready', async () => {
     const [cutOff, other] = await Promise.all([startMaster('cut-off'), startMaster('other')]);
     other.ready = false;
     const limits = { checkIntervalMs: 10, checkTimeoutMs: patienceMs, unresponsiveMs: 40 };

@@ -33,7 +33,7 @@ test('accepts a member that uses a host name for its configured IP address', () 
   expect(judgeCaller(at('10.0.0.2:1'), caller(5, named))).toBe('elsewhere');
 });
 
-test('accepts a caller with a newer configuration, unless that configuration has it at another address', () => {
+test("accepts a caller with a newer configuration, unless the caller's address differs from that configuration too", () => {
   expect(judgeCaller(known(5, 'b'), caller(9))).toBe('heard');
   expect(judgeCaller(known(5, 'a'), caller(9, { address: 'there:1' }))).toBe('heard');
   expect(judgeCaller(known(5, 'a'), caller(9, { address: 'there:1', displaced: true }))).toBe('elsewhere');

@@ -52,7 +52,7 @@ test('delivers the first entries at once, and batches those that follow closely,
   expect(told.at(-1)).toEqual([6]);
 });
 
-test('delivers awaited entries at once, after the entries queued before them', () => {
+test('delivers entries that a caller waits for at once, together with the entries queued before them', () => {
   outbox.add([entry(1)]);
   outbox.add([entry(2)]);
   outbox.add([entry(3, own)]);

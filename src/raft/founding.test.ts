@@ -24,7 +24,7 @@ test('a member waits for unreachable peers, and names them', () => {
   expect(planFounding(peer(1), new Map([blank(2), silent(3)]))).toEqual({ type: 'wait', silent: [3] });
 });
 
-test('an empty member counts as lost if a peer has data from a cluster without its disk', () => {
+test("a member without data counts as lost if a peer belongs to a cluster that does not list the member's disk", () => {
   const older = begun(3, { id: 1, name: 'm1', address: 'm1:1' } as never);
   expect(planFounding(peer(1), new Map([blank(2), older]))).toEqual({ type: 'lost', others: [3] });
   // The member took part in the bootstrap, but with another disk.

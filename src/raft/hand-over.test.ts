@@ -11,7 +11,7 @@ function lead(handOver: HandOver, term: number, fromMs: number): number {
   return nowMs - fromMs;
 }
 
-test('the first transfer is immediate, later ones back off, and a quiet period resets the backoff', () => {
+test('the first leadership transfer is immediate, later ones back off, and a quiet period resets the backoff', () => {
   const handOver = new HandOver();
   expect(lead(handOver, 1, 0)).toBe(0);
   expect(lead(handOver, 3, 1_000)).toBe(firstHoldMs);
@@ -22,7 +22,7 @@ test('the first transfer is immediate, later ones back off, and a quiet period r
   expect(lead(handOver, 13, 1_000_000)).toBe(0);
 });
 
-test('a failed transfer may be retried after a second', () => {
+test('a failed leadership transfer may be retried after a second', () => {
   const handOver = new HandOver();
   handOver.observe(1, 0);
   handOver.begun('disk', 0);
@@ -44,10 +44,10 @@ test('only a completed transfer starts a backoff, and only for its own reason', 
   expect(handOver.may('application', 7_000)).toBe(true);
 });
 
-test('a larger state may pause for longer, up to a limit', () => {
+test('applicationStallMs grows with the size of the state, up to a limit', () => {
   expect([0, 31, 320, 100_000].map((mib) => applicationStallMs(mib * 2 ** 20))).toEqual([2_000, 2_000, 12_000, 15_000]);
 });
 
-test('a large heap extends the allowed pause even without a large snapshot', () => {
+test('applicationStallMs grows with the heap even without a large snapshot', () => {
   expect([100, 191, 384].map((mib) => applicationStallMs(0, mib * 2 ** 20))).toEqual([2_000, 2_000, 6_000]);
 });

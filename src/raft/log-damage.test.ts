@@ -196,7 +196,7 @@ describe('open', () => {
     await storage.close();
   });
 
-  test('tolerates an unreadable tail mark', async () => {
+  test('tolerates an unreadable TAIL file', async () => {
     await fill();
     writeFileSync(join(log, 'TAIL'), flip(100)(readFileSync(join(log, 'TAIL'))));
     const storage = await RocksLogStorage.open(log, identity);
@@ -349,7 +349,7 @@ describe('a log that is in use', () => {
     await holder.close();
   });
 
-  test('is opened once its holder closes it within the timeout', async () => {
+  test('can be opened if the current user closes it within the timeout', async () => {
     const holder = await RocksLogStorage.open(log, identity);
     await write(holder, { entries: range(1, 3, 1) });
     const opening = RocksLogStorage.open(log, identity, { inUseTimeoutMs: 60_000 });

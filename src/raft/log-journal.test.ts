@@ -26,7 +26,7 @@ function read(epoch: number): string[] {
   return jobs;
 }
 
-test('is preallocated, and returns the appended jobs in order', () => {
+test('the journal is preallocated, and returns the appended jobs in order', () => {
   written(3, ['one', '', 'three']).close();
   expect(statSync(path).size).toBe(journalBytes);
   expect(read(3)).toEqual(['one', '', 'three']);
@@ -48,7 +48,7 @@ test('appending continues after the records that were read', () => {
   journal.close();
 });
 
-test('ignores records of an earlier epoch, even at a record boundary', () => {
+test('the journal ignores records of an earlier epoch, even at a record boundary', () => {
   const journal = written(1, ['aaa', 'bbb', 'ccc']);
   journal.restart();
   expect([journal.isEmpty, journal.epoch]).toEqual([true, 2]);
@@ -78,7 +78,7 @@ test('a flipped bit ends reading at that record, and readBack reports corruption
   journal.close();
 });
 
-test('refuses an oversized job, and any job when it is full', () => {
+test('the journal refuses an oversized job, and any job once the file is full', () => {
   const journal = new LogJournal(path, 1);
   expect(journal.append(Buffer.alloc(maxJournaledBytes + 1))).toBe(false);
   const job = Buffer.alloc(maxJournaledBytes, 5);

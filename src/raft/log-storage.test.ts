@@ -212,7 +212,7 @@ describe('RocksLogStorage', () => {
     expect(readdirSync(dirname(dir)).filter((name) => name.startsWith(basename(dir)))).toEqual([basename(dir)]);
   });
 
-  test('a crash between the two renames of a renewal loses nothing', async () => {
+  test('loses nothing in a crash between the two renames that replace the log directory', async () => {
     await write({ entries: range(1, 3, 1) });
     await storage.close();
     renameSync(dir, `${dir}.next`);

@@ -48,7 +48,7 @@ function afterPowerLoss(): string {
   return `${copy}.files`;
 }
 
-test('a write to the database survives, and the same write without its sync does not', async () => {
+test('a write to the database survives a power loss, and the same write without its sync does not', async () => {
   const [synced, control, value] = [Buffer.from('a'), Buffer.from('b'), Buffer.alloc(20_000, 1)];
   const db = new LogDatabase(join(disk, 'db'));
   db.write([{ key: synced, value }]);
@@ -60,7 +60,7 @@ test('a write to the database survives, and the same write without its sync does
   db.close();
 });
 
-test('acknowledged entries survive after an upgrade, a flush, an erasure and a downgrade', async () => {
+test('acknowledged entries survive a power loss after an upgrade, a flush, an erase and a downgrade', async () => {
   cpSync(join(import.meta.dirname, 'fixtures/v3'), disk, { recursive: true });
   execFileSync('sync', ['-f', disk]);
   const log = await RocksLogStorage.open(join(disk, 'log'), identity);

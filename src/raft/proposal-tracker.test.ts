@@ -38,7 +38,7 @@ test('a refusal requeues only the proposals of its own attempt', () => {
   expect(tracker.waitingCount).toBe(2);
 });
 
-test('at the deadline, waiting proposals fail with no-leader and sent ones with unknown', () => {
+test('at the deadline, unsent proposals fail with code no-leader, and sent ones with code unknown', () => {
   const { tracker, failures } = sentInTerm2();
   tracker.add([pending(3)]);
   tracker.expire(100);
@@ -49,7 +49,7 @@ test('at the deadline, waiting proposals fail with no-leader and sent ones with 
   ]);
 });
 
-test('a snapshot fails the proposals that it may contain with unknown, but not those of later terms', () => {
+test('restoring a snapshot fails the proposals that it may contain with code unknown, and keeps those of later terms', () => {
   const { tracker, failures } = sentInTerm2();
   tracker.add([pending(3)]);
   tracker.sent(tracker.take(1_000), 4, 12);

@@ -26,7 +26,7 @@ test('three members elect a leader, and a proposal on a follower returns its res
   for (const { machine } of cluster.members.values()) expect(machine.items).toEqual(['a', 'b']);
 });
 
-test('compressed commands are applied in order in portions, and count towards snapshots by their uncompressed size', async () => {
+test('compressed commands are applied in order over several event loop turns, and count towards snapshots by their uncompressed size', async () => {
   cluster = await TestCluster.create(3, { snapshotEveryBytes: 20 << 20 });
   await cluster.startAll();
   const { node, machine } = cluster.members.get(await cluster.leader())!;

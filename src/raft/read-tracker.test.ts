@@ -11,7 +11,7 @@ function tracker() {
   return { reads, asked, begin };
 }
 
-test('a read that arrives during a round waits for the next round', () => {
+test('a read that arrives during a read-index request waits for the next request', () => {
   const { reads, asked, begin } = tracker();
   reads.add(read(1));
   begin(0);

@@ -47,7 +47,7 @@ function start(onDamage: (error: StorageError) => void): Scrubber {
 
 const damage = () => new Promise<StorageError>((resolve) => start(resolve));
 
-test('reads the log and the snapshot in repeated rounds, and reports no damage in intact data', async () => {
+test('the scrubber reads the log and the snapshot repeatedly, and reports no damage in intact data', async () => {
   const found: StorageError[] = [];
   const one = start((error) => found.push(error));
   while (one.rounds < 3) await new Promise((resolve) => setTimeout(resolve, 5));
@@ -56,7 +56,7 @@ test('reads the log and the snapshot in repeated rounds, and reports no damage i
   expect(one.readBytes / one.rounds).toBeGreaterThan(130_000);
 });
 
-test('finds a flipped bit in an entry', async () => {
+test('the scrubber finds a flipped bit in an entry', async () => {
   const other = new LogDatabase(databasePath(join(dir, 'log')));
   const key = Buffer.from('650000000000000015', 'hex');
   const [value] = await other.getMany([key]);
@@ -66,16 +66,19 @@ test('finds a flipped bit in an entry', async () => {
   expect(await damage()).toMatchObject({ reason: 'corrupt', message: expect.stringContaining('entries from 21 on') });
 });
 
-test.each(['a flipped bit', 'a missing tail', 'a missing file'])('finds damage to the snapshot: %s', async (kind) => {
-  const path = snapshotPath(dir, snapshot);
-  const bytes = readFileSync(path);
-  bytes[50_000]! ^= 1;
-  if (kind === 'a missing file') rmSync(path);
-  else writeFileSync(path, kind === 'a flipped bit' ? bytes : readFileSync(path).subarray(0, 60_000));
-  expect(await damage()).toMatchObject({ reason: 'corrupt', message: expect.stringContaining(path) });
-});
+test.each(['a flipped bit', 'a missing tail', 'a missing file'])(
+  'the scrubber finds damage to the snapshot: %s',
+  async (kind) => {
+    const path = snapshotPath(dir, snapshot);
+    const bytes = readFileSync(path);
+    bytes[50_000]! ^= 1;
+    if (kind === 'a missing file') rmSync(path);
+    else writeFileSync(path, kind === 'a flipped bit' ? bytes : readFileSync(path).subarray(0, 60_000));
+    expect(await damage()).toMatchObject({ reason: 'corrupt', message: expect.stringContaining(path) });
+  },
+);
 
-test.each(['.blob', '.sst'])('finds a flipped bit in a %s file that was read before', async (ending) => {
+test.each(['.blob', '.sst'])('the scrubber finds a flipped bit in a %s file that was read before', async (ending) => {
   for (const first of storage.packs()) await storage.verifyPack(first);
   const db = databasePath(join(dir, 'log'));
   const path = join(db, readdirSync(db).find((name) => name.endsWith(ending))!);

@@ -53,7 +53,7 @@ test('removeUnknownSnapshots keeps only the snapshot that the log records', asyn
   expect(readdirSync(dir)).toEqual(['snapshot-7-2']);
 });
 
-test('only older snapshots are removed after a new one', async () => {
+test('removeOtherSnapshots removes only snapshots older than the given one', async () => {
   for (const index of [5, 7, 9]) await write({ index, term: 2 });
   await removeOtherSnapshots(dir, meta);
   expect(readdirSync(dir).sort()).toEqual(['snapshot-7-2', 'snapshot-9-2']);

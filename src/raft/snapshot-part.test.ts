@@ -34,7 +34,7 @@ test('each attempt resumes where the last one ended, and the final one completes
   expect(readFileSync(join(dir, 'snapshot-7-2')).equals(sent)).toBe(true);
 });
 
-test('mismatched bytes from two senders are discarded', async () => {
+test("a resumed snapshot is discarded if its checksum differs from the last sender's file", async () => {
   await (await bring(0, 3_000)).close();
   const other = Buffer.from(sent);
   other[100]! ^= 1;
@@ -43,7 +43,7 @@ test('mismatched bytes from two senders are discarded', async () => {
   expect(readdirSync(dir)).toEqual([]);
 });
 
-test('opening removes other partial files, including those left by an older version', async () => {
+test('SnapshotPart.open removes other partial files, including those left by an older version', async () => {
   for (const name of ['snapshot-5-1.part', 'snapshot-7-2.from-3.part']) writeFileSync(join(dir, name), 'x');
   await (await bring(0, 10)).close();
   expect(readdirSync(dir)).toEqual(['snapshot-7-2.part']);

@@ -15,7 +15,7 @@ test('a snapshot is due after the entry or byte limit, counted from the start of
   expect(schedule.due).toBe(true);
 });
 
-test('a larger state raises the limits', () => {
+test('a larger state raises the entry and byte limits for the next snapshot', () => {
   const schedule = new SnapshotSchedule(limits);
   schedule.measured(1_000);
   schedule.applied(19, 1_999);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { TokenBucket } from './token-bucket.ts';
 
-test('an amount within the burst needs no pause, and an excess needs a proportional one', () => {
+test('taking tokens within the burst needs no pause, and an excess needs a proportional pause', () => {
   const bucket = new TokenBucket(100, 0);
   expect(bucket.take(60, 1_000, 0)).toBe(0);
   expect(bucket.take(60, 1_000, 0)).toBe(20);

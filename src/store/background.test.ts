@@ -84,7 +84,7 @@ describe('verifyHash', () => {
   });
 });
 
-it('a hash mark records the same hash at the same log index on every replica', async () => {
+it('markHash records the same hash at the same log index on every replica', async () => {
   const { store, proposer } = createMemoryStore();
   await put(store, 'a');
   const before = store.stateHash();

@@ -83,7 +83,7 @@ it.each<Command>([
   for (let i = 0; i < bytes.length; i++) expect(() => decodeCommand(bytes.subarray(0, i))).toThrow(StoreError);
 });
 
-it('rejects too many leases, and lease IDs over 64 bits', () => {
+it('rejects too many leases in one command, and a lease ID outside the signed 64-bit range', () => {
   const ids = Array.from({ length: maxLeasesPerCommand + 1 }, (_, i) => BigInt(i));
   expect(() => encodeCommand({ type: 'lease-keep-alive', ids })).toThrow(StoreError);
   expect(() => encodeCommand({ type: 'lease-revoke', id: 2n ** 63n })).toThrow(StoreError);

@@ -213,7 +213,7 @@ describe('lease requests', () => {
   });
 });
 
-it('renewals of one event loop turn share a log entry, and each caller gets its own result', async () => {
+it('share a log entry if they are renewals in one event loop turn, and each caller gets its own result', async () => {
   const { store, proposer } = leading();
   await store.grantLease({ id: 1n, ttlSeconds: 10 });
   await store.grantLease({ id: 2n, ttlSeconds: 20 });

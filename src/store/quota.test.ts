@@ -15,6 +15,6 @@ test('the default quota follows the cgroup limit, and is never zero', () => {
   expect(quotaUnder(200 * mib)).toBe(32 * mib);
 });
 
-test.each([0, 2 ** 64])('a cgroup limit of %d means none', (limitBytes) => {
+test.each([0, 2 ** 64])('a cgroup limit of %d counts as no limit', (limitBytes) => {
   expect(quotaUnder(limitBytes)).toBe(quotaUnder(totalmem()));
 });

@@ -34,7 +34,7 @@ describe('a snapshot', () => {
     expect(Buffer.from(store.get('c')!.value).equals(value)).toBe(true);
   });
 
-  it("has the same bytes with inTurn, which reuses one chunk's memory", async () => {
+  it('has the same bytes with the inTurn option, which reuses one buffer for all chunks', async () => {
     const { store, stateMachine } = createMemoryStore();
     for (const key of ['a', 'b', 'c'])
       await store.transact({ compare: [], success: [{ type: 'put', key, value: Buffer.alloc(400_000, key) }] });

@@ -17,7 +17,7 @@ function newFile(onDamaged: (error: Error) => void = unexpected) {
   return new ValueFile({ dir, onDamaged, onRefused: unexpected }, part.length);
 }
 
-test('syncs in steps, one sync at a time, without blocking writes', async () => {
+test('ValueFile syncs in steps, one sync at a time, without blocking writes', async () => {
   const file = newFile();
   const syncs = vi.mocked(fdatasync).mock.calls;
   await file.write(file.take(1), [part]);
@@ -30,7 +30,7 @@ test('syncs in steps, one sync at a time, without blocking writes', async () => 
   expect(syncs).toHaveLength(2);
 });
 
-test('reports a failed sync as damage, because the disk may still hold older values', async () => {
+test('ValueFile reports a failed sync as damage, because the disk may still hold older values', async () => {
   const onDamaged = vi.fn();
   const file = newFile(onDamaged);
   await file.write(file.take(2), [part, part]);

@@ -60,7 +60,7 @@ it.each([
   );
 });
 
-it('held values take little more than their size, whichever others were released', () => {
+it('held values take little more memory than their size, whichever other values were released', () => {
   const memory = new ValueMemory();
   const versions: Version[] = [];
   const count = 20_000;
@@ -95,7 +95,7 @@ describe('a compaction that releases values from all slabs in turn', () => {
     return { movedInVain, beforeEnd };
   };
 
-  it('moves nothing that it is about to release', () => expect(compact(4_000).movedInVain).toBe(0));
+  it('moves no value that it releases later', () => expect(compact(4_000).movedInVain).toBe(0));
 
   it('leaves little work for its final step, however large it is', () =>
     expect(compact(80_000).beforeEnd).toBeLessThan((80_000 * 200) / 4));

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Introduction } from './introduction.ts';
 
-test('the introduction ends when every other voter has reported or is down, or on timeout', () => {
+test('Introduction is over once every other voter has reported or is down, or on timeout', () => {
   const introduction = new Introduction(2);
   expect(introduction.isOver([1, 2, 3], 1)).toBe(false);
   introduction.meet(2, { leaderTerm: 0, index: 0, logTerm: 0 });
@@ -16,7 +16,7 @@ test('the introduction ends when every other voter has reported or is down, or o
   expect(new Introduction(0).isOver([1, 2], 1)).toBe(true);
 });
 
-test('admits only a candidate whose term has had no leader and whose log holds all committed entries', () => {
+test('Introduction admits only a candidate whose term has had no leader and whose log holds all committed entries', () => {
   const introduction = new Introduction(1);
   expect(introduction.admits({ term: 1, index: 0, logTerm: 0 })).toBe(true);
   introduction.meet(2, { leaderTerm: 4, index: 8, logTerm: 3 });

@@ -39,7 +39,7 @@ test('after a snapshot, probing resumes at the following index', () => {
   expect([progress.next, progress.paused()]).toEqual([21, false]);
 });
 
-test('a follower is caught up while its replication rounds are shorter than the limit (4.2.1)', () => {
+test('a follower is caught up while its replication rounds are shorter than the limit (dissertation, 4.2.1)', () => {
   const progress = new Progress(1, 4, 1_000);
   const acknowledge = (index: number, lastIndex: number, tick: number) => {
     progress.heardTick = tick;

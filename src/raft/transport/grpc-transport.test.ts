@@ -357,7 +357,7 @@ test('the receiver rejects and discards a damaged snapshot, and the sender repor
   expect(one.corrupt[0]).toMatchObject({ reason: 'corrupt', message: expect.stringContaining(path) });
 });
 
-test('certificates are rotated without a restart; a half-done rotation changes nothing', async () => {
+test('certificates are rotated without a restart, and an incomplete rotation changes nothing', async () => {
   const [one, two] = [await start(1), await start(2)];
   know(one, 0, peer(2, two.address));
   know(two, 0, peer(1, one.address));

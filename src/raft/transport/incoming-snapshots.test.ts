@@ -16,7 +16,7 @@ function transfer(snapshots: IncomingSnapshots, term: number) {
   return { state, taken };
 }
 
-test("a newer leader's transfer aborts an older one, and starts once that has ended", async () => {
+test("a newer leader's snapshot transfer aborts an older one, and starts once the older one has ended", async () => {
   const snapshots = new IncomingSnapshots();
   const old = transfer(snapshots, 3);
   expect(await old.taken).toBe(true);
