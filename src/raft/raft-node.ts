@@ -663,7 +663,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
     const nowMs = performance.now();
     for (const [sequence, waiter] of this.#proposals)
       if (waiter.deadlineMs <= nowMs)
-        this.#settle(sequence)?.reject(new ProposalError('unknown', 'the Raft thread does not answer'));
+        this.#settle(sequence)?.reject(new ProposalError('unknown', 'the Raft thread does not respond'));
     for (const { waiters } of this.#reads.values())
       for (const waiter of waiters) {
         if (waiter.deadlineMs > nowMs) continue;

@@ -155,8 +155,7 @@ export class RaftThread<Network extends ThreadTransport> {
     // `lateMs` shows whether this thread was delayed itself, rather than its peers.
     const fields = { term, lateMs: (dueTicks - 1) * tickMs };
     if (role === 'leader') this.#log.warn(fields, 'stepped down: no quorum responds to heartbeats and stores entries');
-    else if (role === 'follower')
-      this.#log.info({ ...fields, leaderId }, 'the leader is silent: standing for election');
+    else if (role === 'follower') this.#log.info({ ...fields, leaderId }, 'the leader is silent: starting an election');
   }
 
   #ping(): void {

@@ -272,7 +272,7 @@ export class GrpcTransport implements Transport {
       onMet: (said) => onPeerMet?.(peer.id, said),
       onLost: () => onPeerLost(peer.id),
       onEnded: () => {
-        logger.info({ peer: peer.name }, 'the process of the peer has ended');
+        logger.info({ peer: peer.name }, "the peer's process has exited");
         onPeerGone(peer.id);
       },
       onRefused: () => this.#checkGone(peer.id),

@@ -160,7 +160,7 @@ export class PeerServer {
       limits,
       refuse: (peer) => this.#refuse(peer),
       refusals: new RefusalLog(logger),
-      onFailure: (path, error) => logger.error({ path, reason: String(error) }, 'a call of a peer failed'),
+      onFailure: (path, error) => logger.error({ path, reason: String(error) }, 'a request from a peer failed'),
     });
     this.#forgetCertificates = certificates.onChange((pems) => this.#server.setCertificates(pems));
   }
@@ -198,7 +198,7 @@ export class PeerServer {
     const { peerOrganization, logger } = this.#options;
     if (organizations.includes(peerOrganization)) return undefined;
     const reason = `certificate "${commonName}" lacks organization "${peerOrganization}"`;
-    logger.warn({ reason }, 'connection of a peer was refused');
+    logger.warn({ reason }, 'refused a connection from a peer');
     return reason;
   }
 
@@ -228,7 +228,7 @@ export class PeerServer {
     const nowMs = performance.now();
     if (reason === this.#warned.reason && nowMs - this.#warned.atMs < repeatWarningMs) return;
     this.#warned = { reason, atMs: nowMs };
-    this.#options.logger.warn({ from, reason }, 'stream of a peer was refused');
+    this.#options.logger.warn({ from, reason }, 'refused a stream from a peer');
   }
 
   #statusOf(error: Error, otherwise: GrpcStatus): GrpcStatus {
