@@ -42,6 +42,12 @@ const notRun: Readonly<Record<string, string>> = {
   'trimast image adopt': 'needs images in the registry; node/registry-recovery.full.e2e.ts runs it',
   'trimast lb': 'these hosts have a virtual IP instead; install/upgrade.e2e.ts upgrades one',
   'systemctl restart trimast-lb': 'the same',
+  'trimast init --from-backup s3://bucket/prefix --keys cluster.keys --worker --no-backup':
+    'these hosts take no volume backups; storage/backup-destination.full.e2e.ts rehearses a recovery',
+  'trimast volume backup restore -A --yes': 'the same',
+  'trimast volume backup take-over': 'storage/volume-backup-owner.full.e2e.ts runs it',
+  'trimast volume backup disable': 'storage/volume-backup.full.e2e.ts runs it',
+  'trimast encryption rotate': 'storage/backup-destination.full.e2e.ts runs it',
 };
 
 const [virtualAddress, pool] = [addressOf(90), `${addressOf(100)}-${addressOf(110)}`];
@@ -324,7 +330,8 @@ describe('the guides', { timeout: 900_000 }, () => {
     // The old kubeconfig names the virtual address.
     const secret = () => trimast('w1', 'get', 'secret', 'db', '-o', 'json', '--kubeconfig', '/root/kubeconfig');
     await expect.poll(secret, slowly).toContain(btoa('hush'));
-    await trimast('spare', 'delete', 'node', 'm3');
+    // The command refuses until the lost node is no longer Ready.
+    await waitFor('the removal of m3', () => trimast('spare', 'node', 'remove', 'm3'), slowly.timeout);
     await machines.get('spare').powerOff();
   });
 
@@ -342,7 +349,7 @@ describe('the guides', { timeout: 900_000 }, () => {
     const runBySteps = [
       'systemctl restart trimast-master',
       'trimast volume list -A',
-      'trimast delete node NAME',
+      'trimast node remove NAME',
       'trimast reset',
     ];
     const ran = [...all.flatMap((guide) => guide.commands().taken), ...runBySteps];
