@@ -7,9 +7,9 @@ import type { Clock } from '../lib/clock.ts';
 import { CloudError } from './provider.ts';
 
 export interface CallLimits {
-  /** Default 10. */
+  /** The maximum rate of calls to the provider. Default: 10. */
   readonly callsPerSecond?: number | undefined;
-  /** Default 60,000. */
+  /** The timeout of each attempt of a call. Default: 60,000. */
   readonly timeoutMs?: number | undefined;
 }
 

@@ -38,7 +38,7 @@ export interface CloudOptions {
   readonly pools?: readonly string[] | undefined;
   /** Whether the pools are routed with BGP (`network.bgp`). By default one node announces each address on its link. */
   readonly arePoolsRouted?: boolean;
-  /** Load balancers on the nodes' own addresses. Absent: no controller for them runs. */
+  /** The settings of load balancers that use the nodes' own addresses. If absent, their controller is not started. */
   readonly onNodes?: Omit<NodeBalancerSettings, 'hasOtherBalancers'> | undefined;
   /** A provider that runs as a separate process. */
   readonly remote?: (RemoteCloudOptions & CallLimits & ShrinkSettings) | undefined;

@@ -35,7 +35,7 @@ export interface Machine {
   /** The Node's name. */
   readonly node: string;
   readonly state: 'running' | 'off' | 'gone';
-  /** Has the form `CLOUD://ID`. Set for every machine that exists. */
+  /** The machine's ID, in the form `CLOUD://ID`. Set for every machine that exists. */
   readonly providerId?: string | undefined;
   readonly addresses?: readonly NodeAddress[] | undefined;
   readonly zone?: string | undefined;
@@ -59,7 +59,7 @@ export interface RoutePage {
 
 /** A route that sends traffic for a node's pod CIDR to that node. */
 export interface Route {
-  /** Chosen by the provider. */
+  /** The route's ID, chosen by the provider. */
   readonly id?: string | undefined;
   readonly node: string;
   readonly providerId?: string | undefined;
@@ -92,7 +92,7 @@ export interface NodeGroup {
   readonly size: number;
   /** The provider IDs of the existing machines. */
   readonly providerIds: readonly string[];
-  /** The labels of a new Node. The next two fields also describe a new Node. */
+  /** The labels that a new Node of this group will have. `taints` and `allocatable` also describe a new Node. */
   readonly labels: Readonly<Record<string, string>>;
   readonly taints: readonly Taint[];
   readonly allocatable: Readonly<Record<string, string>>;
@@ -103,11 +103,12 @@ export interface LoadBalancers {
   readonly atOnce?: number | undefined;
   /**
    * Whether a finalizer keeps each Service until `release` has succeeded, for providers with external resources to
-   * clean up. By default `release` is called after the Service is deleted.
+   * clean up. By default a Service's deletion does not wait for `release`.
    */
   readonly holdsServices?: boolean | undefined;
   /**
-   * Level-based: called again whenever the Service, its endpoints or the nodes change, and after a failure.
+   * Creates or updates the Service's load balancer. It is called again when a relevant field of the Service, its
+   * endpoints or the nodes changes, and after a failure.
    *
    * @throws CloudError with a message for the user
    */
@@ -122,7 +123,7 @@ export interface LoadBalancers {
 export interface LoadBalancer {
   /** The addresses of the load balancer. */
   readonly ingress: readonly LoadBalancerIngress[];
-  /** Kept on the Service as long as it has the load balancer. */
+  /** Annotations to set on the Service. */
   readonly annotations?: Readonly<Record<string, string>> | undefined;
   /** Whether the load balancer is still being created, so that `ensure` should be called again shortly. */
   readonly isPending?: boolean | undefined;

@@ -5,7 +5,7 @@ import type { Session } from './session.ts';
 
 /** The streams that agents have open to this master. */
 export class AgentStreams {
-  /** Includes sessions whose agent has not sent its hello yet. */
+  /** All open sessions, including those whose agent has not sent its Hello yet. */
   readonly sessions: Set<Session> = new Set();
   readonly network: Set<NetworkStream> = new Set();
   readonly #byNode = new Map<string, Session>();

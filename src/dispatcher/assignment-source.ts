@@ -34,7 +34,7 @@ import { forOlderAgent } from './projections/older-agents.ts';
 import { ProjectionItems } from './projections/projection-items.ts';
 import { TouchedLog } from './touched-log.ts';
 
-/** The polling interval for conditions that no event signals. */
+/** The polling interval while waiting for the informers to reach a revision. */
 const pollMs = 10;
 
 export interface AssignmentSourceOptions {
@@ -158,7 +158,7 @@ export class AssignmentSource {
     this.#projections.start(this.#options.signal);
   }
 
-  /** 0 while any informer is listing. */
+  /** The revision up to which all resources have been processed. 0 while any informer is listing. */
   get revision(): number {
     this.#noteLists();
     return Math.min(...this.#informers.map((informer) => informer.revision));
@@ -254,7 +254,8 @@ export class AssignmentSource {
     // A pod goes to one node only, usually once, so its JSON is not cached.
     if (resource === 'pods') return encode(this.#pods.get(key));
     if (resource === 'runtimeclasses') return this.#encode(this.#runtimeClasses.get(name));
-    // Read these from the store, because their watches may lag behind the pod watch and pods need them to start.
+    // Read Secrets, ConfigMaps, claims and volumes from the store, because their watches may lag behind the pod watch
+    // and pods need them to start.
     const { find } = this.#options;
     if (resource === 'secrets') return this.#encode(find(resources.secrets, { namespace, name }));
     if (resource === 'configmaps') return this.#encode(find(resources.configMaps, { namespace, name }));
@@ -332,8 +333,8 @@ export class AssignmentSource {
   #touch(node: string, item: Item, revision: number): void {
     let log = this.#touched.get(node);
     if (!log) {
-      // Drop all logs, most of which belong to deleted nodes. Agents that resume from before this point get the full
-      // set.
+      // At the limit, drop the change logs of all nodes, most of which have been deleted. Agents that resume from
+      // before this point get the full set.
       if (this.#touched.size >= maxTouchedLogs) {
         this.#touched.clear();
         this.#completeAfter = Math.max(this.#completeAfter, ...this.#informers.map((informer) => informer.revision));
@@ -361,8 +362,8 @@ export class AssignmentSource {
   }
 
   /**
-   * Prevents resuming from before a list, because the deletions that it found may have happened at any earlier
-   * revision.
+   * Prevents agents from resuming at a revision before an informer's last list, because the deletions that the list
+   * found may have happened at any earlier revision.
    */
   #noteLists(): void {
     for (const informer of this.#informers) {

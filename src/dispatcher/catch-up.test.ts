@@ -28,7 +28,7 @@ it('reads a bounded number of pods, and still waits for the last one that was co
   const catchUp = new CatchUp({ list } as ApiClient, source, { clock, logger, signal });
   const names = Array.from({ length: maxCatchUpPods + 10 }, (_, index) => `pod-${index}`);
   await Promise.all(names.map((name) => client.create<Pod>(resources.pods, pod(name))));
-  // The store's revision is then not that of any pod.
+  // Write another resource, so that the store's revision is not that of any pod.
   await client.patch(resources.namespaces, { name: 'default' }, 'merge', { metadata: { labels: { a: 'b' } } });
   await Promise.all([catchUp.wait(signal), catchUp.wait(signal)]);
   expect([read, source.pods().length]).toEqual([maxCatchUpPods, names.length]);

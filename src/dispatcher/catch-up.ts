@@ -57,8 +57,8 @@ export class CatchUp {
       known: onlyRevision,
       signal: this.#options.signal,
     });
-    // With too many pods, wait for the store's revision, which the watch reaches at its next bookmark. A small cluster
-    // avoids that wait.
+    // If the list is incomplete, return the store's revision, which the watch reaches at its next bookmark. Otherwise
+    // return the newest pod's revision, which avoids that wait.
     if (more) return Number(resourceVersion);
     return Math.max(0, ...items.map(({ metadata }) => Number(metadata?.resourceVersion ?? 0)));
   }

@@ -385,8 +385,8 @@ describe('resuming', () => {
     const one = await master({ name: 'm1' });
     const two = await master({ name: 'm2' });
     const first = await connect(one.address).hello().synced();
-    // Every resource moves on, so that the first master's agents are up to date with something later than the second's
-    // first list.
+    // Write to every resource, so that the first master's agent reaches a revision after the second master's initial
+    // list.
     await connect(two.address, await pki.issue('system:node:n2', ['system:nodes']))
       .hello()
       .synced();
@@ -413,7 +413,7 @@ describe('resuming', () => {
     api.seed(resources.nodes, node('n1', '10.0.0.1'));
     const one = await master({ name: 'm1' });
     const two = await master({ name: 'm2' });
-    // Writes the Node's status: that watch moves on, the others do not.
+    // This Hello writes the Node's status, so only the Node watch advances.
     const first = await connect(one.address)
       .hello({ node: node('n1', '10.0.0.2') })
       .synced();

@@ -1,4 +1,7 @@
-/** Finds the new Events of a batch that differ only in their occurrence, so that they can be created together. Pure. */
+/**
+ * Groups the new Events of a batch that differ only in name, involved object and message, so that they can be created
+ * together. Pure.
+ */
 import type { Event } from '../api/generated/types/core-v1.ts';
 import type { Occurrence } from '../client/occurrence.ts';
 
@@ -9,7 +12,7 @@ export interface EventGroup {
   readonly events: Event[];
 }
 
-/** Omits repeated events, incomplete events and groups of one. */
+/** Returns the groups of similar events. Omits repeated events, incomplete events and groups of one. */
 export function groupEvents(events: readonly Event[]): EventGroup[] {
   const groups = new Map<string, EventGroup>();
   for (const event of events) {

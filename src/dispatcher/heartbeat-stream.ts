@@ -43,7 +43,7 @@ async function renewVolumeLease(
     const volumeLease = await readLease(options.systemClient, nodeName, request);
     if (!call.writableEnded && !call.destroyed) call.write({ volumeLease });
   } catch (error) {
-    // No lease is granted without a quorum. The agent repeats its request.
+    // Send no lease if the read failed, as it does without a quorum. The agent repeats its request.
     options.logger.debug({ node: nodeName, err: error }, "could not read a node's volume lease");
   }
 }

@@ -17,7 +17,7 @@ export type AssignedResource =
   | 'trustanchors'
   | 'podcertificates';
 
-/** The resources that are sent identically to every node. */
+/** The resources that the network stream sends to nodes. */
 export type NetworkResource = 'services' | 'endpointslices' | 'networkpolicies' | 'namespaces' | 'nodes' | 'pods';
 
 export type Item = `${AssignedResource | NetworkResource}/${string}/${string}`;
@@ -26,7 +26,7 @@ export function itemOf(resource: AssignedResource | NetworkResource, object: Typ
   return `${resource}/${object.metadata?.namespace ?? ''}/${object.metadata?.name ?? ''}`;
 }
 
-/** See `projections/projection-items.ts`. */
+/** Whether the item holds projected trust anchors or pod certificates. See `projections/projection-items.ts`. */
 export function isProjectionItem(item: Item): boolean {
   return item.startsWith('trustanchors/') || item.startsWith('podcertificates/');
 }

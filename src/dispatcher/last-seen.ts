@@ -13,7 +13,10 @@ const maxNodes = 20_000;
 
 interface Seen {
   readonly atMs: number;
-  /** Silence until this time was announced by the node and does not count. */
+  /**
+   * The time from which the node's silence counts. It is later than `atMs` if the node announced a longer heartbeat
+   * interval.
+   */
   readonly excusedUntilMs: number;
 }
 
@@ -25,7 +28,10 @@ export class LastSeen {
     this.#clock = clock;
   }
 
-  /** For a heartbeat, `nextMs` is the time until the next one. Other messages leave the announced time unchanged. */
+  /**
+   * Records a message from the node. For a heartbeat, `nextMs` is the announced time until the next one. Other messages
+   * leave the announced time unchanged.
+   */
   touch(node: string, nextMs?: number): void {
     const atMs = this.#clock.monotonicMs();
     const excusedUntilMs =
@@ -38,8 +44,8 @@ export class LastSeen {
   }
 
   /**
-   * Milliseconds since the node was heard, or {@link neverSeen}. A pause that it announced counts as one base interval,
-   * so a heartbeat may be equally late at every pace.
+   * Returns the milliseconds since the node was heard, or {@link neverSeen}. The part of an announced heartbeat
+   * interval that exceeds `heartbeatIntervalMs` is not counted, so the same timeouts apply at every interval.
    */
   ageMs(node: string): number {
     return this.#since(this.#seen.get(node)?.excusedUntilMs);

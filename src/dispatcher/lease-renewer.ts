@@ -34,7 +34,7 @@ export class LeaseRenewer {
     this.#options = options;
   }
 
-  /** Renews the Leases of the recently heard nodes. Does nothing while an earlier round is running. Never rejects. */
+  /** Renews the Leases of the recently heard nodes. Does nothing while an earlier call is running. Never rejects. */
   async renewAll(nodes: readonly string[]): Promise<void> {
     if (this.#renewing) return;
     this.#renewing = true;
@@ -47,7 +47,7 @@ export class LeaseRenewer {
     this.#renewing = false;
   }
 
-  /** Never rejects. A failed renewal is retried in the next round. */
+  /** Creates or renews the node's Lease. Never rejects: the next `renewAll` retries a failed renewal. */
   async renew(node: string): Promise<void> {
     try {
       const known = this.#leases.get(node);
@@ -56,7 +56,8 @@ export class LeaseRenewer {
       // Another master may have renewed or deleted the Lease, so read it again next time.
       this.#leases.delete(node);
       if ((['Conflict', 'NotFound', 'AlreadyExists'] as const).some((reason) => isReason(error, reason))) return;
-      // Without a leader this repeats every few seconds and the cause is logged elsewhere, so omit the stack trace.
+      // Omit the stack trace for ServiceUnavailable: without a leader it repeats every few seconds, and the cause is
+      // logged elsewhere.
       const what = isReason(error, 'ServiceUnavailable') ? { reason: (error as Error).message } : { err: error };
       this.#options.logger.warn({ node, ...what }, 'the Lease of a node was not renewed');
     }

@@ -2,14 +2,14 @@
 
 /** The heartbeat interval sent to agents in Welcome. A node is considered dead after several missed heartbeats. */
 export const heartbeatIntervalMs = 2_000;
-/** The longest interval that a large cluster allows (`pace.ts`). */
+/** The longest heartbeat interval that agents use in a large cluster (`pace.ts`). */
 export const maxHeartbeatIntervalMs = 20_000;
 /** A node counts as live if its last message is at most this old, which allows one lost heartbeat. */
 export const heardWithinMs = 2 * heartbeatIntervalMs;
 /** One Assignments message holds at most this many changes and, unless a single object is larger, this many bytes. */
 export const maxChunkChanges = 100;
 export const maxChunkBytes = 256 * 1024;
-/** While this master has a backlog of changes, it waits up to this long to batch those of a node. */
+/** While this master has a backlog of changes, it waits up to this long to batch a node's changes into one message. */
 export const gatherMs = 250;
 /** The maximum number of pending items for a blocked stream. Beyond it, the stream is closed and the agent resumes. */
 export const maxPendingItems = 20_000;
@@ -17,11 +17,14 @@ export const maxPendingItems = 20_000;
 export const stalledStreamMs = 30_000;
 /** How long a new session may take to send its Hello. */
 export const helloTimeoutMs = 10_000;
-/** Changes remembered per node, for agents that resume. */
+/** The maximum number of changed items remembered per node, for agents that resume. */
 export const maxTouchedPerNode = 1_000;
-/** Nodes, present and past, whose changes are remembered. */
+/** The maximum number of nodes, including deleted ones, whose changes are remembered. */
 export const maxTouchedLogs = 20_000;
-/** The certificates of one clusterTrustBundle source. They are sent in one message, which an agent limits to 64 MiB. */
+/**
+ * The maximum size of the certificates of one clusterTrustBundle source. They are sent in one message, which an agent
+ * limits to 64 MiB.
+ */
 export const maxTrustAnchorBytes = 8 * 1024 * 1024;
 /** The maximum number of cached, encoded results for clusterTrustBundle sources. */
 export const maxCachedTrustQueries = 100;
@@ -41,9 +44,9 @@ export const busyPaceMs = 100;
 export const overloadedShare = 0.8;
 export const overloadSamples = 5;
 export const overloadSampleMs = 1_000;
-/** The cost of starting a session in the turn queue, measured in objects. */
+/** The cost of starting a session, in objects, for the queue that divides the master's work among event loop turns. */
 export const sessionStartCost = 8;
-/** With more pods than this, a new session waits for a bookmark of their watch instead of reading them all. */
+/** With more pods than this, a new session waits for a bookmark of the pod watch instead of reading all pods. */
 export const maxCatchUpPods = 1_000;
 /** The maximum number of updates in one batch of statuses. */
 export const maxBatchUpdates = 5_000;
@@ -78,11 +81,11 @@ export const maxLastSeenNodes = 20_000;
  * endpoints and their pods.
  */
 export const maxTouchedNetwork = 100_000;
-/** How long a new network stream waits until this master has read what the others have committed. */
+/** The timeout of the linearizable read that a new network stream starts with. */
 export const networkReadMs = 5_000;
 /** How often a master probes nodes that their neighbors cannot reach, and the timeout of each probe. */
 export const suspicionProbeMs = 300;
 /** How long a node's report about its neighbors is valid: slightly more than two heartbeats. */
 export const reportLifeMs = 2 * heartbeatIntervalMs + 1_000;
-/** The maximum number of nodes under suspicion at a time. */
+/** The maximum number of nodes that are tracked as possibly unreachable at a time. */
 export const maxDoubts = 1_000;

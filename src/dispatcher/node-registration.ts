@@ -128,7 +128,10 @@ async function writeStatus(client: ApiClient, current: Node, reported: NodeStatu
   await client.update<Node>(resources.nodes, { ...current, status: merge(current, reported) }, 'status');
 }
 
-/** On a cloud node, existing addresses belong to the cloud provider and are not overwritten. */
+/**
+ * Merges the report into the Node's status. On a cloud node, existing addresses belong to the cloud provider and are
+ * not overwritten.
+ */
 function merge({ metadata, status }: Node, { addresses, ...reported }: NodeStatus): NodeStatus {
   const isOfCloud = metadata?.annotations?.[providedAddressAnnotation] !== undefined;
   const keepsAddresses = isOfCloud && (status?.addresses?.length ?? 0) > 0;

@@ -14,7 +14,7 @@ import type { RetryOptions } from './retry.ts';
 import { isJudgedLost } from './status-merge.ts';
 
 export interface NodeStatusKeeperOptions extends RetryOptions {
-  /** Acts as the node. */
+  /** A client that writes with the node's identity. */
   readonly client: ApiClient;
   readonly source: Pick<AssignmentSource, 'node'>;
   readonly nodeName: string;
@@ -36,7 +36,8 @@ export class NodeStatusKeeper {
   /** @throws ApiError for a permanent failure */
   async register(hello: Node): Promise<void> {
     const { client, nodeName, source } = this.#options;
-    // If the cache is stale, the missing watch event triggers `check` later.
+    // Skip the write if the cached Node already matches. If the cache is stale, the outstanding watch event triggers
+    // `check` later.
     if (!isRegistered(source.node(nodeName), hello)) await registerNode(client, nodeName, hello, this.#options);
     this.#reported = hello.status;
     // The node may have been marked lost during registration, when there was no report to restore yet.

@@ -20,9 +20,15 @@ export interface DispatcherOptions {
   readonly peers?: (() => readonly LastSeenPeer[]) | undefined;
   /** The masters' addresses. Agents are notified of each change; without this option they use their configuration. */
   readonly masters?: MasterAddresses | undefined;
-  /** Agents are notified of each change; without this option they keep the list that they have. */
+  /**
+   * The list of revoked identities. Agents are notified of each change; without this option they keep the list that
+   * they have.
+   */
   readonly revocations?: RevocationSource | undefined;
-  /** Whether this master is too busy to write events. Defaults to false. */
+  /**
+   * Whether this master is overloaded. It then batches status writes, asks agents to delay updates, and waits longer
+   * before it counts as isolated. Defaults to false.
+   */
   readonly isBusy?: (() => boolean) | undefined;
   /** Reports when this master loses and regains its quorum. Without it, the dispatcher probes the quorum itself. */
   readonly followIsolation?: ((listener: (isIsolated: boolean) => void) => void) | undefined;

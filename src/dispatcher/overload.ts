@@ -6,7 +6,10 @@ export class Overload {
   #until = performance.eventLoopUtilization();
   #calmSamples = overloadSamples;
 
-  /** A master stays overloaded for a few samples, because its work comes in waves. */
+  /**
+   * Whether any of the last `overloadSamples` samples was busy. One calm sample is not enough, because a master's work
+   * comes in waves.
+   */
   get isOverloaded(): boolean {
     return this.#calmSamples < overloadSamples;
   }

@@ -16,7 +16,10 @@ export function ownNode({ metadata, spec, status }: Node): Node {
   };
 }
 
-/** Whether the agent would see a difference. */
+/**
+ * Whether two versions of a Node are equal in all fields that matter to its own agent. The resourceVersion is not
+ * compared.
+ */
 export function sameOwnNode(a: Node, b: Node): boolean {
   return visible(a) === visible(b);
 }

@@ -1,13 +1,19 @@
 /**
- * How often the routine messages of a node are due. A heartbeat costs a master far more than its bytes, because it
- * wakes a connection whose state is no longer in the CPU's caches. Larger clusters therefore use longer intervals.
- * Pure.
+ * Computes the intervals of heartbeats, Lease renewals and progress messages. A heartbeat costs a master far more than
+ * its bytes, because it wakes a connection whose state is no longer in the CPU's caches. Larger clusters therefore use
+ * longer intervals. Pure.
  */
 import { heartbeatIntervalMs, leaseRenewIntervalMs, maxHeartbeatIntervalMs, progressIntervalMs } from './limits.ts';
 
-/** The interval grows by one base interval per this many nodes, which keeps a master at 100 heartbeats per second. */
+/**
+ * The heartbeat interval grows by `heartbeatIntervalMs` per this many nodes. That keeps a master at 100 heartbeats per
+ * second until the interval reaches its limit.
+ */
 const nodesPerInterval = 200;
-/** kube-controller-manager, where it replaces ours, tolerates one failed renewal at this interval. */
+/**
+ * The longest Lease renewal interval. If kube-controller-manager replaces Trimast's controllers, it tolerates one
+ * failed renewal at this interval.
+ */
 const maxLeaseRenewIntervalMs = 20_000;
 
 export interface Pace {
@@ -16,7 +22,10 @@ export interface Pace {
   readonly progressMs: number;
 }
 
-/** The interval never exceeds `graceMs`, so a dead node is noticed within twice the grace period. */
+/**
+ * Returns the intervals for a cluster of this size. The heartbeat interval does not grow beyond `graceMs`, so a dead
+ * node is noticed within twice the grace period.
+ */
 export function paceFor(nodes: number, graceMs: number): Pace {
   const limit = Math.floor(Math.min(graceMs, maxHeartbeatIntervalMs) / heartbeatIntervalMs);
   const heartbeatMs = heartbeatIntervalMs * Math.max(1, Math.min(limit, Math.ceil(nodes / nodesPerInterval)));

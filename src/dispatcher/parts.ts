@@ -19,7 +19,9 @@ import { paceFor } from './pace.ts';
 import { Suspicions } from './suspicion/suspicions.ts';
 
 export interface DispatcherParts {
-  /** Not a copy: `bgp` and `encryption` can change while the dispatcher runs. */
+  /**
+   * The caller's own options object, not a copy, because `bgp` and `encryption` can change while the dispatcher runs.
+   */
   readonly options: DispatcherOptions;
   readonly clock: Clock;
   /** Aborted when the dispatcher is closed. */

@@ -12,7 +12,7 @@ import type { Item } from './items.ts';
 export function referencesOf(pod: Pod): Item[] {
   const namespace = pod.metadata?.namespace ?? '';
   const found: Item[] = [];
-  // Every node may read RuntimeClasses.
+  // Add the RuntimeClass even for a mirror pod, because every node may read RuntimeClasses.
   if (pod.spec?.runtimeClassName) found.push(`runtimeclasses//${pod.spec.runtimeClassName}`);
   if (isMirrorPod(pod)) return found;
   const { secrets, configmaps } = referencedNamesOf(pod);

@@ -11,7 +11,7 @@ export interface PodTokenRequest {
   readonly namespace: string;
   readonly serviceAccount: string;
   readonly pod: { readonly name: string; readonly uid: string };
-  /** Undefined means this cluster's API server. */
+  /** The token's audience. Undefined means this cluster's API server. */
   readonly audience: string | undefined;
   readonly expirationSeconds: number;
 }

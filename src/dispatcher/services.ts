@@ -65,7 +65,8 @@ function openSession(parts: DispatcherParts, call: SessionCall, nodeName: string
     logger: options.logger,
     onHello(greeted) {
       streams.activate(greeted);
-      // A known node has come from another master, and its Lease lasts until the next renewal round.
+      // Write the Lease at once if the Node is not in the cache yet. A known node's Lease is left to the next periodic
+      // renewal.
       if (!source.node(nodeName)) void leases.renew(nodeName);
     },
     onSeen: () => markHeard(parts, nodeName),

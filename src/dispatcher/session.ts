@@ -33,7 +33,7 @@ export type SessionCall = ServerDuplexStream<SessionRequest, Response>;
 export interface SessionOptions {
   readonly nodeName: string;
   readonly masterName: string;
-  /** Acts as the node. */
+  /** A client that writes with the node's identity. */
   readonly client: ApiClient;
   readonly source: AssignmentSource;
   readonly catchUp: CatchUp;
@@ -45,7 +45,7 @@ export interface SessionOptions {
   onSeen(): void;
   /** Whether this master has heard from the node recently. */
   isHeard(): boolean;
-  /** Whether this master is too busy to write events. */
+  /** Whether this master is overloaded, so that status writes are throttled and the agent is asked to delay updates. */
   isBusy(): boolean;
   /** The throttle that all sessions share while this master is busy. */
   readonly pace: Throttle;
@@ -190,7 +190,7 @@ export class Session {
     if (signal.aborted) return;
     const revision = Number(hello.resumeRevision);
     if (revision > 0) await source.heardOf(revision, signal);
-    // Sessions that shared a catch-up get here together.
+    // Queue again, because all sessions that shared one catch-up read get here at the same time.
     await turnQueue.enter('welcomes', sessionStartCost, signal);
     if (signal.aborted) return;
     const resumed = revision > 0 ? source.touchedSince(nodeName, revision) : undefined;
@@ -219,7 +219,8 @@ export class Session {
     this.#options.onSeen();
     if (this.#options.isBusy()) await this.#options.pace.turn();
     await turnQueue.enter('statuses', batch.updates.length, this.#abort.signal);
-    // The agent sends the batch again in its next session. Written from here, it could replace a newer status.
+    // Drop the batch if the session has closed, because it could overwrite a newer status. The agent sends it again in
+    // its next session.
     if (this.#abort.signal.aborted) return;
     const refusals = await this.#writer.write(batch);
     const restMs = BigInt(this.#options.isBusy() ? busyRestMs : 0);

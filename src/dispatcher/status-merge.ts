@@ -39,7 +39,8 @@ export function lacksAllocatable(current: NodeStatus | undefined, reported: Node
 }
 
 /**
- * An agent reports the resources of its device plugins even when they are gone, so any others are an administrator's.
+ * Whether an administrator added this extended resource to the Node. That holds if the agent's report lacks it, because
+ * an agent reports the resources of its device plugins even after they are gone.
  */
 function isPatched(name: string, { capacity }: NodeStatus): boolean {
   return isExtendedResource(name) && capacity !== undefined && !(name in capacity);

@@ -57,8 +57,8 @@ export class StatusWriter {
   }
 
   /**
-   * Creates similar events in bulk, since a node that starts many pods reports the same few for each. An event that
-   * fails here is retried individually.
+   * Creates similar events in bulk, since a node that starts many pods reports the same few events for each. An event
+   * that fails here is retried individually.
    */
   #createEvents(updates: readonly StatusUpdate[]): Map<StatusUpdate, Promise<boolean>> {
     const { client } = this.#options;
@@ -161,8 +161,8 @@ export class StatusWriter {
         await client.create<Pod>(resources.pods, mirror);
       } catch (error) {
         refuseIfFull(error);
-        // An earlier attempt probably created it. If it is a different pod, the agent notices and requests its
-        // deletion.
+        // Ignore AlreadyExists: an earlier attempt probably created the pod. If it is a different pod, the agent
+        // notices and requests its deletion.
         if (!isReason(error, 'AlreadyExists')) throw error;
       }
     });
@@ -201,7 +201,10 @@ export class StatusWriter {
   }
 }
 
-/** Waiting for space would hold back the agent's next batch, and with it the pod deletions that make space. */
+/**
+ * Turns the store's no-space error into a permanent failure. Retrying would hold back the agent's next batch, and with
+ * it the pod deletions that free space.
+ */
 function refuseIfFull(error: unknown): void {
   if (error instanceof ApiError && (error.cause as { code?: string } | undefined)?.code === 'no-space')
     throw new ApiError('Forbidden', error.message);

@@ -14,7 +14,7 @@ const maxInFlight = 5_000;
 export interface BinderHandlers {
   bound(placement: Placement): void;
   failed(placement: Placement, error: Error): void;
-  /** The pod waits for Permit or PreBind until `ended` resolves. */
+  /** Called when the pod starts to wait for Permit or PreBind. `ended` resolves when the wait is over. */
   waits?(placement: Placement, ended: Promise<unknown>): void;
   /** Called if a Permit plugin refuses the pod. */
   refused(placement: Placement, reason: string): void;

@@ -232,7 +232,9 @@ export class SchedulingCore {
     }
   }
 
-  /** Resumes with the extenders' verdict on the nodes. Returns undefined if the pod is no longer pending. */
+  /**
+   * Resumes the decision with the extenders' verdict on the nodes. Returns undefined if the pod is no longer pending.
+   */
   judgedNodes({ pod, about }: Question, said: Said): Outcome | undefined {
     this.#adviceFor(about).add(said);
     return this.again(pod);
@@ -243,7 +245,7 @@ export class SchedulingCore {
     return this.#isStillPending(pod) ? this.#decide(this.#waiting.get(pod.key)!) : undefined;
   }
 
-  /** Resumes with the preemption candidates that the extenders accepted, best first. */
+  /** Resumes the decision with the preemption candidates that the extenders accepted, best first. */
   judgedWays({ pod }: Question, diagnosis: Diagnosis, [way]: readonly Way[]): Unplaced | undefined {
     if (!this.#isStillPending(pod)) return undefined;
     const message = way ? undefined : 'preemption: the extenders rejected all candidates.';
@@ -263,7 +265,10 @@ export class SchedulingCore {
     return advice;
   }
 
-  /** Returns the next batch of nodes for the extenders, until some have passed or no candidates remain. */
+  /**
+   * Returns the next batch of nodes to send to the extenders. Returns undefined if no extender applies, some nodes have
+   * passed, or no candidates remain.
+   */
   #questionAbout(about: PodInfo, pod = about): Question | undefined {
     if (!this.#extenders?.judgesNodesFor(about.shape)) return undefined;
     const advice = this.#adviceFor(about);
@@ -291,11 +296,13 @@ export class SchedulingCore {
     const recalled = isLikeOthers ? this.#refused.get(pod, decider) : undefined;
     if (recalled) {
       const rescued = this.#runPostFilters(pod, recalled.diagnosis);
-      // A cached diagnosis may be stale. A pod that stays pending must report current reasons, so it is decided again.
+      // Use the cached diagnosis if it is exact or preemption found a node. Otherwise decide again, because a pod that
+      // stays pending must report current reasons.
       if (recalled.isExact || rescued?.nodeName) return this.#rescue(pod, recalled.diagnosis, rescued);
     }
     const { node, diagnosis } = decider.decide(pod);
-    // The extenders' advice holds for one attempt. Preemption is decided by the plugins, then by the extenders again.
+    // Discard the extenders' verdicts, which hold for one attempt only. For preemption, the extenders are called again
+    // after the plugins.
     this.#advice.delete(pod.key);
     if (!node) {
       this.#refused.set(pod, diagnosis, decider);
@@ -331,7 +338,10 @@ export class SchedulingCore {
     return { pod, message, nominatedNode: name, victims: [] };
   }
 
-  /** Requeues the followers that are due. Returns whether there were any. */
+  /**
+   * Requeues the nominated pods that waited for an identical pod whose nomination has ended. Returns whether there were
+   * any.
+   */
   #wakeFollowers(): boolean {
     const keys = this.#followers.takeDue();
     for (const key of keys) this.queue.wakeNominated(this.#nominations.nodeOf(key) ?? '');

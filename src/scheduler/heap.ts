@@ -1,4 +1,4 @@
-/** A binary heap: the first by `compare` is taken in O(log n). */
+/** A binary heap. `pop` removes the item that `compare` sorts first, in O(log n). */
 export class Heap<T> {
   readonly #items: T[] = [];
   readonly #compare: (a: T, b: T) => number;

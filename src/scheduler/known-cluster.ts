@@ -26,7 +26,7 @@ import { schedulerName } from './pod-shape.ts';
 export interface KnownClusterOptions {
   readonly informers: InformerSet;
   readonly clock?: Clock | undefined;
-  /** Default: one, for the pods that name no other scheduler. */
+  /** Creates the scheduler profiles. Default: a single `default-scheduler` profile. */
   readonly profiles?: MakeProfiles | undefined;
 }
 
@@ -90,7 +90,8 @@ export class KnownCluster {
       },
     });
     this.extenders = rules[0]?.extenders ?? new Extenders([]);
-    // A pod that uses a DeviceClass may own a claim from an earlier attempt.
+    // Give a pending pod its own shape if extenders judge it or it uses a DeviceClass. In the second case the pod may
+    // own a claim from an earlier attempt.
     this.#reader = new PodReader(
       (shape) => this.extenders.judgesNodesFor(shape) || usesDeviceClass(shape, this.#devices),
     );
@@ -155,7 +156,7 @@ export class KnownCluster {
     else if (pod.spec?.nodeName) {
       const shape = old && (this.core.waitingPod(key) ?? this.core.cluster.placed(key))?.shape;
       this.core.setBound(this.#reader.read(pod, shape && keepsSpec(pod, old, shape) ? shape : undefined));
-      // Another replica's scheduler has bound it.
+      // On a replica that does not lead, stop timing the pod: the leader's scheduler has bound it.
       if (!this.#leader) this.metrics.gone(key);
     } else if (!isOurs || pod.metadata?.deletionTimestamp) this.#podGone(key);
     else this.#podWaits(pod);

@@ -13,7 +13,7 @@ export interface Hopeless {
   readonly refusedBy: ReadonlySet<Plugin>;
   /** Whether the verdict also holds for identical pods. */
   readonly isShared: boolean;
-  /** Whether every node is too small or of the wrong kind, so that pod events cannot help. */
+  /** Whether every node is too small or of the wrong kind, so that placing or removing pods cannot help. */
   readonly needsOtherNodes?: boolean;
 }
 
@@ -96,7 +96,10 @@ export class Parked<W extends { readonly pod: PodInfo }> {
     return cured;
   }
 
-  /** Removes and returns the next pod of the group, after `pod` was placed or deleted. */
+  /**
+   * Removes and returns the next identical pod after `pod` was placed or deleted. Returns undefined while the group's
+   * verdict still holds.
+   */
   after(pod: PodInfo): W | undefined {
     const group = this.#groups.get(pod.shape.id);
     const [next] = group && !group.isShared ? group.pods.values() : [];

@@ -12,7 +12,7 @@ function podWith(wishes: Partial<PodSpec>, labels: Record<string, string>, nodeN
   return { metadata, spec: { containers: [{ name: 'c', image: 'app' }], nodeName, ...wishes } };
 }
 
-/** Matchers are compared by their IDs. */
+/** Converts a value to plain JSON, so that matchers are compared by their IDs and not by their functions. */
 const asText = (value: unknown) => JSON.parse(JSON.stringify(value));
 
 it.each<[string, Partial<PodSpec>]>([

@@ -1,4 +1,6 @@
-/** Victims terminate slowly and in any order, while further pods are scheduled. */
+/**
+ * Property tests of preemption, in which victims terminate slowly and in any order while further pods are scheduled.
+ */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { PodSpec } from '../api/generated/types/core-v1.ts';

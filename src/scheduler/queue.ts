@@ -37,8 +37,8 @@ export class SchedulingQueue {
   readonly #clock: Clock;
   readonly #wake: () => void;
   /**
-   * Removed pods stay in the heap until they are popped or the heap is compacted. Compaction is needed because nothing
-   * is popped while another replica leads.
+   * The active pods. Removed pods stay in the heap `#order` until they are popped or the heap is compacted. Compaction
+   * is needed because nothing is popped while another replica leads.
    */
   readonly #active = new Map<string, Waiting>();
   readonly #order: Heap<Waiting>;
@@ -76,15 +76,15 @@ export class SchedulingQueue {
     if (waiting) this.placed(waiting.pod);
   }
 
-  /** Releases the next identical pod that is parked behind this one. */
+  /** Called after `pod` was placed or removed. Requeues the next identical pod that is parked behind it. */
   placed(pod: PodInfo): void {
     const next = this.#unschedulable.after(pod);
     if (next) this.#backOff(next);
   }
 
   /**
-   * Removes up to `limit` active pods, best first. They stay out of the queue until {@link retry}, {@link park} or
-   * {@link add}.
+   * Removes up to `limit` active pods, best first. They stay out of the queue until {@link retry}, {@link park},
+   * {@link nominate} or {@link add}.
    */
   pop(limit: number): PodInfo[] {
     const chosen: PodInfo[] = [];

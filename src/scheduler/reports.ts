@@ -102,7 +102,10 @@ export class Reports {
     }
   }
 
-  /** The cache may still show a preemptor that was deleted or bound. A failed read counts as no. */
+  /**
+   * Reads the preemptor from the API and returns whether it is still pending, because the cache may show one that was
+   * deleted or bound. Returns false if the read fails.
+   */
   async #stillWaits(preemptor: Pod): Promise<boolean> {
     const { namespace, name = '', uid } = preemptor.metadata!;
     try {

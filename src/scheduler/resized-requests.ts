@@ -31,13 +31,16 @@ export function resizedRequests({ metadata, spec, status }: Pod): Resources | un
   const granted = reported((one) => one.allocatedResources, status.allocatedResources);
   const actual = reported((one) => one.resources?.requests, status.resources?.requests);
   for (const [name, amount] of [...granted, ...actual]) held.set(name, Math.max(held.get(name) ?? 0, amount));
-  // Only these two can be resized.
+  // Only CPU and memory can be resized.
   const changed = ['cpu', 'memory'].filter((name) => (held.get(name) ?? 0) !== (wanted.get(name) ?? 0));
   if (changed.length === 0) return undefined;
   return new Map([...wanted, ...changed.map((name) => [name, held.get(name) ?? 0] as const)]);
 }
 
-/** A pod's status also sums its containers' resources. Only those that the spec sets at pod level count here. */
+/**
+ * Returns the reported amounts of the resources that the spec sets at pod level. Others are ignored, because a pod's
+ * status also sums its containers' resources.
+ */
 function podLevel({ resources }: PodSpec, reported: List): List {
   const requests = Object.entries(resources?.requests ?? {});
   return Object.fromEntries(requests.map(([name, amount]) => [name, reported?.[name] ?? amount]));

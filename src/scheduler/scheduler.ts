@@ -25,9 +25,7 @@ export { schedulerName } from './pod-shape.ts';
 
 /** The longest time that a decided pod waits for its batch to fill. */
 const gatherMs = 250;
-/**
- * A busy master binds at most once in this interval, so that pods that arrive one by one also share consensus rounds.
- */
+/** A busy master binds at most once in this interval, so that pods that arrive one by one also share Raft rounds. */
 const busyPaceMs = 100;
 /** Bindings are not batched for this long after a takeover, because the pods have already waited for a leader. */
 const hurryMs = 1_000;
@@ -35,7 +33,9 @@ const hurryMs = 1_000;
 /** A pod that waits this long for volumes or devices gets a nominated node, for autoscalers and the next leader. */
 const nominateAfterMs = 1_000;
 
-/** Victims are batched like bindings, but only up to this many, because pods wait for their deletion. */
+/**
+ * Victim deletions are batched like bindings, but start as soon as this many are queued, because pods wait for them.
+ */
 const victimsAtOnce = 100;
 
 const written = [
@@ -57,7 +57,7 @@ export interface SchedulerOptions extends KnownClusterOptions {
 
 /** Runs until the context's signal aborts. */
 export async function startScheduler(context: LeaderContext, options: SchedulerOptions, logger: Logger): Promise<void> {
-  // The previous leader may have bound pods that these informers have not seen yet.
+  // Refresh the informers, because the previous leader may have bound pods that they have not seen yet.
   if (options.known) options.informers.refresh(isWrittenByScheduler);
   const scheduler = new Scheduler(context, options, logger);
   await scheduler.run();
@@ -139,7 +139,7 @@ class Scheduler {
     const record = this.#reports.record.bind(this.#reports);
     if (!(await this.#known.ledBy({ client, wake: () => this.#wake?.(), record, failed }, signal))) return;
     this.#logger.info({ nodes: this.#known.nodes.size, waiting: this.#core.queue.size.active }, 'scheduling begins');
-    // Use a listener: racing every iteration against one long-lived promise would leak memory.
+    // Use an abort listener, because racing every iteration against one long-lived promise would leak memory.
     const stop = () => {
       this.#wake?.();
       this.#binder.close();

@@ -62,7 +62,7 @@ export interface SpreadConstraint {
 
 /** All properties of a pod that affect scheduling. Identical pods, such as those of one owner, share a shape. */
 export interface PodShape {
-  /** Equal for identical pods only. */
+  /** An ID that is equal only for identical pods. */
   readonly id: string;
   readonly namespace: string;
   readonly schedulerName: string;
@@ -88,7 +88,7 @@ export interface PodShape {
   readonly tolerations: readonly Toleration[];
   readonly affinity: readonly AffinityTerm[];
   readonly antiAffinity: readonly AffinityTerm[];
-  /** Anti-affinity terms have negative weights. */
+  /** The preferred affinity and anti-affinity terms. Anti-affinity terms have negative weights. */
   readonly preferredAffinity: readonly AffinityTerm[];
   /** The `DoNotSchedule` constraints. */
   readonly hardSpread: readonly SpreadConstraint[];
@@ -114,7 +114,7 @@ export interface PodInfo {
   readonly uid: string;
   readonly namespace: string;
   readonly name: string;
-  /** Empty while not bound. */
+  /** The pod's node, or empty while it is not bound. */
   readonly nodeName: string;
   readonly priority: number;
   /** The names of the pod's scheduling gates. */
@@ -147,7 +147,7 @@ export interface NodeInfo extends NodeFacts {
   readonly changes: number;
   /** The resource figures of all nodes, by slot. */
   readonly columns: NodeColumns;
-  /** Sums over `pods`. */
+  /** `requested` and `scoredUse` are sums over `pods`. */
   readonly requested: Amounts;
   readonly scoredUse: { readonly cpu: number; readonly memory: number };
   readonly pods: ReadonlyMap<string, PodInfo>;

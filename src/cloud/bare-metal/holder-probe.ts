@@ -9,7 +9,10 @@ const intervalMs = 300;
 const timeoutMs = 300;
 /** The number of consecutive failed probes after which a node counts as silent. */
 const maxMissed = 2;
-/** A host whose agent has exited keeps its addresses for the next agent. Its kernel drops them after this time. */
+/**
+ * How long a host that refuses connections still counts as up. A host whose agent has exited keeps its load balancer
+ * addresses this long, so that the agent can restart.
+ */
 const maxRefusedMs = 10_000;
 
 /** `refused` means that the host is up, but its agent is not listening. */
@@ -26,7 +29,7 @@ export interface HolderProbeOptions {
   readonly signal: AbortSignal;
   /** Returns the nodes that currently hold addresses. */
   holders(): readonly ProbedNode[];
-  /** Returns the nodes that other nodes cannot reach. Called in each round. */
+  /** Returns the nodes that other nodes cannot reach. Called each time the holders are probed. */
   cutOff?(): ReadonlySet<string>;
   /** Called when the set of silent or cut-off nodes changes. */
   onChange(): void;

@@ -1,7 +1,7 @@
 /**
- * Load balancers without a cloud. An address from the operator's pools is assigned to one healthy node, which announces
- * it with ARP or NDP and distributes the traffic through its service proxy. Holders are probed continuously, and a
- * silent holder loses its addresses.
+ * Load balancers without a cloud. An address from the operator's pools is assigned to one healthy node, its holder,
+ * which announces it with ARP or NDP and distributes the traffic through its service proxy. Holders are probed
+ * continuously, and the addresses of a holder that stops responding move to another node.
  */
 import type { Service } from '../../api/generated/types/core-v1.ts';
 import { canonicalAddress, familyOf, type IpFamily } from '../../api/meta/address-range.ts';
@@ -19,7 +19,7 @@ import { freeAddress, isInPools, type Pool } from './pools.ts';
 export const holderAnnotation = 'trimast.io/announced-by';
 /** Used instead of a node name when agents announce the addresses to routers. */
 const routedHolder = 'all nodes (BGP)';
-/** The requested addresses, comma-separated, one per IP family. */
+/** The annotation in which a Service requests specific addresses: comma-separated, one per IP family. */
 export const wishAnnotation = 'trimast.io/load-balancer-ips';
 export const bareMetalClass = 'trimast.io/bare-metal';
 

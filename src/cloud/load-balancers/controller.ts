@@ -99,7 +99,7 @@ export function loadBalancerController(
       await hold(service, true);
     }
     const before = served.get(key);
-    // An earlier Service with this name was deleted before its load balancer was released.
+    // First release the load balancer of an earlier, deleted Service with the same name.
     if (holdsServices && before && before.metadata?.uid !== service.metadata?.uid) await release(key, before);
     served.set(key, service);
     settled.delete(key);

@@ -31,7 +31,10 @@ export function isHeld({ metadata }: Service): boolean {
   return metadata?.finalizers?.includes(cleanupFinalizer) ?? false;
 }
 
-/** As in Kubernetes, NotReady nodes stay in the list, because the load balancer health-checks them itself. */
+/**
+ * Whether load balancers may send traffic to the node. As in Kubernetes, NotReady nodes are included, because the load
+ * balancer health-checks them itself.
+ */
 export function takesTraffic({ metadata, spec }: Node): boolean {
   const excluded = metadata?.labels?.[excludeLabel];
   return (
@@ -42,7 +45,7 @@ export function takesTraffic({ metadata, spec }: Node): boolean {
 }
 
 export interface BalancerChange {
-  /** A null value removes the annotation. */
+  /** The annotations to patch on the Service. A null value removes an annotation. */
   readonly annotations?: Record<string, string | null>;
   readonly ingress?: readonly LoadBalancerIngress[];
 }

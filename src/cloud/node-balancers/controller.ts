@@ -28,7 +28,10 @@ import {
 const serviceLabel = 'kubernetes.io/service-name';
 /** Kubernetes' condition for ports that a load balancer cannot serve. */
 const errorCondition = 'LoadBalancerPortsError';
-/** How long to wait for another controller, such as MetalLB, to assign an address. */
+/**
+ * How long a new Service may wait for another controller, such as MetalLB, to assign an address before it gets a
+ * NoLoadBalancer event.
+ */
 const pendingMs = 60_000;
 
 type Condition = NonNullable<NonNullable<Service['status']>['conditions']>[number];
@@ -38,16 +41,22 @@ export interface NodeBalancerController extends Runnable {
   wake(): void;
 }
 
-/** The controller also runs while the feature is disabled, to revoke the ports that it granted. */
+/**
+ * Serves LoadBalancer Services on the nodes' own addresses. It also runs while `network.nodeLoadBalancers` is disabled,
+ * to revoke the ports that it granted.
+ */
 export function nodeBalancerController(
   context: ControllerContext,
   settings: () => NodeBalancerSettings,
 ): NodeBalancerController {
   const kind = { resource: resources.services, kind: 'Service', component: 'service-controller' };
   const loop = new ControlLoop<Service>(context, kind);
-  /** Granted ports by Service key. It is ahead of the cache, so that no port is granted twice. */
+  /**
+   * Granted ports by Service key. The map is updated before the informer's cache shows a grant, so that no port is
+   * granted twice.
+   */
   const granted = new Map<string, readonly string[]>();
-  /** Keys of the Services that are served or refused. */
+  /** The keys of the Services that this controller handles, whether it granted or refused their ports. */
   const ours = new Set<string>();
   /** The Service versions for which a NoLoadBalancer event has been recorded. */
   const explained = new WeakSet<Service>();
@@ -121,7 +130,7 @@ export function nodeBalancerController(
     grant(key, []);
   }
 
-  /** Without a plan, removes what this controller wrote. */
+  /** Writes the plan to the Service's status. Without a plan, removes this controller's conditions and addresses. */
   async function write(service: Service, plan: NodeBalancerPlan | undefined): Promise<void> {
     const { conditions: before = [], loadBalancer } = service.status ?? {};
     const now = new Date(loop.nowMs).toISOString().replace(/\.\d+Z$/, 'Z');
@@ -137,7 +146,10 @@ export function nodeBalancerController(
     });
   }
 
-  /** One event per problem: further nodes with the same conflict only change the condition. */
+  /**
+   * Records events for a new problem and for the Service's first address. The same port conflict on further nodes gets
+   * no new event.
+   */
   function announce(service: Service, { problem, ingress }: NodeBalancerPlan): void {
     const told = service.status?.conditions?.find(({ type }) => type === errorCondition);
     const toldPorts = portsIn(told?.message ?? '');

@@ -23,9 +23,12 @@ const maxNamedNodes = 5;
 
 export interface NodeBalancerSettings {
   readonly isEnabled: boolean;
-  /** Pools or a cloud serve the Services that have no class. */
+  /** Whether address pools or a cloud provider serve the Services that have no `loadBalancerClass`. */
   readonly hasOtherBalancers: boolean;
-  /** TCP ports of the masters and agents. They stay reserved while their owner is down. */
+  /**
+   * The TCP ports of Trimast's masters and agents. No Service is granted one, even while the process that uses it is
+   * down.
+   */
   readonly reservedPorts: readonly number[];
   /** The cluster's virtual IP, and the host address of the master that holds it. */
   readonly virtual?: { readonly address: string; readonly holder: string } | undefined;
@@ -37,7 +40,7 @@ export interface Problem {
 }
 
 export interface NodeBalancerPlan {
-  /** Undefined if the Service is refused; `problem` gives the reason. */
+  /** The ports granted to the Service. Undefined if it gets none; `problem` then gives the reason. */
   readonly grant?: Grant | undefined;
   readonly ingress: readonly LoadBalancerIngress[];
   readonly problem?: Problem | undefined;
@@ -61,7 +64,8 @@ export function isNodeBalanced(service: Service, { isEnabled, hasOtherBalancers 
   const { metadata, spec, status } = service;
   if (!isEnabled || spec?.type !== 'LoadBalancer' || metadata?.deletionTimestamp) return false;
   if (spec.loadBalancerClass !== undefined) return spec.loadBalancerClass === nodeBalancerClass;
-  // Adding a pool must not move a published site: the Service stays until it asks for an address of the pool.
+  // With pools or a cloud, keep only a Service that already has ports on the nodes and requests no specific address.
+  // Adding a pool thus does not change the address of a published Service.
   if (hasOtherBalancers) return grantOf(service) !== undefined && requestedAddress(service) === undefined;
   // An address from another controller, such as MetalLB, is not replaced.
   return (status?.loadBalancer?.ingress ?? []).every((one) => isMarked(service) && isOurs(one));
@@ -80,7 +84,8 @@ export function planNodeBalancer(input: NodeBalancerInput): NodeBalancerPlan {
     conflicts.length > 0 ? { reason: 'PortConflict', message: `${conflicts.join('; ')}. ${advice}` } : undefined;
   if (ports.length === 0) return { ingress: [], problem };
   const grant = { ports, virtualAddress: settings.virtual?.address };
-  // `Proxy` keeps proxies from intercepting traffic to these addresses: the port may be in use on the node behind one.
+  // `ipMode: Proxy` keeps service proxies from intercepting traffic to these node addresses, because another program on
+  // a node may use the port.
   const ingress = addressesOf(ports, input).map((ip) => ({ ip, ipMode: 'Proxy' as const }));
   return { grant, ingress, problem };
 }
@@ -131,7 +136,10 @@ function conflictsOnNodes(ports: readonly string[], nodes: readonly Node[]): str
   );
 }
 
-/** The virtual address first, then those of the ready nodes that serve all granted ports. */
+/**
+ * Returns the addresses to publish: the cluster's virtual IP first, then those of the ready nodes that serve all
+ * granted ports.
+ */
 function addressesOf(ports: readonly string[], { service, nodes, slices, settings }: NodeBalancerInput): string[] {
   const serving = nodes
     .filter((node) => {

@@ -43,7 +43,7 @@ const triedMs = 60 * 60_000;
 
 export interface NodeGroupOptions {
   readonly idleMs?: number | undefined;
-  /** If absent, machines that never join are not removed. */
+  /** Looks up a node's machine in the cloud. If absent, machines that never join are not removed. */
   readonly find?: MachineFinder | undefined;
 }
 
@@ -92,7 +92,7 @@ export function nodeGroupController(
     queue.addAfter(everything, gatherMs);
   }
 
-  /** Schedules a pass if the finished or deleted pod was the last one on its node. */
+  /** Queues a reconcile if the finished or deleted pod leaves its node empty. */
   function left({ spec }: Pod): void {
     if (spec?.nodeName && isEmpty(pods.byIndex('node', spec.nodeName))) queue.addAfter(everything, gatherMs);
   }
@@ -127,7 +127,10 @@ export function nodeGroupController(
     return { requeueAfterMs: hasFailed ? 1 : Math.min(nextMs, lookAgainMs) };
   }
 
-  /** Reads which nodes hold data. If several hold the same image layer, prefers a node that stays anyway to keep it. */
+  /**
+   * Reads which nodes hold data. An image layer that several nodes hold is attributed to the node that is least likely
+   * to be removed.
+   */
   async function dataOn(listed: readonly NodeGroup[], all: readonly Node[]): Promise<NodeData> {
     const machines = new Set(listed.flatMap(({ providerIds }) => providerIds));
     if (machines.size === 0) return new Map();

@@ -1,6 +1,6 @@
 /**
  * Selects the nodes to drain: those with less than half of their resources requested, whose pods fit on other nodes. A
- * pod that must not be moved keeps its node. Pure, except that it yields to the event loop.
+ * node is not drained if one of its pods must not be moved. Pure, except that it yields to the event loop.
  */
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import type { PodDisruptionBudget } from '../../api/generated/types/policy-v1.ts';
@@ -52,11 +52,11 @@ export interface Candidate {
 
 export interface Emptying {
   readonly nodes: readonly Node[];
-  /** The reason why each remaining candidate is kept. */
+  /** For each candidate that is not drained, the reason. */
   readonly stays: ReadonlyMap<Node, string>;
 }
 
-/** `spare` is the number of machines that each group may lose. */
+/** Selects the candidates to drain. `spare` is the number of machines that each group may lose. */
 export async function planEmptying(
   candidates: readonly Candidate[],
   spare: ReadonlyMap<string, number>,

@@ -17,7 +17,9 @@ import type { NodeGroup } from '../provider.ts';
 import { asExpected, isStarting, joinedOf, nextNode } from './machines.ts';
 import { endsSoon } from './pods.ts';
 
-/** Longer than the scheduler's maximum back-off. */
+/**
+ * The forecast advances its clock by this much to retry all queued pods. It exceeds the scheduler's maximum back-off.
+ */
 const backoffMs = 60_000;
 
 /** The scheduling-related features that the agent of a new machine will declare. */
@@ -28,7 +30,7 @@ export interface Surroundings {
   readonly pods: readonly Pod[];
   readonly namespaces: readonly Namespace[];
   readonly daemonSets?: readonly DaemonSet[];
-  /** If absent, volume claims are ignored. */
+  /** The cluster's volumes and claims. If absent, the forecast ignores the pods' volume claims. */
   readonly volumes?: VolumeView;
   /** Wall-clock time. */
   readonly nowMs: number;

@@ -18,7 +18,10 @@ export interface LostMachineTools {
   readonly logger: Logger;
 }
 
-/** Never shrinks a group below its minimum size. */
+/**
+ * Removes the lost machines, except those that belong to a Node or hold data. Never shrinks a group below its minimum
+ * size.
+ */
 export async function removeLost(
   { groups, find, nodes, data, logger }: LostMachineTools,
   listed: readonly NodeGroup[],
@@ -26,9 +29,10 @@ export async function removeLost(
 ): Promise<void> {
   if (lost.length === 0) return;
   try {
-    // An agent that is not configured for the cloud registers its Node without a provider ID.
+    // Look up the machines of Nodes without a provider ID, so that they are not removed as lost. An agent that is not
+    // configured for the cloud registers such a Node.
     const nameless = nodes.filter(({ spec }) => spec?.providerID === undefined);
-    // A machine whose Node was deleted looks as if it had never joined, but it may hold data.
+    // Also look up the machines of deleted Nodes that hold data, because they look as if they had never joined.
     const names = new Set(nodes.map(({ metadata }) => metadata?.name));
     const deleted = [...data.keys()].filter((name) => !names.has(name)).map((name) => ({ metadata: { name } }));
     const machines = await Promise.all([...nameless, ...deleted].map((node) => find(identityOf(node))));

@@ -58,7 +58,8 @@ export function nextNode(group: NodeGroup, nodes: readonly Node[], name: string,
     };
   }
   const { metadata, spec, status } = asExpected(newest, group, nowMs);
-  // Keep only taints that all nodes share: an operator may have tainted a single node.
+  // Keep only the taints that all ready nodes of the group share, because an operator may have tainted a single node.
+  // Taints for node conditions are dropped too.
   const isCommon = (taint: Taint) =>
     !conditionTaint.test(taint.key) && joined.every((one) => one.spec?.taints?.some(({ key }) => key === taint.key));
   return {

@@ -44,7 +44,7 @@ function worldOf(random: Prng, count: number): World {
   return world;
 }
 
-/** Runs passes until nothing has changed for longer than any scale-down delay. */
+/** Runs the autoscaler until nothing has changed for longer than any scale-down delay. */
 async function calm(world: World): Promise<void> {
   const state = () => JSON.stringify([world.nodes.map(({ metadata }) => metadata!.name), world.evicted]);
   for (let still = 0, last = state(), passes = 0; still < 25; passes++) {

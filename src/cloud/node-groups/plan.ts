@@ -10,10 +10,14 @@ import { Forecast, type Surroundings } from './forecast.ts';
 import { joinedOf } from './machines.ts';
 import { waitsForRoom } from './pods.ts';
 
-/** Each planning round adds machines to the previous result; late rounds add almost none. */
+/**
+ * The maximum number of planning rounds. Each round adds machines to the previous result, and late rounds add almost
+ * none.
+ */
 const maxRounds = 20;
 /**
- * The fraction of extra machines in a tight plan, because an untested pod order may still leave a few pods unplaced.
+ * The fraction of extra machines to add if a different pod order needed more machines than the first. An untested order
+ * may need more still.
  */
 const spareShare = 0.01;
 /** Prime strides for shuffling the pods: stepping by one of them visits each pod exactly once. */
@@ -30,11 +34,11 @@ export interface KnownGroup extends NodeGroup {
 export interface GrowthPlan {
   /** The new size of each group that must grow. */
   readonly sizes: ReadonlyMap<string, number>;
-  /** Existing nodes that have capacity for pending pods. */
+  /** The names of the nodes on which the plan places pending pods. */
   readonly needed: ReadonlySet<string>;
-  /** The pods that the new machines will fit, each with the group that grows for it. */
+  /** The pods that fit on the new machines, each with the group that grows for it. */
   readonly helped: ReadonlyMap<Pod, string>;
-  /** The pods that no group can fit, each with the reasons of all groups. */
+  /** The pods that fit in no group, each with the reasons of all groups. */
   readonly refused: ReadonlyMap<Pod, string>;
 }
 

@@ -3,7 +3,7 @@ import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { isFinished } from '../../scheduler/pod-info.ts';
 import { schedulerName } from '../../scheduler/pod-shape.ts';
 
-/** The capacity of a pod that terminates within this time counts as available to pending pods. */
+/** The resources of a pod that terminates within this time count as available to pending pods. */
 const soonMs = 60_000;
 
 /** Whether the pod belongs to its node: a DaemonSet or the Node itself owns it. */

@@ -68,7 +68,8 @@ export class Shrinking {
   }
 
   /**
-   * `needed` names the nodes that have capacity for pending pods. Returns the milliseconds until the next pass is due.
+   * Runs one scale-down step for all groups. `needed` names the nodes to keep for pending pods. Returns the
+   * milliseconds until the next step is due.
    */
   async pass(groups: readonly NodeGroup[], needed: ReadonlySet<string>, view: View, slices: Slices): Promise<number> {
     const nowMs = this.#context.clock.monotonicMs();
@@ -88,8 +89,8 @@ export class Shrinking {
           if (isLeaving(node)) await this.#close(node, false);
           continue;
         }
-        // A tainted node that is not tracked here was tainted by a previous leader, so its idle time has already
-        // passed.
+        // Start the idle timer, unless the node already has the scale-down taint. A previous leader set that taint, so
+        // the idle time has already passed.
         const its = this.#idle.get(uid) ?? { sinceMs: isLeaving(node) ? Number.NEGATIVE_INFINITY : nowMs };
         idle.set(uid, its);
         const waitMs = its.sinceMs + this.#idleMs - nowMs;
@@ -182,7 +183,7 @@ export class Shrinking {
       const message = `${node.metadata!.name} is underutilized, and other nodes have capacity: the pod is evicted so that the node can be removed`;
       this.#recorder.record(pod, 'Normal', 'ScaleDown', message);
     } catch (error) {
-      // The disruption budget was used up meanwhile, or the pod was deleted or replaced.
+      // Ignore the expected refusals: the disruption budget was used up meanwhile, or the pod was deleted or replaced.
       if (['TooManyRequests', 'NotFound', 'Conflict'].some((reason) => isReason(error, reason as 'Conflict'))) return;
       const message = `pod ${namespace}/${name} cannot be evicted: ${(error as Error).message}`;
       this.#recorder.record(node, 'Warning', 'ScaleDownFailed', message);

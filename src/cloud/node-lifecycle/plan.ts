@@ -8,7 +8,10 @@ import type { Machine } from '../provider.ts';
 
 /** Set on a Node whose machine exists but is shut down. */
 export const shutdownTaint: Taint = { key: 'node.cloudprovider.kubernetes.io/shutdown', effect: 'NoSchedule' };
-/** Longer than a cloud takes to list a new machine. */
+/**
+ * How long the cloud must report a machine as gone before its Node is deleted. It is longer than a cloud takes to list
+ * a new machine.
+ */
 export const certainAfterMs = 20_000;
 
 export interface Observation {
@@ -32,7 +35,8 @@ export const isReady = (node: Node): boolean => readiness(node) === 'True';
 export function planUnready({ node, machine, witness, goneForMs }: Observation): LifecycleStep {
   const taints = node.spec?.taints ?? [];
   if (machine?.state === 'off' && !taints.some(isShutdown)) return { do: 'taint', taints: [...taints, shutdownTaint] };
-  // Ready=False is set by the node's own agent, which proves that the machine exists.
+  // Keep the Node unless its machine has been reported gone for long enough. Also keep it with Ready=False: its own
+  // agent sets that, so the machine exists.
   if (machine?.state !== 'gone' || goneForMs < certainAfterMs || readiness(node) === 'False') return { do: 'nothing' };
   return { do: witness?.state === 'running' ? 'delete' : 'doubt' };
 }

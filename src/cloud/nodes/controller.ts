@@ -9,7 +9,7 @@ import { ControlLoop, type Runnable } from '../../controllers/runtime/control-lo
 import type { Cloud, MachineFinder } from '../cloud.ts';
 import { identityOf, isOfCloud, isUninitialized, type NodePlan, planNode } from './plan.ts';
 
-/** The lookups of concurrent workers are batched into one call. */
+/** The number of concurrent workers. Their machine lookups are batched into one call. */
 const workers = 100;
 /** Nodes are refreshed periodically because a machine's addresses can change. */
 const refreshMs = 5 * 60_000;

@@ -5,7 +5,7 @@ import { providedAddressAnnotation, uninitializedTaint } from '../../api/kinds/n
 import { canonicalAddress } from '../../api/meta/address-range.ts';
 import type { Machine, NodeIdentity } from '../provider.ts';
 
-/** Each label has a deprecated name that some programs still read. */
+/** Each pair is a label's current name and its deprecated name, which some programs still read. */
 const zoneLabels = ['topology.kubernetes.io/zone', 'failure-domain.beta.kubernetes.io/zone'] as const;
 const regionLabels = ['topology.kubernetes.io/region', 'failure-domain.beta.kubernetes.io/region'] as const;
 const typeLabels = ['node.kubernetes.io/instance-type', 'beta.kubernetes.io/instance-type'] as const;

@@ -8,7 +8,7 @@ import { CloudError, type CloudProvider } from '../provider.ts';
 import { fromIngress, fromMachine, fromRoute, toBalancer, toIdentity, toRoute, toService } from './messages.ts';
 
 const method = CloudService.method;
-/** Most clouds take minutes to create a load balancer. */
+/** The number of load balancers reconciled concurrently, because most clouds take minutes to create one. */
 const balancersAtOnce = 4;
 /** Reconnect to a restarted provider within seconds; gRPC's default back-off reaches two minutes. */
 const reconnects = { 'grpc.max_reconnect_backoff_ms': 5_000 };

@@ -16,7 +16,7 @@ import { networkCondition, planRoutes, podRangesOf } from './plan.ts';
 
 /** The only key in the work queue. */
 const everything = 'routes';
-/** Nodes often join in bursts, which this delay batches. */
+/** The delay before a reconcile, which batches nodes that join in a burst. */
 const gatherMs = 500;
 /** The resync interval: routes can be changed outside the cluster. */
 const lookAgainMs = 60_000;

@@ -4,7 +4,7 @@ import { type AddressRange, usableRange } from '../../api/meta/address-range.ts'
 import type { Route } from '../provider.ts';
 
 export interface RoutePlan {
-  /** Deleted before any route is created. A changed route is deleted and recreated. */
+  /** The routes to delete, before any route is created. A changed route is deleted and recreated. */
   readonly delete: readonly Route[];
   readonly create: readonly Route[];
 }

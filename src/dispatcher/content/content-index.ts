@@ -13,8 +13,8 @@ export const maxBlobsPerNode = 20_000;
 /** A transfer that started this long ago is assumed to have finished or failed. */
 const transferLifeMs = 30 * 60_000;
 /**
- * The load penalty for each transfer of the same blob. A node sends a second copy only when all other sources send one
- * too, so no node uploads much more than one image and the first is not a bottleneck.
+ * The load penalty for each transfer of the same blob. A node sends a second copy only when all other sources already
+ * send one, so uploads spread evenly and the first node with the blob is not a bottleneck.
  */
 const againCost = 1_000_000;
 
@@ -28,23 +28,23 @@ interface Transfer {
 interface Blob {
   readonly digest: string;
   readonly holders: Set<string>;
-  /** By receiver. */
+  /** The transfers of this blob in progress, by receiving node. */
   readonly transfers: Map<string, Transfer>;
 }
 
 /** Receives the reports of one heartbeat stream. */
 export interface ContentReporter {
   /**
-   * Digests are 32 bytes, as `latin1` strings.
+   * Applies a report of added and removed blobs. Digests are 32 bytes, as `latin1` strings.
    *
-   * @throws RangeError for more than {@link maxBlobsPerNode} blobs
+   * @throws RangeError if the node then has more than {@link maxBlobsPerNode} blobs
    */
   take(report: {
     readonly first: boolean;
     readonly added: readonly string[];
     readonly removed: readonly string[];
   }): void;
-  /** Drops the stream's reports when the stream closes. */
+  /** Forgets the blobs that the stream reported. Called when the stream closes. */
   end(): void;
 }
 

@@ -24,7 +24,10 @@ export interface KnownImage {
 export class ImageIndex {
   readonly #images = new Map<string, { readonly image: KnownImage; readonly reporters: Set<string> }>();
 
-  /** The latest response wins. Pull permissions reported for the same digest are merged. */
+  /**
+   * Records an image report. If digests differ, the more recent registry response wins. Pull permissions reported for
+   * the same digest are merged.
+   */
   take(image: KnownImage, reporter = ''): void {
     const entry = this.#images.get(image.name);
     const known = entry?.image;

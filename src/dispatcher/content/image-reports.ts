@@ -61,7 +61,7 @@ export class ImageReports {
   }
 }
 
-/** A node creates its own mirror pods, so they do not count as assignments. */
+/** Returns the images that the pod uses. Returns none for a mirror pod, because the node creates those itself. */
 function imagesOf({ metadata, spec }: Pod): string[] {
   if (!spec || isMirrorPod({ metadata })) return [];
   const { containers, initContainers = [], ephemeralContainers = [], volumes = [] } = spec;

@@ -14,7 +14,10 @@ const changesField = WatchNetworkResponseSchema.field.changes.number;
 /** Keyed by the object's JSON bytes, or by the item name for a removal. */
 const encoded = new GenerationalCache<Uint8Array | string, UnknownField>(cacheBytes);
 
-/** For serializing only: the changes are attached as unknown fields, which are written verbatim. */
+/**
+ * Builds a response that may only be serialized: the encoded changes are attached as unknown fields, which are written
+ * verbatim.
+ */
 export function withChanges(
   response: MessageInitShape<typeof WatchNetworkResponseSchema>,
   changes: readonly Change[],

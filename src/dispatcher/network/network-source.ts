@@ -42,7 +42,10 @@ export type NetworkListener = (item: Item) => void;
 
 export class NetworkSource {
   readonly #options: NetworkSourceOptions;
-  /** In the order in which a full set is sent: namespaces before policies, Services before their endpoints. */
+  /**
+   * The informers, in the order in which a full set is sent: namespaces before policies, Services before their
+   * endpoints.
+   */
   readonly #informers = new Map<NetworkResource, Informer<TypedObject>>();
   readonly #touched = new TouchedLog(maxTouchedNetwork);
   /** Listeners of agents that receive all pods. */
@@ -179,8 +182,8 @@ export class NetworkSource {
   }
 
   /**
-   * Prevents resuming from before a list, because the deletions that it found may have happened at any earlier
-   * revision.
+   * Prevents agents from resuming at a revision before an informer's last list, because the deletions that the list
+   * found may have happened at any earlier revision.
    */
   #noteLists(): void {
     for (const informer of this.#informers.values()) {

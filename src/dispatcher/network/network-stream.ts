@@ -141,7 +141,10 @@ export class NetworkStream {
     };
   }
 
-  /** A message has a revision only if no changes are pending, so the agent's pods must then match the digest. */
+  /**
+   * Returns the pod digest once after a resume, in the first message that has a revision. No changes are pending then,
+   * so the agent's pods must match the digest.
+   */
   #takeDigest(revision: number): Pick<Response, 'podDigest'> {
     if (!this.#owesDigest || revision === 0) return {};
     this.#owesDigest = false;

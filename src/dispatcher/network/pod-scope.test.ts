@@ -60,7 +60,10 @@ test.each([1, 2, 3])('a node builds the same rules from its scope as from all po
     const elements = [...sets].map(([name, set]) => [name, [...set.elements].sort()] as const);
     return [new Map(chains), new Map(elements.filter(([name]) => withPorts || !name.startsWith('port-')))];
   };
-  /** Otherwise a named port's set matters only for selected pods, which the other sets cover. */
+  /**
+   * Whether the node needs the named ports of all pods, because an egress rule's destinations are not limited by pod
+   * selectors. Otherwise the `port-` sets are not compared.
+   */
   const needsAllPorts = (node: string) =>
     [...shared.values()].some(({ resource, object }) => {
       const policy = resource === 'networkpolicies' && object ? compilePolicy(object) : undefined;

@@ -13,13 +13,13 @@ import { policyPod } from '../../network/policies/planner.ts';
 import type { Item } from '../items.ts';
 import { hasAddress } from './slim.ts';
 
-/** These pods have changed for the node, or entered or left its scope. */
+/** Called with the pods that have changed for the node, or entered or left its scope. */
 export type Notify = (node: string, pods: Iterable<Item>) => void;
 
-/** The pods that a rule names. Equal rules share one. */
+/** The pods that a NetworkPolicy rule names as peers. Equal rules share one group. */
 interface PeerGroup {
   readonly key: string;
-  /** Undefined: members can be in any namespace. */
+  /** The namespace of the members, or undefined if they can be in any namespace. */
   readonly namespace: string | undefined;
   readonly matches: (pod: PolicyPod) => boolean;
   readonly members: Set<Item>;
@@ -63,7 +63,10 @@ export class PodScope {
     return items;
   }
 
-  /** `pod` is undefined if it is gone. Peers are sent before the pod that needs them, and removed after it. */
+  /**
+   * Updates a pod, or removes it if `pod` is undefined. Peers are sent before the pod that needs them, and removed
+   * after it.
+   */
   setPod(item: Item, namespace: string, pod: Pod | undefined): void {
     const old = this.#pods.row(namespace).get(item);
     const [oldNode, node] = [old?.spec?.nodeName, pod?.spec?.nodeName];
@@ -175,7 +178,7 @@ function asPolicyPod(pod: Pod): PolicyPod {
 
 const emptyRow = new Map<never, never>();
 
-/** A map of maps, without empty ones. */
+/** A map of maps that deletes an inner map when it becomes empty. */
 class Table<K, V> {
   readonly #rows = new Map<string, Map<K, V>>();
 

@@ -60,7 +60,10 @@ export function slimNetworkPod({ metadata, spec, status }: Pod): Pod {
   };
 }
 
-/** A pod without an address is not sent. Once it is bound, its node needs the peers of the policies that select it. */
+/**
+ * Reduces a pod without an address. Such a pod is not sent to nodes, but once it is bound, its labels and node are kept
+ * to find the policy peers that its node needs.
+ */
 export function untoldPod({ metadata, spec, status }: Pod): Pod {
   if (!spec?.nodeName || status?.phase === 'Succeeded' || status?.phase === 'Failed')
     return { metadata: identity(metadata) };
@@ -74,7 +77,7 @@ export function hasAddress(pod: Pod): boolean {
   return podIP !== undefined && podIP !== '' && phase !== 'Succeeded' && phase !== 'Failed';
 }
 
-/** Whether a node would see a difference between two slim objects. */
+/** Whether two slim objects are equal in all fields that matter to a node. The resourceVersion is not compared. */
 export function sameSlim(a: TypedObject, b: TypedObject): boolean {
   return visible(a) === visible(b);
 }

@@ -1,13 +1,14 @@
 /**
- * An agent that does not project certificates skips such sources, and would start the pod without their files. Pure.
+ * Adapts pods for older agents that do not project certificates. Such an agent skips clusterTrustBundle and
+ * podCertificate sources, and would start the pod without their files. Pure.
  */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { projectsCertificates } from '../../api/meta/pod-projections.ts';
 
 /**
- * Returns the pod with the sources of those volumes removed. Every released agent then keeps it Pending with a
- * FailedMount event, and still confirms its deletion. A pod that has already started is unchanged, so that an upgrade
- * does not disturb it.
+ * Returns the pod with the source removed from each volume that projects certificates. An older agent then keeps the
+ * pod Pending with a FailedMount event, and still confirms its deletion. A pod that has already started is unchanged,
+ * so that an upgrade does not disturb it.
  */
 export function forOlderAgent(pod: Pod): Pod {
   const { spec } = pod;

@@ -24,12 +24,12 @@ export interface ProjectionItemsOptions extends Pick<InformerOptions<unknown>, '
 }
 
 export class ProjectionItems {
-  /** Resolves once both kinds are listed, or known not to be served. */
+  /** Resolves once ClusterTrustBundles and PodCertificateRequests are listed, or known not to be served. */
   ready: Promise<unknown> = Promise.resolve();
   readonly #options: ProjectionItemsOptions;
   readonly #bundles: Informer<ClusterTrustBundle>;
   readonly #requests: Informer<PodCertificateRequest>;
-  /** By query name. */
+  /** The encoded trust anchors, cached by query name. */
   readonly #encodedAnchors = new Map<string, Uint8Array>();
 
   constructor(options: ProjectionItemsOptions) {

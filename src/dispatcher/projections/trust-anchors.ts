@@ -11,7 +11,10 @@ export function selectsBundle(query: TrustQuery, { metadata, spec }: ClusterTrus
   return spec.signerName === query.signerName && selectorMatches(query.labelSelector, metadata?.labels ?? {});
 }
 
-/** Sorted, so that every master gives the same bytes and a reconnect rewrites no volume. */
+/**
+ * Returns the selected certificates as PEM, without duplicates. They are sorted, so that every master returns the same
+ * bytes and a reconnect does not rewrite a volume.
+ */
 export function trustAnchors(query: TrustQuery, all: readonly ClusterTrustBundle[]): TrustAnchors {
   const selected = all.filter((bundle) => selectsBundle(query, bundle));
   const bundles = selected.length;

@@ -1,7 +1,10 @@
 /** Decides which nodes new connections should avoid, from the observations of this master and the nodes. Pure. */
 import type { Ring } from '../../network/neighbours.ts';
 
-/** The number of watchers that must agree. If fewer remain, all of them must. */
+/**
+ * The number of a node's watchers (the neighbors that probe it) that must report it. If it has fewer watchers, all of
+ * them must.
+ */
 const witnesses = 2;
 
 export interface Doubt {

@@ -37,7 +37,7 @@ function start(): Suspicions {
   });
 }
 
-/** Runs one probe round of the master. */
+/** Advances the clock so that the master probes the reported nodes once. */
 async function look(): Promise<void> {
   for (let i = 0; i < 20; i++) await Promise.resolve();
   clock.advance(suspicionProbeMs);

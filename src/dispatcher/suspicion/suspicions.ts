@@ -10,7 +10,7 @@ import { type Neighbour, Ring, watchedByEach } from '../../network/neighbours.ts
 import { heartbeatIntervalMs, maxDoubts, reportLifeMs, suspicionProbeMs } from '../limits.ts';
 import { cutOff, type Doubt, suspects } from './judge.ts';
 
-/** A heartbeat may be this much late. */
+/** The delay allowed for a heartbeat before the node counts as silent. */
 const heartbeatDelayMs = 500;
 
 export interface SuspicionsOptions {
@@ -21,7 +21,7 @@ export interface SuspicionsOptions {
   nodes(): readonly Neighbour[];
   /** Returns the milliseconds since this master heard from the node, or a negative number for never. */
   heardMs(node: string): number;
-  /** The present heartbeat interval. Default: that of a small cluster. */
+  /** Returns the current heartbeat interval. Default: `heartbeatIntervalMs`. */
   heartbeatMs?(): number;
   /** Called when the set of nodes to avoid changes. */
   onChange(suspects: readonly string[]): void;

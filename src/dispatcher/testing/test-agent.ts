@@ -26,7 +26,7 @@ export class TestAgent {
   readonly client: GrpcClient<typeof DispatcherService>;
   readonly stream: Stream;
   welcome: Welcome | undefined;
-  /** By `resource/namespace/name`. */
+  /** The objects currently assigned to the agent, by `resource/namespace/name`. */
   readonly objects = new Map<string, TypedObject>();
   /** Every change in order: `SET pods/default/a` or `REMOVE …`. */
   readonly changes: string[] = [];
@@ -59,7 +59,7 @@ export class TestAgent {
     return this;
   }
 
-  /** Resolves with the acknowledgement. */
+  /** Sends a batch of status updates, and resolves with its acknowledgement. */
   async report(...updates: (Partial<Omit<StatusUpdate, 'object'>> & { object?: object })[]): Promise<StatusAck> {
     const sequence = ++this.#sequence;
     const value = {
@@ -77,7 +77,7 @@ export class TestAgent {
     return this.acks.find((ack) => ack.sequence === sequence)!;
   }
 
-  /** Resolves once `check` holds; rejects if the stream ends before. */
+  /** Resolves once `check` returns true. Rejects if the stream fails first. */
   async until(check: () => boolean): Promise<void> {
     while (!check()) {
       if (this.error) throw this.error;

@@ -10,7 +10,7 @@ export interface Sum extends Amounts {
 
 export const noAmounts: Amounts = { cpu: 0, memory: 0, others: new Map() };
 
-/** Omits extended resources whose amount is 0. */
+/** Converts resources to amounts. Omits resources other than CPU and memory whose amount is 0. */
 export function toAmounts(resources: Resources): Amounts {
   const others = [...resources].filter(([name, amount]) => name !== 'cpu' && name !== 'memory' && amount !== 0);
   return { cpu: resources.get('cpu') ?? 0, memory: resources.get('memory') ?? 0, others: new Map(others) };

@@ -49,7 +49,7 @@ export class Cluster {
   readonly #expected = new ExpectedPods((shape, slot, change) =>
     this.#matched.expect(shape, slot, change, this.namespaceLabels),
   );
-  /** The shape whose nominated pods are currently included in counts. */
+  /** While `expecting` runs, the pod shape whose nominated pods are included in counts. */
   #expecting: PodShape | undefined;
   readonly #repelling = new PlacedTerms();
   readonly #needing = new PlacedTerms();
@@ -66,12 +66,15 @@ export class Cluster {
     return this.#nodes.get(name);
   }
 
-  /** The resource figures of all nodes, by slot. */
+  /** The resource figures of all nodes, in arrays indexed by each node's `slot`. */
   get columns(): NodeColumns {
     return this.#nodes.table.columns;
   }
 
-  /** The slots of {@link nodes}, so that a column can be summed without touching the node objects. */
+  /**
+   * The slots (indexes into {@link columns}) of {@link nodes}, so that a column can be summed without touching the node
+   * objects.
+   */
   get slots(): Int32Array {
     return this.#nodes.listSlots;
   }

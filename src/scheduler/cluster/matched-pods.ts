@@ -22,7 +22,7 @@ interface Kept {
   /** Pods of this shape count as soon as they are nominated. */
   readonly expects: PodShape | undefined;
   readonly count: PodCount;
-  /** Whether the count was used since the last eviction pass. */
+  /** Whether the count was used since `#evict` last examined it. */
   wasAsked: boolean;
   /** The number of hypothetical changes applied to the count. */
   learnt: number;

@@ -21,9 +21,9 @@ export interface PodMatcher {
 
 export interface PodSelection {
   readonly namespaces: readonly string[];
-  /** In addition to `namespaces`. */
+  /** Selects further namespaces by label, in addition to `namespaces`. */
   readonly namespaceSelector?: LabelRequirements | undefined;
-  /** Undefined selects no pods. */
+  /** The requirements on pod labels. Undefined selects no pods. */
   readonly labels: LabelRequirements | undefined;
 }
 
@@ -59,7 +59,9 @@ export function matchingAll(matchers: readonly PodMatcher[]): PodMatcher {
 }
 
 const labelMark = (key: string, value: string) => `${key}=${value}`;
-/** Cannot collide with a label's mark, because label keys are never empty. */
+/**
+ * Returns the index key of an owner. It cannot collide with a label's index key, because label keys are never empty.
+ */
 const ownerMark = (uid: string) => `=${uid}`;
 
 /** Returns a pod's index keys, under which the matchers that may match it are stored. */
@@ -88,7 +90,7 @@ export class MatcherIndex<T extends { readonly matcher: PodMatcher }> {
   matching(pod: PodShape, namespaceLabels: NamespaceLabels): T[] {
     const found: T[] = [];
     if (this.#byMark.size === 0) return found;
-    // The last iteration covers the matchers without a mark.
+    // The last iteration covers the matchers without an index key.
     for (let i = 0; i <= pod.marks.length; i++) {
       const items = this.#byMark.get(i < pod.marks.length ? pod.marks[i] : undefined);
       if (items) for (const item of items) if (item.matcher.matches(pod, namespaceLabels)) found.push(item);

@@ -20,7 +20,7 @@ export class NodeEntry implements NodeInfo {
   /** False if the node is unknown or deleted, but pods still refer to it. */
   exists = false;
   changes = 0;
-  /** Undefined when it must be recomputed. */
+  /** The lowest priority among the node's pods. Undefined when it must be recomputed. */
   #leastPriority: number | undefined;
   #kind = '';
   #size = '';

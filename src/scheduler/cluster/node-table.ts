@@ -7,7 +7,7 @@ const columns = [
   'podRoom',
   'cpuCapacity',
   'cpuRequested',
-  /** Includes the defaults that scoring assumes for pods without requests. */
+  /** The CPU in use as scoring sees it: the requests, plus a default for pods without requests. */
   'cpuScored',
   'memoryCapacity',
   'memoryRequested',

@@ -7,7 +7,10 @@ import { NodeEntry } from './node-entry.ts';
 import { NodeTable } from './node-table.ts';
 import { type NodeRule, Topology } from './topology.ts';
 
-/** Enough for the topology keys and rules of the workloads that are scheduled at about the same time. */
+/**
+ * The maximum number of cached topologies: enough for the topology keys and rules of the workloads that are scheduled
+ * at about the same time.
+ */
 const maxTopologies = 500;
 
 export class Nodes {

@@ -1,4 +1,7 @@
-/** Indexes the placed pods by shape, and the shapes by mark, so that a new count need not test every pod. */
+/**
+ * Indexes the placed pods by shape, and the shapes by their labels and owner, so that a new count need not test every
+ * pod.
+ */
 import type { PodInfo, PodShape } from '../types.ts';
 import type { NamespaceLabels, PodMatcher } from './matcher.ts';
 

@@ -3,7 +3,10 @@ import { type Field, type Fields, largest, type Value } from '../../lib/config/f
 import { type ExtenderConfiguration, extenderFields } from '../extenders/configuration.ts';
 import type { Plugin } from '../framework/plugin.ts';
 
-/** The plugin methods of each extension point. A method that computes state is toggled with those that use it. */
+/**
+ * The plugin methods of each extension point. A method that computes state is enabled and disabled together with the
+ * methods that use the state.
+ */
 export const extensionPoints = {
   preEnqueue: ['preEnqueue'],
   queueSort: ['compare'],

@@ -18,12 +18,12 @@ import {
   type SchedulerConfiguration,
 } from './fields.ts';
 
-/** Rules for the pods that name this scheduler. */
+/** The plugins and settings for the pods whose `spec.schedulerName` names this profile. */
 export interface Profile {
   readonly schedulerName: string;
   readonly plugins: readonly Enabled[];
   readonly percentageOfNodesToScore?: number | undefined;
-  /** The same for all profiles. */
+  /** The configured extenders, which all profiles share. */
   readonly extenders?: Extenders | undefined;
 }
 
@@ -85,7 +85,7 @@ function makeProfile(
     managedResources.filter((one) => one.ignoredByScheduler).map(({ name }) => name),
   );
   const ignoredResources = [...(own.ignoredResources ?? []), ...ofExtenders];
-  // NodeResourcesFit must not leave a resource to a plugin that is disabled.
+  // If DynamicResources is disabled, pass no devices, so that NodeResourcesFit checks extended resources itself.
   const allocates = isOn('DynamicResources', sets.filter, isOn('DynamicResources', sets.multiPoint, true));
   const known = defaultPlugins({ ...tools, ...own, ignoredResources, devices: allocates ? tools.devices : undefined });
   const names = new Set(known.map(({ plugin }) => plugin.name));
@@ -112,7 +112,7 @@ function isOn(name: string, set: PluginSet | undefined, otherwise: boolean): boo
   return set?.disabled?.some((one) => one.name === name || one.name === '*') ? false : otherwise;
 }
 
-/** The plugin without the extension points that are disabled. */
+/** Returns the plugin without its disabled extension points, and with its configured weight. */
 function configured({ plugin, weight }: Enabled, sets: NonNullable<ProfileConfiguration['plugins']>): Enabled {
   const { name } = plugin;
   const everywhere = isOn(name, sets.multiPoint, true);

@@ -7,7 +7,7 @@ export interface ExtenderTls {
   readonly caFile?: string;
   readonly certFile?: string;
   readonly keyFile?: string;
-  /** PEM in base64. */
+  /** The CA certificate, as base64-encoded PEM. `certData` and `keyData` use the same encoding. */
   readonly caData?: string;
   readonly certData?: string;
   readonly keyData?: string;
@@ -25,7 +25,7 @@ export interface ExtenderConfiguration {
   /** Ignored: the scheme of `urlPrefix` decides. */
   readonly enableHTTPS?: boolean;
   readonly tlsConfig?: ExtenderTls & { readonly insecure?: boolean };
-  /** Such as `500ms`; default 5 s. */
+  /** The timeout of each call, such as `500ms`. Default: 5 s. */
   readonly httpTimeout?: string;
   /** The extender caches nodes and pods itself, and receives only their names or UIDs. */
   readonly nodeCacheCapable?: boolean;

@@ -11,7 +11,7 @@ import type { PodShape } from '../types.ts';
 import { type ExtenderConfiguration, type ExtenderTls, timeoutMsOf } from './configuration.ts';
 
 const defaultTimeoutMs = 5_000;
-/** Enough for 5,000 nodes of up to 50 KiB each, including their image lists. */
+/** The maximum size of a response: enough for 5,000 nodes of up to 50 KiB each, including their image lists. */
 const maxAnswerBytes = 256 * 1024 * 1024;
 /** Extenders score from 0 to 10, and plugins from 0 to 100. */
 const scoreFactor = 10;

@@ -20,8 +20,9 @@ const leastPercent = 5;
 
 export interface DeciderOptions {
   /**
-   * The percentage of nodes to find before scoring. If absent or 0, the search stops at 100 nodes, except for a pod
-   * with preferred affinity: from 50 % in small clusters down to 5 % at about 5,600 nodes.
+   * The percentage of nodes that must be found to fit before the search stops. If absent or 0, the search stops at 100
+   * fitting nodes. For a pod with preferred affinity, the default is instead 50 % in small clusters, falling to 5 % at
+   * about 5,600 nodes. The search never stops before 100.
    */
   readonly percentageOfNodesToScore?: number | undefined;
 }
@@ -30,7 +31,7 @@ export type Decision =
   | { readonly node: NodeInfo; readonly diagnosis?: undefined }
   | { readonly node?: undefined; readonly diagnosis: Diagnosis };
 
-/** Each plugin's verdict on each node. */
+/** The result of evaluating all nodes: the refusals, the fitting nodes and their scores. */
 export interface Explanation {
   readonly diagnosis: Diagnosis;
   readonly fitting: readonly NodeInfo[];
@@ -177,7 +178,10 @@ export class Decider {
     return { nodeCount: this.#cluster.nodes.length, refused, everywhere };
   }
 
-  /** PreFilter restricted the pod to a few nodes. The others are refused without running their filters. */
+  /**
+   * Returns the candidates for a pod that PreFilter restricted to named nodes. The other nodes are refused without
+   * running the filters.
+   */
   #named(pod: PodInfo, prepared: Prepared): Candidates {
     const { onlyNodes, onlyNodesBy } = prepared;
     const nodes: NodeInfo[] = [];
@@ -195,7 +199,10 @@ export class Decider {
     };
   }
 
-  /** Filters without and then with the pods nominated for the node, because those may end up elsewhere. */
+  /**
+   * Runs the filters twice, without and with the pods nominated for the node. Both must pass, because the nominated
+   * pods may end up elsewhere.
+   */
   #refusedNow(pod: PodInfo, node: NodeInfo, prepared: Prepared): [Plugin, Refusal] | undefined {
     const found = this.#framework.refusalOf(pod, node, prepared);
     if (found || this.#nominations.isEmpty) return found;

@@ -8,7 +8,7 @@ import type { Decider } from './decider.ts';
 import { type Diagnosis, refusingPlugins } from './diagnosis.ts';
 import { type ClusterEvent, looksAtOneNode } from './plugin.ts';
 
-/** The cache is bounded, because each entry lists all nodes. */
+/** The maximum number of cached results. It is limited because each result lists all nodes. */
 const maxRemembered = 500;
 /** Beyond this many freed nodes, a full scan is no slower. */
 const maxFreed = 5_000;

@@ -11,7 +11,7 @@ import type { ClusterView } from '../cluster/cluster.ts';
 import type { NodeInfo, PodInfo } from '../types.ts';
 
 export interface Refusal {
-  /** Use Kubernetes' wording, because users search for it. */
+  /** The reasons shown to users. Use Kubernetes' wording, because users search for it. */
   readonly reasons: readonly string[];
   /** True if the refusal would hold even on an empty node. Preemption skips such nodes. */
   readonly isFinal: boolean;
@@ -109,7 +109,7 @@ export interface Plugin<State = unknown, ScoreState = unknown> {
   /** PreScore: called once with all fitting nodes. Returns undefined if `score` would not distinguish them. */
   preScore?(pod: PodInfo, nodes: readonly NodeInfo[], cluster: ClusterView): ScoreState | undefined;
   /**
-   * Score: higher is better. It must be from 0 to 100, at the latest after `normalize`, and is rounded by
+   * Score: higher is better. The score must be from 0 to 100, at the latest after `normalize`, and is rounded down by
    * {@link wholePoints}.
    */
   score?(pod: PodInfo, node: NodeInfo, state: ScoreState): number;

@@ -28,7 +28,7 @@ export class RunnersUp {
     this.#cluster = cluster;
   }
 
-  /** `taken` is the index of the winner. */
+  /** Remembers the runners-up of a search. `taken` is the index of the winner in `fitting`. */
   keep({ shape }: PodInfo, fitting: readonly NodeInfo[], totals: Float64Array, taken: number): void {
     const enough = totals[taken]! - tolerance;
     const others: (readonly [NodeInfo, number])[] = [];

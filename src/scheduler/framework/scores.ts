@@ -5,7 +5,7 @@ import type { Framework } from './framework.ts';
 import { wholePoints } from './plugin.ts';
 
 export interface Scores {
-  /** In the order of the nodes, like the arrays in `byPlugin`. */
+  /** The total score of each node, in the order of the nodes, like the arrays in `byPlugin`. */
   readonly totals: Float64Array;
   /** The weighted scores. Plugins that would not distinguish the nodes are omitted. */
   readonly byPlugin: ReadonlyMap<string, Float64Array>;

@@ -19,7 +19,7 @@ interface Recorded {
 }
 
 const recorded = JSON.parse(readFileSync(new URL('kube-scheduler.json', import.meta.url), 'utf8')) as Recorded;
-/** A result may be up to one percent worse. */
+/** Our result may be up to one percent worse than kube-scheduler's. */
 const tolerated = 1.01;
 
 const measures: Record<string, (verdict: Verdict) => number> = {
@@ -57,7 +57,7 @@ const compared = await Promise.all(
 );
 
 test.each(compared)('$name: no rule is broken, and every pod that fits is placed', ({ count, theirs, ours }) => {
-  // This validates the judge: kube-scheduler must pass it.
+  // Check `judge` itself: kube-scheduler's placements must break no rule.
   expect(theirs.flatMap(({ broken }) => broken)).toEqual([]);
   expect(Math.max(...theirs.map(({ placed }) => placed))).toBe(count);
   expect(ours.flatMap(({ broken }) => broken)).toEqual([]);

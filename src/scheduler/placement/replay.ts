@@ -19,7 +19,11 @@ export interface Target {
   settle(): void | Promise<void>;
 }
 
-/** @returns a line for each step: see {@link Journal}. */
+/**
+ * Runs the scenario against the scheduler that `connect` returns.
+ *
+ * @returns one journal line per step; see {@link Journal}
+ */
 export async function replay(
   { nodes, steps }: Scenario,
   connect: (journal: Journal) => Target | Promise<Target>,

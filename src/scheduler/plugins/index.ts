@@ -31,17 +31,17 @@ export interface PluginOptions
     DynamicResourcesOptions {
   /** For DefaultBinder. If absent, no pod is bound. */
   readonly client?: Pick<ApiClient, 'bind'> | undefined;
-  /** For NodeResourcesFit. */
+  /** For NodeResourcesFit: how nodes are scored. */
   readonly scoringStrategy?: ScoringStrategy | undefined;
   /** For NodeResourcesFit: resources that other components manage. */
   readonly ignoredResources?: readonly string[] | undefined;
   /** For NodeResourcesFit: ignores all resources whose names have one of these domains. */
   readonly ignoredResourceGroups?: readonly string[] | undefined;
-  /** For NodeResourcesBalancedAllocation. */
+  /** For NodeResourcesBalancedAllocation: the resources to balance. */
   readonly balancedResources?: readonly string[] | undefined;
-  /** For NodeAffinity. */
+  /** For NodeAffinity: an affinity that applies to every pod of the profile. */
   readonly addedAffinity?: NodeAffinity | undefined;
-  /** For PodTopologySpread. */
+  /** For PodTopologySpread: the constraints of pods that declare none. */
   readonly defaultConstraints?: readonly DefaultConstraint[] | undefined;
 }
 

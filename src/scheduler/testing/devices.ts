@@ -36,7 +36,7 @@ export function gpusOf(
   };
 }
 
-/** Without `model`, any model matches. */
+/** Returns a request for `count` GPUs. Without `model`, any model matches. */
 export function gpus(count: number | 'All', model?: string): ExactDeviceRequest {
   const expression = `device.attributes["${driver}"].model == "${model}"`;
   return {

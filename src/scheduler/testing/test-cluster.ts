@@ -24,7 +24,7 @@ interface PodParts extends Partial<PodSpec> {
   readonly labels?: Record<string, string>;
   /** Uid of the controlling owner. */
   readonly owner?: string;
-  /** Default: ReplicaSet. */
+  /** The kind of the owner. Default: ReplicaSet. */
   readonly ownerKind?: string;
 }
 

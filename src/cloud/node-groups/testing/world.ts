@@ -125,7 +125,7 @@ export class World {
     });
   }
 
-  /** Runs one pass of the autoscaler. */
+  /** Runs the autoscaler once: scales up, scales down, then advances the clock and schedules the pods. */
   async pass(): Promise<GrowthPlan> {
     const slices = new Slices();
     const plan = await planGrowth(this.groups, this.view, slices);

@@ -43,7 +43,10 @@ export function defaultPreemption(options: PreemptionOptions = {}): Plugin {
   const leftOver = new Map<PodShape, Remembered[]>();
   let turn = 0;
 
-  /** Counts in `reasons` why preemption would not help on the other nodes. */
+  /**
+   * Returns the preemption candidates among `nodes`, best first. Counts in `reasons` why preemption would not help on
+   * the others.
+   */
   function search(pod: PodInfo, nodes: readonly NodeInfo[], rescue: Rescue, reasons: Counts): readonly Candidate[] {
     const enough = Math.max(minCandidateNodesAbsolute, (nodes.length * minCandidateNodesPercentage) / 100);
     const candidates: Candidate[] = [];
@@ -58,7 +61,7 @@ export function defaultPreemption(options: PreemptionOptions = {}): Plugin {
       if (rescue.staysRefused(node)) passedOver.push(node);
       else look(node);
     }
-    // Evaluate the skipped nodes too, to report their reasons.
+    // If there is no candidate, evaluate the skipped nodes too, to report their reasons.
     if (candidates.length === 0) passedOver.forEach(look);
     turn += candidates.length;
     const ranked = rank(pod, candidates, rescue);
@@ -101,8 +104,8 @@ export function defaultPreemption(options: PreemptionOptions = {}): Plugin {
           message: 'preemption: not eligible due to a terminating pod on the nominated node.',
         };
       }
-      // A nominated pod that returns has lost the capacity freed for it. Its old node may still be the cheapest, so
-      // search again.
+      // Use a cached candidate only if the pod has no nomination. A nominated pod has lost the capacity freed for it,
+      // and its old node may still be the cheapest, so it needs a new search.
       const remembered = nominatedNode ? undefined : next(pod, rescue);
       if (remembered) return { nodeName: remembered.node.name, victims: remembered.victims, candidates: [remembered] };
       const nodes = ([] as NodeInfo[]).concat(...curable);

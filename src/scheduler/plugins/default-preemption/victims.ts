@@ -15,7 +15,7 @@ export interface Budget {
 
 export interface Candidate {
   readonly node: NodeInfo;
-  /** Most important first. */
+  /** The pods to preempt, most important first. */
   readonly victims: readonly PodInfo[];
   /** The number of victims that would violate a disruption budget. */
   readonly violations: number;
@@ -76,7 +76,10 @@ function compareImportance(a: PodInfo, b: PodInfo): number {
   return b.priority - a.priority || a.startedAtMs - b.startedAtMs;
 }
 
-/** The offset makes negative priorities positive, so an additional victim always costs more. */
+/**
+ * Returns the sum of the victims' priorities. The offset makes negative priorities positive, so an additional victim
+ * always costs more.
+ */
 const importance = ({ victims }: Candidate) => victims.reduce((sum, { priority }) => sum + priority + 2 ** 31, 0);
 
 /** Returns the earliest start among the highest-priority victims. */

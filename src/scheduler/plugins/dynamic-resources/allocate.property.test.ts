@@ -1,5 +1,6 @@
 /**
- * The allocator against an oracle that tries every assignment, with counters, shares, taints and constraints at once.
+ * Compares the allocator with an oracle that tries every assignment, using counters, shared devices, taints and
+ * constraints at once.
  */
 import { expect, test } from 'vitest';
 import type { AllocationResult, Device, ResourceClaim } from '../../../api/generated/types/resource-v1.ts';

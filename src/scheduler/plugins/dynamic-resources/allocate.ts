@@ -24,20 +24,20 @@ import type { SharedUsage, UsageView } from './usage.ts';
 export { alternativesOf };
 
 export interface Stock extends NodeDevices {
-  /** The class must exist. */
+  /** Returns the DeviceClass with this name, which must exist. */
   deviceClass(name: string): DeviceClass;
   /** Whether a claim holds the whole device. */
   isTaken(id: string): boolean;
-  /** If absent, no device is shared. */
+  /** The usage of devices that are allocated in shares. If absent, no device is shared. */
   readonly shared?: SharedUsage;
   readonly rules?: TaintRules;
   readonly selectors: Selectors;
 }
 
 export interface Allocated {
-  /** One for each claim. */
+  /** One allocation for each claim. */
   readonly allocations: readonly AllocationResult[];
-  /** Higher if more requests got one of their earlier alternatives. */
+  /** A score that is higher if more requests got one of their earlier `firstAvailable` alternatives. */
   readonly preference: number;
 }
 
@@ -134,7 +134,10 @@ function wishesOf(claim: ResourceClaim, stock: Stock, effort: Effort): Wish[][] 
   return wishes;
 }
 
-/** An empty list selects all requests, and a request's name selects all of its alternatives. */
+/**
+ * Whether the request `names` of a constraint or configuration select this alternative. An empty list selects all
+ * requests, and a request's name selects all of its alternatives.
+ */
 function concerns(names: readonly string[] | undefined, alternative: string): boolean {
   return !names?.length || names.includes(alternative) || names.includes(alternative.split('/')[0]!);
 }
@@ -147,7 +150,10 @@ function usageOf({ isTaken, shared }: Stock): UsageView {
   };
 }
 
-/** A driver may have changed `allowMultipleAllocations` under existing allocations. */
+/**
+ * Whether existing allocations make the device unavailable. Both kinds of allocation are checked, because a driver may
+ * have changed `allowMultipleAllocations` since they were made.
+ */
 function isInUse({ id, device }: Offered, usage: UsageView): boolean {
   return device.allowMultipleAllocations ? usage.isTaken(id) : usage.isUsed(id);
 }
@@ -210,7 +216,8 @@ function configOf({ spec }: ResourceClaim, taken: readonly Wish[]): DeviceAlloca
 /** Returns a selector for the nodes that can reach all the devices, or undefined if every node can. */
 function nodesOf(devices: readonly Offered[], nodeName: string): NodeSelector | undefined {
   const termsOf = (offered: Offered) => placeOf(offered).nodeSelector?.nodeSelectorTerms ?? [];
-  // Alternative terms cannot be merged into one, but this node is known to match.
+  // Whether the device ties the allocation to this node. That includes a selector with several terms: they cannot be
+  // merged with other terms, but this node is known to match.
   const isLocal = (offered: Offered) =>
     placeOf(offered).nodeName || offered.device.bindsToNode || termsOf(offered).length > 1;
   if (devices.some(isLocal))

@@ -10,7 +10,10 @@ export type BindingState =
   | { readonly type: 'pending'; readonly leftMs: number }
   | { readonly type: 'failed'; readonly message: string };
 
-/** The timeout counts from the allocation, so a new leader continues it. */
+/**
+ * Returns whether the claim's devices are ready, pending or failed. The timeout counts from the allocation, so it does
+ * not restart under a new leader.
+ */
 export function bindingState(claim: ResourceClaim, nowMs: number, timeoutMs: number): BindingState {
   const name = claim.metadata?.name;
   let isReady = true;

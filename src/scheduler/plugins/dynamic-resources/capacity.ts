@@ -11,7 +11,7 @@ export type Share = ReadonlyMap<string, Quantity>;
 
 export const quantityOf = (text: QuantityText | undefined): Quantity => parseQuantity(String(text ?? 0));
 
-/** Returns undefined if even the unused device cannot satisfy the request. */
+/** Returns the capacity that the request consumes, or undefined if even the unused device cannot satisfy it. */
 export function shareOf({ capacity = {} }: Device, { requests = {} }: CapacityRequirements = {}): Share | undefined {
   if (!Object.keys(requests).every((name) => Object.hasOwn(capacity, name))) return undefined;
   const share = new Map<string, Quantity>();

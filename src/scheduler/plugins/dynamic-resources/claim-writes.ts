@@ -86,7 +86,7 @@ export async function deallocate(client: ClaimClient, claim: ResourceClaim): Pro
   }
 }
 
-/** The API server allows this status to be replaced, but not removed. */
+/** Writes the pod's `extendedResourceClaimStatus`. The API server allows this field to be replaced, but not removed. */
 export async function writeExtendedStatus(
   client: ClaimClient,
   { namespace, name, uid }: PodInfo,

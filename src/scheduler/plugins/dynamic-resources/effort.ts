@@ -12,13 +12,16 @@ const exhausted = 'timed out trying to allocate devices';
 /** The cost budget for uncached selector evaluations. A typical selector on 40,000 devices uses a tenth of it. */
 const maxSelectorCost = 5_000_000;
 /**
- * The total budget, in per-node limits. After it is spent, each node gets only enough for a search with little
- * backtracking.
+ * The budget of dead ends for all nodes together, as a multiple of the per-node limit. After it is spent, each node
+ * gets only `leastDeadEnds`.
  */
 const fullSearches = 10;
 const leastDeadEnds = 100;
 
-/** Corresponds to kube-scheduler's default `filterTimeout`: each millisecond allows one dead end per node. */
+/**
+ * The default number of dead ends (backtracking steps) allowed per node. Each millisecond of `filterTimeout` allows
+ * one, and kube-scheduler's default is 10 s.
+ */
 export const defaultDeadEnds = 10_000;
 export const maxDeadEnds = 100_000;
 

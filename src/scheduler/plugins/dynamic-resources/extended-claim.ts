@@ -21,7 +21,10 @@ interface Request {
   readonly container: number;
 }
 
-/** With the suffix and five random characters, the name stays within 63 characters. */
+/**
+ * The maximum length of the pod name within the claim name. With the suffix and five random characters, the claim name
+ * stays within 63 characters.
+ */
 const maxPodNamePart = 38;
 
 /** `classes` maps each resource that the claim must provide to its class name. */

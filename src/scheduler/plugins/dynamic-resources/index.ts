@@ -25,7 +25,10 @@ export interface DynamicResourcesOptions {
   readonly devices?: DeviceView | undefined;
   /** Writes the allocations. If absent, no devices are allocated. */
   readonly deviceBinder?: DeviceBinder | undefined;
-  /** See `effort.ts`. 0 means the maximum. */
+  /**
+   * The configured `filterTimeout`, which limits the search to one backtracking step per millisecond on each node
+   * (`effort.ts`). 0 means the maximum.
+   */
   readonly filterTimeoutMs?: number | undefined;
   /** How long after its allocation a device may take to meet its binding conditions. */
   readonly bindingTimeoutMs?: number | undefined;
@@ -83,7 +86,8 @@ export function dynamicResources(options: DynamicResourcesOptions): Plugin {
     if (failed.length > 0 || !allocated.every((claim) => isAvailableOn(claim, node))) return elsewhere;
     const view = devices!;
     const extended = extendedOn(pod, node);
-    // The status from an earlier attempt cannot be removed, and the node would wait for the claim that it names.
+    // Refuse a node that needs no extended-resource claim if an earlier attempt wrote `extendedResourceClaimStatus`.
+    // That field cannot be removed, and the node would wait for the claim that it names.
     if (!extended && binder?.podOf(pod.key)?.status?.extendedResourceClaimStatus) return elsewhere;
     const stock = {
       ...view.on(node),

@@ -40,7 +40,7 @@ export type DevicesChanged = (claim: string | undefined) => void;
 const unknownOutcomeMs = 60_000;
 
 interface Promised {
-  /** The claim as of the promise, or as of the last write. */
+  /** The claim as it was when the allocation was decided, or after the last write. */
   claim: ResourceClaim;
   readonly allocation: AllocationResult;
   /** The pods that are being bound, by UID. */
@@ -58,19 +58,19 @@ interface Informers {
 }
 
 export class KnownDevices implements DeviceView {
-  /** The usage by both stored allocations and promises. */
+  /** The device usage of both stored allocations and those that are decided but not stored yet. */
   readonly usage = new DeviceUsage();
   readonly #set: InformerSet;
   readonly #clock: Clock;
   readonly #changed: DevicesChanged;
   #informers: Informers | undefined;
   readonly #pools = new DevicePools();
-  /** Both are rebuilt on first use after a change. */
+  /** `#rules` and `#classesByResource` are rebuilt on first use after a change. */
   #rules: TaintRules | undefined;
   #classesByResource: ReadonlyMap<string, string> | undefined;
   /** The callbacks that wait for a claim's next change, by claim UID. */
   readonly #watchers = new Map<string, Set<() => void>>();
-  /** Both maps are keyed by claim UID. */
+  /** `#counted` and `#promised` are keyed by claim UID. */
   readonly #counted = new Map<string, AllocationResult>();
   readonly #promised = new Map<string, Promised>();
   /** Promises that wait only for the informer to show their new claim. Any change of a claim checks them again. */
@@ -262,7 +262,8 @@ export class KnownDevices implements DeviceView {
     const shown = claims.get(keyOf(claim));
     const isShown = shown !== undefined && uidOf(shown) === uidOf(claim);
     if ((isShown ? revisionOf(shown) : claims.revision) < revisionOf(claim)) {
-      // The informer never shows a new claim that is deleted before a relist.
+      // Check this promise again on any claim change, because the informer never shows a new claim that is deleted
+      // before a relist.
       if (!isShown) this.#unseen.add(promised);
       return;
     }

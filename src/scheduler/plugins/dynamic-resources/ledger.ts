@@ -8,7 +8,7 @@ import type { UsageView } from './usage.ts';
 
 export class Ledger {
   readonly #usage: UsageView;
-  /** Both in nano-units, computed on first use. */
+  /** The remaining amounts in `#counters` and `#capacities` are in nano-units, and computed on first use. */
   readonly #counters = new Map<SharedCounter, bigint>();
   readonly #capacities = new Map<Offered, Map<string, bigint>>();
   /** The number of times that this search has taken each device. */
@@ -18,7 +18,7 @@ export class Ledger {
     this.#usage = usage;
   }
 
-  /** An undefined `share` means the whole device. */
+  /** Whether enough capacity and shared counters remain for the device. An undefined `share` means the whole device. */
   hasRoom(offered: Offered, share: Share | undefined): boolean {
     for (const [name, { nanos }] of share ?? []) if (nanos > this.#capacityLeft(offered).get(name)!) return false;
     if (offered.counters.length === 0 || this.#isCharged(offered)) return true;

@@ -11,7 +11,7 @@ export interface SharedCounter {
 }
 
 export interface Offered {
-  /** `driver/pool/device`. */
+  /** The device's ID: `driver/pool/device`. */
   readonly id: string;
   readonly device: Device;
   readonly slice: ResourceSlice['spec'];
@@ -45,9 +45,9 @@ const poolOf = ({ spec }: ResourceSlice) => `${spec.driver}/${spec.pool.name}`;
 const nameOf = ({ metadata }: ResourceSlice) => metadata?.name ?? '';
 
 export class DevicePools {
-  /** By pool, then by name. */
+  /** The slices by pool, then by slice name. */
   readonly #slices = new Map<string, Map<string, ResourceSlice>>();
-  /** By node, then by name. */
+  /** The slices by node, then by slice name. */
   readonly #ofNodes = new Map<string, Map<string, ResourceSlice>>();
   /** The parsed pools, cached until one of their slices changes. */
   readonly #pools = new Map<string, Pool>();

@@ -32,7 +32,7 @@ export interface Decided {
   readonly allocated: readonly ResourceClaim[];
   readonly waiting: readonly ResourceClaim[];
   readonly extended: ExtendedClaim | undefined;
-  /** One for each of `waiting`, then one for `extended`. */
+  /** One allocation for each claim in `waiting`, then one for `extended`. */
   readonly allocations: readonly AllocationResult[];
 }
 
@@ -44,7 +44,7 @@ interface Reservation {
 export class Reservations {
   readonly #binder: DeviceBinder;
   readonly #timeoutMs: number;
-  /** Both maps are keyed by pod UID. */
+  /** `#reserved` and `#deleting` are keyed by pod UID. */
   readonly #reserved = new Map<string, Reservation | 'gone'>();
   readonly #deleting = new Map<string, Promise<void>>();
 
@@ -57,7 +57,10 @@ export class Reservations {
     return this.#reserved.has(uid);
   }
 
-  /** An undefined `decided` means that the pod's devices are no longer free. */
+  /**
+   * Reserves the decided devices in memory. An undefined `decided` means that the pod's devices are no longer free, so
+   * `write` will fail.
+   */
   reserve(pod: PodInfo, decided: Decided | undefined): void {
     if (!decided) {
       this.#reserved.set(pod.uid, 'gone');
@@ -107,7 +110,10 @@ export class Reservations {
     this.withdraw(pod);
   }
 
-  /** An earlier attempt, perhaps of another leader, may have left a claim for extended resources that holds devices. */
+  /**
+   * Deletes the pod's existing claims for extended resources. An earlier attempt, perhaps by another leader, may have
+   * left one that holds devices.
+   */
   async deleteLeftovers(pod: PodInfo): Promise<void> {
     const { known, client } = this.#binder;
     if (pod.shape.extendedRequests.length === 0) return;

@@ -19,7 +19,7 @@ export class Selectors {
   readonly #known = new Map<string, Known>();
 
   /**
-   * `whose` is the prefix of error messages.
+   * Whether the device matches all selectors. `whose` is the prefix of error messages.
    *
    * @throws AllocationError
    */

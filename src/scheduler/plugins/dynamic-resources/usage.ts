@@ -1,6 +1,6 @@
 /**
  * Tracks which devices are allocated, whole or in shares. Uses are reference-counted, because an allocation may be
- * counted both as a promise and in its claim.
+ * counted twice: when the scheduler decides it, and when its claim shows it.
  */
 import type { AllocationResult, DeviceRequestAllocationResult } from '../../../api/generated/types/resource-v1.ts';
 import { deviceId } from '../../../api/meta/device-taints.ts';
@@ -27,7 +27,7 @@ interface Use {
 const whole = '';
 
 export class DeviceUsage implements UsageView {
-  /** By device, then by share. */
+  /** The uses by device ID, then by share ID. */
   readonly #uses = new Map<string, Map<string, Use>>();
 
   /** Adds or subtracts an allocation, and returns whether a device or share was freed. Admin access is not counted. */

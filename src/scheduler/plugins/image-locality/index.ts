@@ -1,15 +1,18 @@
 import { definePlugin, maxScore } from '../../framework/plugin.ts';
 
 const mebibyte = 1024 * 1024;
-/** The score rises from `leastBytes` in total, which is quick to pull, to `mostBytesPerContainer` for each image. */
+/**
+ * The score is 0 up to `leastBytes` of images on the node, which are quick to pull. It reaches its maximum at
+ * `mostBytesPerContainer` per image of the pod.
+ */
 const leastBytes = 23 * mebibyte;
 const mostBytesPerContainer = 1000 * mebibyte;
 
 interface Image {
   readonly name: string;
   /**
-   * The fraction of nodes that have the image. It scales the score, so that a rare image does not attract all pods to a
-   * few nodes.
+   * The fraction of the candidate nodes that have the image. It scales the score, so that a rare image does not attract
+   * all pods to a few nodes.
    */
   readonly share: number;
 }

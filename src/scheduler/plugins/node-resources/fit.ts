@@ -74,7 +74,10 @@ function shortage(
 
 const plain: Refusal[] = [];
 
-/** Uses an array instead of a map, because this runs for every node of a full cluster. */
+/**
+ * Returns the cached refusal for these flags. The cache is an array instead of a map, because this runs for every node
+ * of a full cluster.
+ */
 function plainRefusal(short: number): Refusal {
   plain[short] ??= refusalOf(short, []);
   return plain[short];

@@ -28,7 +28,7 @@ export function resourceUse(devices?: DeviceView): UseOf {
       const selected = devices.on(node).devices.filter((one) => selectors.meets(one, own, className, effort));
       return { allocatable: selected.length, requested: selected.filter(({ id }) => devices.usage.isUsed(id)).length };
     } catch (error) {
-      // DynamicResources reports a selector that fails.
+      // Score the node as if it had none of the resource. The DynamicResources plugin reports the failing selector.
       if (error instanceof AllocationError) return nothing;
       throw error;
     }

@@ -55,7 +55,7 @@ function volumesOn({ pods }: NodeInfo, view: VolumeView): Volumes {
   return found;
 }
 
-/** A volume that is not provisioned yet is identified by its claim. */
+/** Adds the pod's volumes to `found`. A volume that is not provisioned yet is identified by its claim. */
 function addVolumes(found: Volumes, { namespace, shape }: PodInfo, view: VolumeView): Volumes {
   for (const { name } of shape.claims) {
     const key = `${namespace}/${name}`;

@@ -28,7 +28,10 @@ interface Counted {
 }
 
 interface Scored extends Counted {
-  /** Grows with the number of domains, because a label with many values has fewer pods per domain. */
+  /**
+   * The constraint's weight in the score. It grows with the number of domains, because a label with many values has
+   * fewer pods per domain.
+   */
   readonly weight: number;
 }
 
@@ -38,10 +41,13 @@ interface ScoreState {
   readonly needsAll: boolean;
 }
 
-/** Marks a node that lacks a required label, until `normalize`. */
+/** The temporary score of a node that lacks a required topology label. `normalize` turns it into 0. */
 const outside = -1;
 
-/** `defaults` apply to the pods of the same controller, or of the same Services. */
+/**
+ * `defaults` apply to pods without constraints of their own, and spread the pods of the same controller or the same
+ * Services.
+ */
 export function podTopologySpread(defaults: readonly DefaultConstraint[] = systemDefaults): Plugin {
   const isSystem = defaults === systemDefaults;
   const hardDefaults = defaults.filter(({ isHard }) => isHard);

@@ -52,7 +52,7 @@ export function freeBytes(
   return sizes.length > 0 ? Math.max(...sizes) : undefined;
 }
 
-/** Whether a claim may fit now that did not fit before. */
+/** Whether the capacity has grown, so that a claim that did not fit before may fit now. */
 export function isMore(now: CSIStorageCapacity, before: CSIStorageCapacity | undefined): boolean {
   const [larger, smaller] = [largestVolume(now), before && largestVolume(before)];
   if (larger === undefined) return false;

@@ -27,7 +27,7 @@ export interface VolumeBindingOptions {
 export function volumeBinding(options: VolumeBindingOptions): Plugin {
   const { volumes, volumeBinder, bindTimeoutSeconds = 600 } = options;
   const storageShape = options.storageShape?.length ? options.storageShape : defaultShape;
-  /** The volume choices of the pods that are being bound. */
+  /** The volumes chosen for each pod that is being bound, by pod key. */
   const choices = new Map<string, Choice | 'gone'>();
   const isConcerned = ({ shape }: PodInfo) => volumes !== undefined && shape.claims.length > 0;
   const forget = ({ key }: PodInfo) => {
@@ -95,7 +95,10 @@ export function volumeBinding(options: VolumeBindingOptions): Plugin {
       pod.shape.claims.some(({ name }) => `${pod.namespace}/${name}` === event.claim),
   });
 
-  /** Returns `gone` if another pod of the same batch has taken the volumes. */
+  /**
+   * Returns the pod's volumes on the node, or `gone` if they are no longer available, as when another pod of the same
+   * batch has taken them.
+   */
   function choiceFor(pod: PodInfo, node: NodeInfo): Choice | 'gone' {
     const claims = readClaims(pod, volumes!);
     const choice = typeof claims === 'string' ? undefined : chooseOn(node, claims, volumes!);

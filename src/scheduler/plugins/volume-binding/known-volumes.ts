@@ -30,7 +30,7 @@ export interface VolumeView {
   freeBytes(className: string, node: NodeInfo): number | undefined;
   /** Returns the available volumes of a class. */
   free(className: string): readonly PersistentVolume[];
-  /** Whether the volume is promised to another claim. */
+  /** Whether the scheduler has reserved the volume for another claim. */
   isTaken(volume: PersistentVolume, claim: PersistentVolumeClaim): boolean;
   /** Whether the driver has the capacity to provision the claim's volume for the node. */
   hasRoom(
@@ -55,7 +55,7 @@ export class KnownVolumes implements VolumeView {
   readonly #capacities: Informer<CSIStorageCapacity>;
   readonly #csiNodes: Informer<CSINode>;
   readonly #clock: Clock;
-  /** The claim that each volume is promised to, by volume name. */
+  /** The claim for which each volume is reserved, by volume name. */
   readonly #promised = new Map<string, string>();
   readonly #waiting = new Set<() => void>();
 
@@ -156,7 +156,7 @@ export class KnownVolumes implements VolumeView {
     this.#promised.set(metadata!.name!, keyOf(claim));
   }
 
-  /** Drops the volume's promise, because the binding is complete or was abandoned. */
+  /** Drops the volume's reservation, because the binding is complete or was abandoned. */
   settle({ metadata }: PersistentVolume): void {
     this.#promised.delete(metadata!.name!);
   }

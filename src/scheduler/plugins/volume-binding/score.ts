@@ -7,7 +7,7 @@ import { type ShapePoint, shapeScore } from '../node-resources/strategies.ts';
 import type { VolumeView } from './known-volumes.ts';
 import type { Choice } from './pod-claims.ts';
 
-/** The most free storage is best. */
+/** The default scoring shape, which prefers the node with the most free storage. */
 export const defaultShape: readonly ShapePoint[] = [
   { utilization: 0, score: 10 },
   { utilization: 100, score: 0 },

@@ -30,7 +30,10 @@ export function volumeRestrictions(volumes: VolumeView | undefined): Plugin {
 
 const shapeHasNone = ({ shape }: PodInfo) => shape.claims.length === 0;
 
-/** Such claims are rare, so scanning all pods is cheaper than keeping a count for every claim. */
+/**
+ * Whether any placed pod uses one of these claims. ReadWriteOncePod claims are rare, so scanning all pods is cheaper
+ * than keeping a count for every claim.
+ */
 function isUsed(keys: readonly string[], cluster: ClusterView): boolean {
   return cluster.nodes.some(({ pods }) =>
     pods

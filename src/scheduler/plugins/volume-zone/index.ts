@@ -35,7 +35,7 @@ export function volumeZone(volumes: VolumeView | undefined): Plugin {
       return places.length > 0 ? { state: places } : 'skip';
     },
     filter(_pod, { labels }, places) {
-      // Nodes of a single-zone cluster need no topology labels.
+      // Accept a node without any topology label, because nodes of a single-zone cluster need none.
       if (topologyLabels.every(([label]) => labels[label] === undefined)) return undefined;
       const isThere = ({ label, today, values }: Place) => values.includes(labels[label] ?? labels[today] ?? '');
       return places.every(isThere) ? undefined : elsewhere;
@@ -44,7 +44,7 @@ export function volumeZone(volumes: VolumeView | undefined): Plugin {
   });
 }
 
-/** A label separates multiple zones with two underscores. */
+/** Returns the zones and regions in the volume's labels. A label separates multiple zones with two underscores. */
 function placesOf(volume: PersistentVolume | undefined): Place[] {
   return topologyLabels.flatMap(([label, today]) => {
     const values = volume?.metadata?.labels?.[label]?.split('__');
