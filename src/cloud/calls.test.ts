@@ -88,7 +88,7 @@ describe('createCloud', () => {
     expect(asked).toEqual([['a', 'b']]);
   });
 
-  it('returns all pages of a list or fails', async () => {
+  it('returns the routes of all pages, and fails if a page token repeats', async () => {
     const pages: Record<string, { routes: Route[]; nextPage?: string }> = {
       '': { routes: [{ node: 'a', cidr: '10.0.0.0/24' }], nextPage: 'x' },
       x: { routes: [{ node: 'b', cidr: '10.0.1.0/24' }] },

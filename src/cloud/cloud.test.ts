@@ -73,7 +73,7 @@ describe('the holder of an address', () => {
     expect(chooseHolder(local, nodes, [], none, 'a')).toBeUndefined();
   });
 
-  it('differs from Service to Service', () => {
+  it('is chosen per Service, so that many Services spread over all nodes', () => {
     const holders = Array.from({ length: 30 }, (_, i) => chooseHolder(service(`s${i}`), nodes, [], none, undefined));
     expect(new Set(holders).size).toBe(3);
   });
@@ -134,7 +134,7 @@ describe('HolderProbe', () => {
     return { clock, seen, round };
   };
 
-  it('marks a holder silent after two missed probes, and clears the mark when it responds', async () => {
+  it('reports a node as silent after two missed probes, until it responds again', async () => {
     const { seen, round } = start();
     expect(await round()).toBe('');
     seen.there = false;

@@ -11,7 +11,7 @@ const pod = (name: string, nodeName: string | undefined, spec: Partial<PodSpec>)
   spec: { containers, ...(nodeName && { nodeName }), ...spec },
 });
 
-it('a pod references each object named by its volumes, environment and image pull secrets once', () => {
+it("a pod's references list each object named by its volumes, environment and image pull secrets exactly once", () => {
   const secret = (name: string) => ({ secretKeyRef: { name, key: 'k' } });
   const references = referencesOf(
     pod('p', 'n', {

@@ -83,7 +83,7 @@ it('sends an idle session one progress message per new revision', async () => {
   expect(sent.map(({ revision }) => revision)).toEqual([1, 5]);
 });
 
-it('an agent that falls too far behind is cut off', async () => {
+it('the session of an agent with too many pending changes fails with RESOURCE_EXHAUSTED', async () => {
   const { assignments, failures, turn } = sender();
   assignments.begin(['pods/ns/first']);
   await turn();

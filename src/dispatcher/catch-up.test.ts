@@ -9,7 +9,7 @@ import { AssignmentSource } from './assignment-source.ts';
 import { CatchUp } from './catch-up.ts';
 import { maxCatchUpPods } from './limits.ts';
 
-it('reads a bounded number of pods, and still waits for the last one that was committed', async ({
+it('lists at most maxCatchUpPods pods, and still waits until the cache has every committed pod', async ({
   onTestFinished,
 }) => {
   const { client, find } = await createTestApi();

@@ -358,7 +358,7 @@ describe('projected certificates', () => {
     await agent.until(() => !agent.objects.has(anchors) && !agent.objects.has('podcertificates/default/a'));
   });
 
-  it('keep an older agent from starting the pod until it is upgraded, but leave it its running pods', async () => {
+  it('keep an agent that cannot project them from starting the pod, but do not affect its running pods', async () => {
     api.seed(resources.pods, pod('a', 'n1', { volumes }));
     api.seed(resources.pods, { ...pod('running', 'n1', { volumes }), status: { phase: 'Running' } });
     const { address } = await master();
@@ -408,7 +408,7 @@ describe('resuming', () => {
     expect(again.changes).not.toContain('SET secrets/default/s');
   });
 
-  it('is possible although quiet resources hold the revision back', async () => {
+  it("works although resources without changes keep the agent's revision from advancing", async () => {
     api.seed(resources.pods, pod('kept', 'n1'));
     api.seed(resources.nodes, node('n1', '10.0.0.1'));
     const one = await master({ name: 'm1' });
@@ -505,7 +505,7 @@ describe('statuses', () => {
     expect(status!.conditions!.map((condition) => condition.type)).toEqual(['PodScheduled', 'gate', 'Ready']);
   });
 
-  it('are issued together and acknowledged after the last of them is written', async () => {
+  it('are written concurrently, and acknowledged after the last one is written', async () => {
     const agent = await session('a', 'b', 'c');
     let waiting = 0;
     let release = (): void => undefined;
@@ -533,7 +533,7 @@ describe('statuses', () => {
     },
   );
 
-  it('that cannot be written are refused one by one, and the rest is written', async () => {
+  it('that cannot be written are refused individually, and the rest of the batch is written', async () => {
     const agent = await session('a');
     api.seed(resources.pods, pod('theirs', 'other'));
     const ack = await agent.report(
@@ -659,7 +659,7 @@ describe('liveness', () => {
     await answered;
   }
 
-  it("grants the volume lease according to the Node's record, and still serves agents that request none", async () => {
+  it('grants the volume lease according to the lease record on the Node, and still serves agents that request no lease', async () => {
     const { address } = await master();
     const client = new GrpcClient(DispatcherService, address, clientCredentials(nodeTls));
     cleanups.push(() => client.close());
@@ -732,7 +732,7 @@ describe('liveness', () => {
     await api.until(() => conditions()?.join() === 'True,False');
   });
 
-  it('does not overwrite conditions that are not the lost-node marking', async () => {
+  it('does not overwrite Node conditions that another writer set for a reason other than a lost node', async () => {
     const { address } = await master();
     const agent = await connect(address)
       .hello({ node: { status: status('True') } })

@@ -10,11 +10,14 @@ test.each([
   [5_000, 10_000, 10_000, 20_000],
   [5_000, 1_000, 2_000, 10_000],
   [5_000, 300_000, 20_000, 20_000],
-])('%i nodes with a grace period of %i ms', (nodes, graceMs, heartbeatMs, leaseRenewMs) => {
-  expect(paceFor(nodes, graceMs)).toMatchObject({ heartbeatMs, leaseRenewMs });
-});
+])(
+  '%i nodes with a grace period of %i ms get the expected heartbeat and Lease renewal intervals',
+  (nodes, graceMs, heartbeatMs, leaseRenewMs) => {
+    expect(paceFor(nodes, graceMs)).toMatchObject({ heartbeatMs, leaseRenewMs });
+  },
+);
 
-test('an announced pause counts as one base interval, and its length is capped', () => {
+test('a longer heartbeat interval that a node announces does not add to its age, up to the maximum interval', () => {
   const clock = new ManualClock();
   const seen = new LastSeen(clock);
   seen.touch('old agent', 0);

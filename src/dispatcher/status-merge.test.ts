@@ -25,7 +25,7 @@ describe('extended resources that were patched onto a Node', () => {
     expect(mergeNodeStatus(removed, reported)).toEqual(reported);
   });
 
-  it('are dropped when another machine takes over the Node', () => {
+  it("are dropped when the Node's machine ID changes", () => {
     const other = { ...reported, nodeInfo: { machineID: 'b' } as NodeStatus['nodeInfo'] };
     expect(mergeNodeStatus(patched, other)).toEqual(other);
   });

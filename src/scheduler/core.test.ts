@@ -100,7 +100,7 @@ test('a preemptor is tried before later pods of the same priority', () => {
   expect(core.next()).toMatchObject({ pod: { name: 'first' }, nodeName: 'a' });
 });
 
-test('identical pods are scheduled in sequence while capacity remains', () => {
+test('identical pending pods are retried one by one, only while they fit', () => {
   const { core, clock, looks } = setUp({ a: '1' });
   for (let i = 0; i < 50; i++) core.setWaiting(pod(`big-${i}`, '2'));
   while (core.next());

@@ -112,7 +112,7 @@ test.each(rules)('pods that must be $name are placed with one victim each', ({ s
   );
 });
 
-test.each(rules)('a node that preemption skips for a pod that must be $name could not have taken it', ({ spec }) => {
+test.each(rules)('preemption skips only nodes that could not take a pod that must be $name', ({ spec }) => {
   let passedOver = 0;
   fc.assert(
     fc.property(fc.uniqueArray(fc.nat(8), { maxLength: 5 }), (withItsKind) => {
@@ -197,7 +197,7 @@ test('a pod uses capacity that was freed after an identical pod had to preempt',
   expect(core.next()).toMatchObject({ pod: { name: 'high-1' }, nodeName: `node-${other}` });
 });
 
-test('a nominated pod that is updated counts for the pods of its new shape', () => {
+test('a nominated pod that is updated counts as placed for other pods with its new spec', () => {
   const { core, want } = fullCluster(2, 1);
   want(1);
   const { nominatedNode } = core.next() as Unplaced;

@@ -46,7 +46,7 @@ test('retry backs off from one second, doubling up to ten', () => {
   }
 });
 
-test('park waits for a cluster change, then for the remaining backoff', () => {
+test('a parked pod waits for a cluster change, then for its remaining backoff', () => {
   const { queue, clock, wakes } = setUp();
   queue.add(pod('a'));
   queue.park(queue.pop(1)[0]!);
@@ -59,7 +59,7 @@ test('park waits for a cluster change, then for the remaining backoff', () => {
   expect(names(queue.pop(1))).toEqual(['a']);
 });
 
-test('park ends at the latest after the retry interval', () => {
+test('a parked pod becomes active again at the latest after the retry interval', () => {
   const { queue, clock } = setUp();
   queue.add(pod('a'));
   queue.park(queue.pop(1)[0]!);

@@ -275,7 +275,7 @@ test("a new leader starts with a warm cache, and first catches up with the previ
   expect(client.calls.filter(({ verb }) => verb === 'bind')).toHaveLength(2);
 });
 
-test('a new leader binds its first pod without waiting for a backlog', async () => {
+test('a new leader binds its first pod without waiting for other background work to finish', async () => {
   const client = new FakeApiClient();
   await join(client, node('a'));
   const controller = new AbortController();

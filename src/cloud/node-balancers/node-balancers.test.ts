@@ -104,7 +104,7 @@ test('the same conflict on several nodes produces one event', async () => {
   expect(await warnings()).toEqual([[expect.stringContaining('TCP/22 is in use by a program of the host on n1'), 1]]);
 });
 
-test('adding a pool moves no Service, and disabling the feature revokes all grants', async () => {
+test('adding an address pool does not move a served Service, and disabling node load balancers revokes its ports', async () => {
   await register(node(1, ['TCP/80']));
   await its.client.create(resources.services, service('web', [80]));
   await its.client.until(() => find('web').status?.loadBalancer?.ingress?.length === 1);
@@ -115,7 +115,7 @@ test('adding a pool moves no Service, and disabling the feature revokes all gran
   expect(find('web').status).toEqual({ loadBalancer: {} });
 });
 
-test('with the feature disabled, a Service that stays pending gets an event with the reason', async () => {
+test('with node load balancers disabled, a Service that stays pending gets a NoLoadBalancer event', async () => {
   settings = { ...defaults, isEnabled: false };
   const old = service('old', [80]);
   its.client.seed(resources.services, {

@@ -128,7 +128,7 @@ it('deletes the Node of the last machine when its agent goes silent, even if no 
   expect(world.client.all(resources.nodes).map(({ metadata }) => metadata!.name)).toEqual(['own']);
 });
 
-it('keeps a machine that runs a master, and removes another one', async () => {
+it('keeps a machine that runs a master, and removes an empty machine that does not', async () => {
   const { calls, pass } = start([groupOf('pool', { size: 2, minSize: 1, providerIds: ['c://1', 'c://2'] })]);
   for (const number of [1, 2]) {
     const node = nodeOf(`n${number}`, `c://${number}`);
@@ -162,7 +162,7 @@ function seedVolume(node: string): void {
   world.client.seed(resources.persistentVolumes, volume);
 }
 
-it('machines without pods stay while they hold a volume, a snapshot or the last copy of a layer', async () => {
+it('machines without pods stay while they hold a volume, a snapshot or the last copy of an image layer', async () => {
   const providerIds = ['c://1', 'c://2', 'c://3', 'c://4'];
   const { calls, pass, events } = start([groupOf('pool', { size: 4, providerIds })]);
   for (const id of providerIds) world.client.seed<Node>(resources.nodes, nodeOf(id.slice(4), id));

@@ -53,7 +53,7 @@ test('the provider reports its name and capabilities', () => {
   expect([name, machines !== undefined, routes, loadBalancers]).toEqual(['inventory', true, undefined, undefined]);
 });
 
-test('machines are running, off or gone', async () => {
+test('the provider reports each machine as running, off or gone, with its provider ID, zone and addresses', async () => {
   const machines = await provider.machines!.get([{ name: 'a' }, { name: 'b' }, { name: 'c' }]);
   expect(machines.map(({ node, state }) => `${node} ${state}`)).toEqual(['a running', 'b off', 'c gone']);
   const addresses = [{ type: 'InternalIP', address: '192.0.2.1' }];

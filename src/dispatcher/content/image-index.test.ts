@@ -27,7 +27,7 @@ it('evicts the least recently reported image', () => {
   expect([images.find('0'), images.find('1')?.name]).toEqual([undefined, '1']);
 });
 
-it("a node's report from the future does not outrank later ones", () => {
+it('an image report with a future timestamp does not outrank later reports', () => {
   const images = new ImageIndex();
   takeImages(images, [image(1, 9_000)] as never, 100);
   takeImages(images, [image(2, 200)] as never, 200);

@@ -29,13 +29,16 @@ function start() {
   return { reports, revoke, found: () => [reports.find(name)?.digest[0], reports.find(name)?.everyPod] };
 }
 
-test.each(['other', 'mirror'])('node "%s" cannot override the digest or the pull permissions', async (node) => {
-  const { reports, found } = start();
-  await reports.reporter('runner')(report(1, 10));
-  await reports.reporter(node)(report(1, 20, true));
-  await reports.reporter(node)(report(2, 30, true));
-  expect(found()).toEqual([1, false]);
-});
+test.each(['other', 'mirror'])(
+  'node "%s", which was not assigned the image, cannot override its digest or pull permissions',
+  async (node) => {
+    const { reports, found } = start();
+    await reports.reporter('runner')(report(1, 10));
+    await reports.reporter(node)(report(1, 20, true));
+    await reports.reporter(node)(report(2, 30, true));
+    expect(found()).toEqual([1, false]);
+  },
+);
 
 test('the report of a node that only stores the image counts until a node that runs it reports', async () => {
   const { reports, found } = start();

@@ -171,7 +171,7 @@ describe('the network stream', () => {
     expect(seen.suspects).toEqual(['', 'n2', '']);
   });
 
-  it('sends a scoped agent its own pods and their peers, an older agent all, and a checksum on resume', async () => {
+  it('sends a scoped agent only its own pods and their policy peers, an older agent all pods, and a pod digest on resume', async () => {
     const remote = (name: string, ip: string) => ({ ...pod(name, ip), spec: { containers: [], nodeName: 'n2' } });
     for (const one of [pod('own', '10.0.0.1'), remote('peer', '10.0.1.1'), remote('other', '10.0.1.2')])
       api.seed(resources.pods, one);

@@ -26,7 +26,7 @@ test.each([
   expect(trustAnchors(parseTrustQuery(name), all)).toEqual({ bundles, pem: certificates.map(pem).join('') });
 });
 
-test('trustAnchors refuses more than a session can carry', () => {
+test('trustAnchors reports a problem if the certificates exceed maxTrustAnchorBytes', () => {
   const huge = bundle('huge', '', '', pem('A'.repeat(maxTrustAnchorBytes)));
   expect(trustAnchors({ name: 'huge' }, [huge])).toMatchObject({
     pem: '',

@@ -13,14 +13,14 @@ const doubt = (reporters: string[], more: Partial<Doubt> = {}): Doubt => ({
 const judge = (doubts: Record<string, Doubt>, of = ring) => suspects(new Map(Object.entries(doubts)), of, 2_500);
 
 describe('a node is suspect', () => {
-  it('when two watchers and this master do not reach it', () => {
+  it('when two of the nodes that watch it and this master cannot reach it', () => {
     expect(judge({ a: doubt(['b', 'c']) })).toEqual(['a']);
     expect(judge({ a: doubt(['b']) })).toEqual([]);
     expect(judge({ a: doubt([]) })).toEqual([]);
     expect(judge({ a: doubt(['b', 'c'], { isMissed: false }) })).toEqual([]);
   });
 
-  it('when its only watcher, or its only watcher that is not also unreachable, reports it', () => {
+  it('when its only watcher, or its only reachable watcher, reports it', () => {
     const two = new Ring(['a', 'b']);
     expect(judge({ a: doubt(['b']) }, two)).toEqual(['a']);
     const three = new Ring(['a', 'b', 'c']);
@@ -28,7 +28,7 @@ describe('a node is suspect', () => {
     expect(judge({ a: doubt(['c']), b: doubt(['c']) }, three)).toEqual(['a', 'b']);
   });
 
-  it('only on reports from its own watchers', () => {
+  it('only if the reports come from the nodes that watch it', () => {
     const many = new Ring(Array.from({ length: 20 }, (_, i) => `n${i}`));
     const watchers = many.watchersOf('n7');
     const strangers = Array.from({ length: 20 }, (_, i) => `n${i}`).filter((name) => !watchers.includes(name));

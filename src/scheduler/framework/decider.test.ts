@@ -52,7 +52,7 @@ test('resources: the number of pods is limited', () => {
   expect(decide(cache, pod({}))).toMatchObject({ message: '0/1 nodes are available: 1 Too many pods.' });
 });
 
-test('resources: an init container counts with the sidecars before it, not with the containers', () => {
+test("resources: an init container's requests are added to those of the sidecars before it, not to those of the containers", () => {
   const cache = cluster({ a: {} });
   const init = (cpu: string, restartPolicy?: string) => ({
     name: 'i',

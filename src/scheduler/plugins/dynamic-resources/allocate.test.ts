@@ -42,7 +42,7 @@ test('matchAttribute applies to all requests, or only to those that it names', (
   ).toBeUndefined();
 });
 
-test('the first satisfiable alternative is chosen', () => {
+test('the first satisfiable alternative in firstAvailable is chosen', () => {
   const claim = claimOf('c', { gpu: { big: gpus(1, 'big'), small: gpus(2, 'small') } });
   expect(given(claim, ['small', 'small', 'big'])).toBe('gpu/big=gpu-2');
   expect(given(claim, ['small', 'small', 'big'], ['gpu-2'])).toBe('gpu/small=gpu-0 gpu/small=gpu-1');

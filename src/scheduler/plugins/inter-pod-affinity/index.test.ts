@@ -66,7 +66,7 @@ test("matchLabelKeys counts only pods with the new pod's value, and mismatchLabe
   expect(world.decide({ ...apart(term({ mismatchLabelKeys: ['version'] })), labels })).toBe('b');
 });
 
-test('one pod has to match all required terms', () => {
+test('a single existing pod must match all required affinity terms', () => {
   const world = new TestCluster({ a: {}, b: {} })
     .running('a', { labels: { app: 'x' } }, { labels: { tier: 'y' } })
     .running('b', { labels: { app: 'x', tier: 'y' } });

@@ -7,7 +7,7 @@ import { defaultPlugins } from '../index.ts';
 test.each([
   ['MostAllocated', 'b'],
   ['LeastAllocated', 'c'],
-] as const)("%s counts the devices of a class's resource, and chooses %s", (type, node) => {
+] as const)("%s counts the devices of a DeviceClass's extended resource, and chooses node %s", (type, node) => {
   const name = 'deviceclass.resource.kubernetes.io/gpu';
   const results = [{ request: 'r', driver, pool: 'b', device: 'gpu-0' }];
   const devices = listedDevices({

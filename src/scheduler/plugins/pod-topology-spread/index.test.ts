@@ -91,7 +91,7 @@ test('pods that the same Services select are spread if no replica controller own
   expect(place(part, { app: 'y' }, {})).not.toBe('c');
 });
 
-test('pods of one controller are spread over zones, then nodes, without any constraint', () => {
+test('pods of one controller are spread evenly over zones and nodes without any constraint', () => {
   const zone = (name: string) => ({ labels: { 'topology.kubernetes.io/zone': name } });
   const world = new TestCluster({ a: zone('1'), b: zone('1'), c: zone('2'), d: zone('2') });
   const nodes = Array.from({ length: 8 }, () => world.place({ owner: 'web' }));

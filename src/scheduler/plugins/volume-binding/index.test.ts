@@ -70,7 +70,7 @@ function world(listed: Partial<Listed>): TestCluster {
   return new TestCluster({ a: {}, b: {}, c: {} }, defaultPlugins({ volumes: view }));
 }
 
-test('prefers the node with the most free storage, or the fullest with a custom shape', () => {
+test('prefers the node with the most free storage, or the fullest with a custom scoring shape', () => {
   const drivers = [{ metadata: { name: made.provisioner }, spec: { storageCapacity: true } }];
   const capacities = Object.entries({ a: '4Gi', b: '100Gi', c: '2Gi' }).map(([node, capacity]) => ({
     storageClassName: 'made',
@@ -177,7 +177,7 @@ test('the local volumes of a pod must fit on a node together', () => {
   expect(decide('2Gi')).toBe('b');
 });
 
-test('a ReadWriteOncePod claim keeps other pods pending', () => {
+test('a ReadWriteOncePod claim that is in use keeps a second pod pending', () => {
   const disk = volumeOn('b');
   const cluster = world({ claims: [bound(claim('data', 'late', 'ReadWriteOncePod'), disk)], volumes: [disk] });
   expect(cluster.place(using('data'))).toBe('b');
