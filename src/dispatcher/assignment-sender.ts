@@ -40,7 +40,7 @@ export class AssignmentSender {
       this.#options.fail(
         new DispatchError(
           status.RESOURCE_EXHAUSTED,
-          `the agent does not keep up: ${this.#pending.size} changes are pending`,
+          `the agent is reading its assignments too slowly: ${this.#pending.size} changes are pending`,
         ),
       );
     else this.#wake();

@@ -168,7 +168,8 @@ export class Session {
   }
 
   async #hello(hello: Hello): Promise<void> {
-    if (this.#greeted) throw new DispatchError(status.INVALID_ARGUMENT, 'a second Hello on one stream');
+    if (this.#greeted)
+      throw new DispatchError(status.INVALID_ARGUMENT, 'the agent sent a second Hello on the same stream');
     this.#greeted = true;
     this.#projectsCertificates = hello.projectsCertificates;
     this.#cancelHelloTimer();
@@ -210,7 +211,7 @@ export class Session {
   }
 
   async #statuses(batch: StatusBatch): Promise<void> {
-    if (!this.#greeted) throw new DispatchError(status.INVALID_ARGUMENT, 'statuses before Hello');
+    if (!this.#greeted) throw new DispatchError(status.INVALID_ARGUMENT, 'the agent sent statuses before its Hello');
     if (batch.updates.length > maxBatchUpdates)
       throw new DispatchError(
         status.INVALID_ARGUMENT,

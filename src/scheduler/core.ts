@@ -99,7 +99,7 @@ export class SchedulingCore {
       this.#profiles.set(schedulerName, { framework, decider });
     }
     const [first] = this.#profiles.values();
-    assert(first, 'a scheduler has a profile');
+    assert(first, 'the scheduler must have at least one profile');
     // All profiles share one queue, sorted by the first profile.
     this.queue = new SchedulingQueue(clock, wake, first.framework.compare);
   }
@@ -112,7 +112,7 @@ export class SchedulingCore {
   /** Returns the pod's profile, which must exist. */
   profileOf({ shape }: PodInfo): { readonly framework: Framework; readonly decider: Decider } {
     const profile = this.#profiles.get(shape.schedulerName);
-    assert(profile, 'a pod that is scheduled has a profile', { scheduler: shape.schedulerName });
+    assert(profile, 'a pod that is scheduled must name an existing profile', { scheduler: shape.schedulerName });
     return profile;
   }
 

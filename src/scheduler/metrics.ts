@@ -27,7 +27,7 @@ const decisions = metrics
 const waits = metrics
   .histogram({
     name: 'scheduler_pod_scheduling_sli_duration_seconds',
-    help: "From a pod's arrival to its binding, over all attempts.",
+    help: "Time from a pod's arrival in the scheduler to its binding, over all attempts.",
     buckets: doubling(0.01, 20),
   })
   .with();

@@ -56,7 +56,10 @@ export function findContent(
   placeOf: (node: string) => Neighbour | undefined,
 ): MessageInitShape<typeof FindContentResponseSchema> {
   if (digest.length !== digestBytes || failed.length > maxFailed)
-    throw new DispatchError(status.INVALID_ARGUMENT, `expected a digest of ${digestBytes} bytes`);
+    throw new DispatchError(
+      status.INVALID_ARGUMENT,
+      `expected a digest of ${digestBytes} bytes and at most ${maxFailed} failed nodes`,
+    );
   const isThere = (node: string) => placeOf(node) !== undefined;
   const found = content.find(digestsOf(digest)[0]!, receiver, new Set(failed), isThere);
   const place = found === undefined ? undefined : placeOf(found);

@@ -209,7 +209,7 @@ export class Cluster {
 
   /** Adds or updates a bound pod from the informer, which confirms an assumed pod. */
   setPod(pod: PodInfo): void {
-    assert(pod.nodeName !== '', 'a placed pod names its node', { pod: pod.key });
+    assert(pod.nodeName !== '', 'a placed pod must have a node name', { pod: pod.key });
     const known = this.#placed.get(pod.key);
     this.#assumed.delete(pod.key);
     if (known?.nodeName === pod.nodeName && known.shape === pod.shape) this.#replace(known, pod);
@@ -228,7 +228,7 @@ export class Cluster {
   }
 
   assume(pod: PodInfo, nodeName: string): void {
-    assert(!this.#placed.has(pod.key), 'a pod is assumed once', { pod: pod.key });
+    assert(!this.#placed.has(pod.key), 'a pod that is already placed must not be assumed again', { pod: pod.key });
     this.#place({ ...pod, nodeName });
     this.#assumed.add(pod.key);
   }

@@ -65,7 +65,7 @@ function meets(labels: Record<string, string>, { key, operator, values = [] }: N
     case 'DoesNotExist':
       return value === undefined;
     default:
-      throw new Error(`no scenario has the operator ${operator} yet: teach the judge`);
+      throw new Error(`the placement check does not support the operator ${operator}: add it to meets()`);
   }
 }
 
