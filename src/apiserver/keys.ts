@@ -24,7 +24,7 @@ export function objectKey(resource: Located, namespace: string | undefined, name
   return `${resourcePrefix(resource)}${scope}${bytesOf(name)}`;
 }
 
-/** All objects of a resource, or those of one namespace. */
+/** Returns the key range of all objects of a resource, or of those in one namespace. */
 export function collectionRange(
   resource: Located,
   namespace: string | undefined,

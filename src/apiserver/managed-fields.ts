@@ -43,7 +43,7 @@ export function versionsOf(core: ApiCore, definition: ResourceDefinition): Versi
     const [group, version] = apiVersion.includes('/') ? apiVersion.split('/', 2) : ['', apiVersion];
     const other = core.registry.findKind({ group: group!, version: version!, kind: definition.kind });
     if (other) return storageOf(other) === storageOf(definition) ? other : undefined;
-    // A stored version that is switched off (MutatingAdmissionPolicy v1beta1) still owns fields.
+    // The storage version still owns fields even if it is not served, as with MutatingAdmissionPolicy v1beta1.
     if (!definition.stored || apiVersion !== apiVersionOf(definition.stored)) return undefined;
     const schema = core.schemas.definitionOfKind(apiVersion, definition.kind);
     return schema === undefined ? undefined : { ...definition, version: version!, schema, stored: undefined };
@@ -79,7 +79,10 @@ function withoutNulls(value: unknown): unknown {
   return Object.fromEntries(entries.map(([key, inner]) => [key, withoutNulls(inner)]));
 }
 
-/** `subresource` is the endpoint that received the write, regardless of which fields change. */
+/**
+ * Describes the field manager of a write. `subresource` is the endpoint that received the write, regardless of which
+ * fields change.
+ */
 export function writerOf(
   core: ApiCore,
   definition: ResourceDefinition,
@@ -119,7 +122,8 @@ function printableName(userAgent: string): string {
 }
 
 /**
- * `kind` is the kind of the options, such as `CreateOptions`.
+ * Validates the length and characters of a field manager name. `kind` is the kind of the options, such as
+ * `CreateOptions`.
  *
  * @throws ApiError Invalid
  */
@@ -219,7 +223,10 @@ export function managedFieldsAfterUpdate(
   return tracked || managers === edited ? encodeManagers(tracked ?? managers) : before;
 }
 
-/** Sets the managed fields in place. If only their timestamps would change, the old ones are kept. */
+/**
+ * Sets the managed fields in place. If nothing in the object would change except their timestamps, the old entries are
+ * kept.
+ */
 export function setManagedFields(object: KubernetesObject, old: KubernetesObject, managedFields: ManagedFields): void {
   object.metadata ??= {};
   const meta = object.metadata;

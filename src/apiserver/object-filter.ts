@@ -1,4 +1,4 @@
-/** Label and field selectors of a request as one predicate over objects. */
+/** Combines a request's label and field selectors into one predicate over objects. */
 import type { ResourceDefinition } from '../api/definition.ts';
 import {
   checkFieldSelector,
@@ -15,7 +15,7 @@ export interface ObjectFilter {
   readonly matches: ((object: KubernetesObject) => boolean) | undefined;
   /** The single name that the field selector requires, if any. */
   readonly name: string | undefined;
-  /** Whether the selectors have no condition other than that name. */
+  /** Whether the selectors have no condition other than `name`. */
   readonly nameIsAll: boolean;
   /**
    * Whether the filter reads version-specific fields of a custom resource. It must then see objects in the served

@@ -26,8 +26,8 @@ export interface ObjectRecord {
 }
 
 /**
- * The store keeps larger values in memory permanently, so a weak cache would never release them. They use a bounded
- * cache instead.
+ * The store keeps values larger than this in memory permanently, so a weak cache would never release their decoded
+ * objects. Those objects use a bounded cache instead.
  */
 const maxSmallBytes = 16 * 1024;
 const largeBudgetBytes = 8 * 1024 * 1024;
@@ -66,8 +66,8 @@ interface Written {
 }
 
 /**
- * Reads the value lazily, because some callers need only the revision and reading may hit the disk. A spread copy lacks
- * the value.
+ * A record that reads its value lazily, because some callers need only the revision and reading may hit the disk.
+ * `value` is a getter, so a copy made with `{ ...record }` lacks it.
  */
 class StoredRecord implements ObjectRecord {
   readonly revision: number;
@@ -155,8 +155,8 @@ export function decodeLean(record: ObjectRecord): KubernetesObject {
 }
 
 /**
- * For a record that several informers receive, some much later. The record keeps the decoded object and releases its
- * bytes.
+ * Like {@link decodeLean}, for a record that several informers receive, some much later. The record keeps the decoded
+ * object and releases its bytes.
  */
 export function decodeLeanOnce(record: ObjectRecord): KubernetesObject {
   const object = decodeLean(record);
@@ -184,7 +184,10 @@ export function noteWritten(key: string, value: Uint8Array, object?: KubernetesO
   written.set(key, { value: writtenShelf.put(value), object }, value.length);
 }
 
-/** Returns a deleted object without decoding it, if the cached object `last` is the state that was deleted. */
+/**
+ * Returns the cached object `last` with the deletion's resourceVersion if it is the state that was deleted, which
+ * avoids decoding. Otherwise returns undefined.
+ */
 export function deletedAs(record: ObjectRecord, last: KubernetesObject | undefined): KubernetesObject | undefined {
   const isLast = record instanceof StoredRecord && last?.metadata?.resourceVersion === String(record.writtenRevision);
   return isLast ? at(last, record.revision) : undefined;

@@ -63,14 +63,17 @@ function role(
 /** Creates the object if it is missing, and resolves to whether it did. */
 type Ensure = (resource: GroupVersionResource, object: TypedObject) => Promise<boolean>;
 
-/** Existing CRDs of third-party groups are left unchanged. `isNew` means that the cluster has no objects yet. */
+/**
+ * Creates the missing CRDs and roles, and updates the schemas of Trimast's own CRDs. Existing snapshot CRDs, whose
+ * group belongs to Kubernetes, are left unchanged. `isNew` means that the cluster has no objects yet.
+ */
 export async function ensureOwnKinds(client: ApiClient, ensure: Ensure, isNew: boolean): Promise<void> {
   const ours = [logPipelineDefinition, ...volumeBackupDefinitions];
   await Promise.all(
     [...snapshotDefinitions, ...ours].map(async (definition) => {
       const isMade = await ensure(definitions, definition as TypedObject);
-      // No name can conflict in a new cluster, so the CRD is established here and the class need not wait for the
-      // naming controller.
+      // No name can conflict in a new cluster, so the CRD is established here, and the snapshot class need not wait for
+      // the naming controller.
       if (isNew && isMade) await establish(client, definition.metadata!.name!);
       // The CRD may come from an earlier version that lacks some fields.
       if (!isMade && ours.includes(definition)) await renew(client, definition);

@@ -290,7 +290,7 @@ test('a dry run makes the same checks and writes nothing', async () => {
   const context = { user: admin };
   const before = store.revision;
   await api.create(context, target, { object: configMap('a') }, { dryRun: true });
-  // The object as "get -o yaml" prints it.
+  // The object with a resourceVersion, as `kubectl get -o yaml` prints it.
   const printed = { ...configMap('a'), metadata: { ...configMap('a').metadata, resourceVersion: '5' } };
   await api.create(context, target, { object: structuredClone(printed) }, { dryRun: true });
   expect((await failure(api.create(context, target, { object: printed }))).message).toContain(
@@ -313,7 +313,7 @@ test('scale reads and writes the replicas of a deployment', async () => {
   expect(scale).toMatchObject({ spec: { replicas: 1 }, status: { selector: 'app=a' } });
   await client.patch(resources.deployments, key, 'merge', { spec: { replicas: 5 } }, 'scale');
   expect((await client.get<Deployment>(resources.deployments, key)).spec?.replicas).toBe(5);
-  // The kind that such a patch names is ignored; Ansible's k8s_scale names the wrong one.
+  // The `kind` in a scale patch is ignored, because Ansible's k8s_scale sends the parent's kind instead of Scale.
   await client.patch(resources.deployments, key, 'strategic', { kind: 'Deployment', spec: { replicas: 6 } }, 'scale');
   expect((await client.get<Deployment>(resources.deployments, key)).spec?.replicas).toBe(6);
   const negative = { ...scale, spec: { replicas: -1 }, metadata: { name: 'a', namespace: 'default' } };

@@ -73,14 +73,14 @@ export interface ResourceApiOptions extends OptionalKinds {
   readonly admission?: readonly AdmissionPlugin[];
   /** If absent, service account tokens are neither issued nor accepted. */
   readonly tokens?: ServiceAccountTokens | undefined;
-  /** Default true. */
+  /** Whether pods' default tokens stay valid for a year, beyond the expiry that clients are told. Default true. */
   readonly extendTokens?: boolean | undefined;
   readonly anonymous?: AnonymousAccess | undefined;
   /** Settings of the built-in admission plugins. */
   readonly admissionConfig?: AdmissionConfig | undefined;
   /** If absent, all masters are assumed to run this version. */
   readonly upgrade?: UpgradeState | undefined;
-  /** Absent: no token is revoked. */
+  /** If absent, no token is revoked. */
   readonly revocations?: Revocations | undefined;
   /** Additional authorizers. */
   readonly otherAuthorizers?: OtherAuthorizers | undefined;
@@ -88,7 +88,7 @@ export interface ResourceApiOptions extends OptionalKinds {
   readonly tokenAuthenticators?: readonly TokenAuthenticator[];
   /** Connects to webhooks that run as Services. If absent, calls to them fail. */
   readonly connectService?: ConnectService | undefined;
-  /** Chooses a webhook's endpoint for each call. Absent: calls share the connections of `connectService`. */
+  /** Chooses a webhook's endpoint for each call. If absent, calls share the connections of `connectService`. */
   readonly resolveService?: ResolveService | undefined;
   /** Additional checks for Trimast's own custom kinds. */
   readonly customChecks?: CustomChecks;
@@ -201,7 +201,8 @@ export class ResourceApi {
 
   /**
    * Waits until this replica has every acknowledged write, so that a kind that another master just started serving is
-   * served here too. It gives up after a second, so that known kinds are still served without a leader.
+   * served here too. It gives up after a second without an error, so that requests still get a response when there is
+   * no leader.
    */
   async catchUp(): Promise<void> {
     await this.#core.store.linearizable({ timeoutMs: catchUpTimeoutMs }).catch(() => undefined);
@@ -362,7 +363,11 @@ export class ResourceApi {
     return deleteUnreadable(this.#core, context, target, options);
   }
 
-  /** Deletes a pod, and gives it a condition that says why. @throws ApiError NotFound, Conflict */
+  /**
+   * Deletes a pod, and adds the condition `why`, which states the reason.
+   *
+   * @throws ApiError NotFound, Conflict
+   */
   disrupt(context: RequestContext, target: NamedTarget, uid: string | undefined, why: PodCondition): Promise<void> {
     return disruptPod(this.#core, context, target, uid, why);
   }

@@ -9,7 +9,10 @@ import { StoreError } from '../store/types.ts';
 import { resourceVersionTooLarge } from './errors.ts';
 import { fromStoreError } from './store-errors.ts';
 
-/** How long a read waits for a revision that this replica has not reached, before it fails as too large. */
+/**
+ * How long a read waits for a revision that this replica has not reached, before it fails with "Too large resource
+ * version".
+ */
 export const futureRevisionWaitMs = 3_000;
 
 /** How long a linearizable read waits for the leader's confirmation. */
@@ -32,7 +35,7 @@ export function parseResourceVersion(text: string): number {
   return revision;
 }
 
-/** Returns the freshness for a get, or for the start of a watch. */
+/** Returns how fresh the data must be for a get, or for the start of a watch. */
 export function readFreshness(resourceVersion: string | undefined): Freshness {
   if (resourceVersion === undefined || resourceVersion === '') return { kind: 'linearizable' };
   const revision = parseResourceVersion(resourceVersion);
@@ -52,7 +55,9 @@ function forbid(message: string): never {
   ]);
 }
 
-/** Returns the freshness for a list without a continue token. Rejects combinations that the API forbids. */
+/**
+ * Returns how fresh the data must be for a list without a continue token. Rejects combinations that the API forbids.
+ */
 export function listFreshness(options: ListVersionOptions): Freshness {
   const { resourceVersion = '', resourceVersionMatch: match = '' } = options;
   if (match !== '') {

@@ -35,7 +35,7 @@ export function servedStream(stream: WatchStream): WatchStream {
   return converted(stream, (batch) => batch.map(served));
 }
 
-/** Converts a whole batch with one call. */
+/** Converts a batch of custom resource events to the served version, with one conversion call for the whole batch. */
 async function shownBatch(
   definition: ResourceDefinition,
   batch: readonly WatchRecord[],

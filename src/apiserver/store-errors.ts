@@ -5,7 +5,7 @@ import { StoreError } from '../store/types.ts';
 /** Seconds after which a client should try again when this replica cannot serve now. */
 const retryAfterSeconds = 1;
 
-/** Returns any other error unchanged. */
+/** Converts a StoreError to an ApiError. Returns any other error unchanged. */
 export function fromStoreError(error: unknown): unknown {
   if (!(error instanceof StoreError)) return error;
   const options = { cause: error };

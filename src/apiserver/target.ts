@@ -55,8 +55,8 @@ export function resolve(core: ApiCore, target: Target, verb: string): ResourceDe
 }
 
 /**
- * `/api/v1/namespaces/NAME` is parsed with both a namespace and a name, as upstream does, so that namespace-wide rules
- * cover it.
+ * Whether the kind is Namespace. As in Kubernetes, `/api/v1/namespaces/NAME` is parsed with both a namespace and a
+ * name, so that namespace-wide rules cover it.
  */
 function isNamespaceItself(definition: ResourceDefinition): boolean {
   return definition.group === '' && definition.resource === 'namespaces';
@@ -67,7 +67,7 @@ export function storageNamespace(definition: ResourceDefinition, target: Target)
   return definition.namespaced ? target.namespace || undefined : undefined;
 }
 
-/** @throws ApiError Forbidden, worded as upstream does */
+/** @throws ApiError Forbidden, with Kubernetes' wording */
 export async function authorize(
   core: ApiCore,
   context: RequestContext,

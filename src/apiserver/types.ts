@@ -14,7 +14,7 @@ export interface UserInfo {
 
 /**
  * The data that revocations are checked against. Dashboard sessions and registry tokens carry the credential of the
- * certificate that created them.
+ * certificate that was used to obtain them.
  */
 export interface Credential {
   /** The common name of a certificate; for a pod's token, the user name of its node. */
@@ -30,13 +30,16 @@ export interface RequestContext {
   readonly signal?: AbortSignal | undefined;
   /** Set for a leader's controllers, whose writes are rejected in any other Raft term. */
   readonly fenceTerm?: number | undefined;
-  /** The listener has already authorized the whole operation by its own rule. Admission still sees `user`. */
+  /**
+   * True if the listener has already authorized the whole operation by its own rule, so authorization is skipped.
+   * Admission still sees `user`.
+   */
   readonly isAuthorized?: boolean | undefined;
   /** Collects `Warning:` headers. */
   readonly warn?: ((message: string) => void) | undefined;
   /** Collects annotations of the request's audit event. */
   readonly annotate?: ((key: string, value: string) => void) | undefined;
-  /** Accumulates the time that the request has waited for a seat or for webhooks. */
+  /** Accumulates the time that the request has waited in priority and fairness queues or for webhooks. */
   readonly elsewhere?: { ms: number } | undefined;
 }
 

@@ -7,8 +7,8 @@ import { turnQueue } from '../lib/async/turn-queue.ts';
 import { identities, type RequestContext } from './types.ts';
 
 /**
- * Returns undefined if the write may proceed now. Each user is a flow. All nodes share one flow per resource, so that a
- * thousand nodes cannot crowd out other users.
+ * Returns a promise to await before writing, or undefined if the write may proceed now. Writes are queued fairly per
+ * user. All nodes count as one user per resource, so that a thousand nodes cannot crowd out other users.
  */
 export function writeTurn(
   { user }: RequestContext,
@@ -19,7 +19,7 @@ export function writeTurn(
   return turnQueue.enter(isNode ? `nodes writing ${resource}` : `user ${user.name}`, cost);
 }
 
-/** The writes of a bulk request are cheap, so several share a place in the queue. */
+/** The writes of a bulk request are cheap, so this many enter the queue together. */
 const bulkPart = 64;
 
 /** Each write succeeds or fails independently, and none waits for an earlier one to commit. */

@@ -17,7 +17,7 @@ const paths = ['grpc.reflection.v1', 'grpc.reflection.v1alpha'].map(
   (version) => `/${version}.ServerReflection/ServerReflectionInfo`,
 );
 
-/** Announces the services and the health service. */
+/** Adds reflection for the given services and the health service. */
 export function addReflectionService(server: grpc.Server, services: readonly DescService[]): void {
   const all = [...services, Health];
   // Built on the first reflection request, which most processes never receive.

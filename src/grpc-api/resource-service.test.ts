@@ -357,7 +357,7 @@ const stringField = (field: number, value: string) =>
   Buffer.concat([Buffer.from([(field << 3) | 2, value.length]), Buffer.from(value)]);
 
 describe('standard services', () => {
-  /** The status: 1 serving, 2 not serving. */
+  /** Returns the health status: 1 for SERVING, 2 for NOT_SERVING. */
   const check = (name: string) =>
     raw(
       (rawClient) =>

@@ -1,4 +1,4 @@
-/** Ties the watches of remote clients to the master's serving state. */
+/** Rejects or ends the watches of remote clients while this master's replica may be stale. */
 import { ApiError } from '../../api/status.ts';
 import type { Serving } from '../../lib/cluster-protocol/serving.ts';
 

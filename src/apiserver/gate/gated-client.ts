@@ -25,7 +25,7 @@ export function gatedClient(client: ApiClient, gate: Gate, caller: GatedCaller):
   if (!gate.auditor && !caller.isLimited) return client;
   const run = <T>(info: ResourceRequestInfo, work: () => Promise<T>, body?: unknown) =>
     perform(gate, caller, info, work, body);
-  /** One audit event for each object. */
+  /** Awaits a batch of creates, and writes one audit event for each object in it. */
   const runMany = async <T>(
     object: TypedObject,
     resource: GroupVersionResource,
@@ -94,7 +94,10 @@ export function gatedClient(client: ApiClient, gate: Gate, caller: GatedCaller):
   };
 }
 
-/** `body` and the result are written to the audit log if its policy includes them. */
+/**
+ * Runs `work` under the gate's fairness queues and auditing. `body` and the result are written to the audit log if its
+ * policy includes them.
+ */
 export async function perform<T>(
   gate: Gate,
   caller: GatedCaller,

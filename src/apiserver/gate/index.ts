@@ -25,11 +25,11 @@ const defaultCallLimits = { total: 100_000, perUser: 2_000 };
 export interface GateOptions {
   /** If absent, revocation is not checked. */
   readonly revocations?: Revocations | undefined;
-  /** Absent: nothing is audited. */
+  /** If absent, nothing is audited. */
   readonly auditor?: Auditor | undefined;
   /** If absent, requests are never queued. */
   readonly fairness?: Fairness | undefined;
-  /** Absent: watches are always served. */
+  /** If absent, watches are served even while the replica may be stale. */
   readonly serving?: Serving | undefined;
   readonly watches?: WatchSeats | undefined;
   readonly calls?: WatchSeats | undefined;
@@ -44,7 +44,9 @@ export interface Call {
   readonly userAgent?: string | undefined;
 }
 
-/** Ends an admitted call with an HTTP status code or the error that it threw. Later calls have no effect. */
+/**
+ * Ends an admitted call with an HTTP status code or the error that it threw. Only the first invocation has an effect.
+ */
 export type EndCall = (outcome: number | Error) => void;
 
 export class Gate {
@@ -52,7 +54,7 @@ export class Gate {
   readonly auditor: Auditor | undefined;
   readonly fairness: Fairness | undefined;
   readonly serving: Serving | undefined;
-  /** Shared by all listeners, so that a user's limit applies to the total. */
+  /** Counts the open watches of all listeners together, so that a user's limit applies to the total. */
   readonly watches: WatchSeats;
   readonly #calls: WatchSeats;
   readonly #clock: Pick<Clock, 'nowMs'>;
@@ -70,7 +72,10 @@ export class Gate {
   }
 
   /**
-   * `connection` is closed if the user is revoked, now or later. @throws ApiError Unauthorized if revoked or expired
+   * Checks that the user's credential is still valid. `connection` is closed if the credential is revoked, now or
+   * later.
+   *
+   * @throws ApiError Unauthorized if the credential is revoked or expired
    */
   admit({ credential }: UserInfo, connection?: Connection): void {
     if (!credential) return;
@@ -89,7 +94,10 @@ export class Gate {
       );
   }
 
-  /** Call it when the revocations or the set of masters have changed. */
+  /**
+   * Closes the connections of revoked callers after `closeAfterMs`. Call it when the revocations or the set of masters
+   * have changed.
+   */
   closeRevokedConnections(): void {
     this.#closing ??= setTimeout(() => {
       this.#closing = undefined;

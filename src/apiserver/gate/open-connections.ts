@@ -9,7 +9,9 @@ export interface Connection {
 }
 
 export class OpenConnections {
-  /** The oldest credential of each holder, because it is revoked whenever a newer one is. */
+  /**
+   * For each connection, the oldest credential of each user name. Revoking a newer credential also revokes the oldest.
+   */
   readonly #used = new Map<Connection, Map<string, Credential>>();
 
   add(connection: Connection, credential: Credential): void {

@@ -30,7 +30,7 @@ const requirements: Readonly<Record<AccessRule, { readonly who: string; readonly
 };
 
 /**
- * A route without a rule rejects every caller.
+ * Checks that the user satisfies the route's access rule. A route without a rule rejects every caller.
  *
  * @throws ApiError Forbidden
  */

@@ -10,8 +10,8 @@ import type { WriteHeaders } from './rest-form.ts';
 
 export const contentType = 'application/grpc';
 /**
- * The abort reason that all calls share. Creating an error with a stack trace per call would dominate the cost of
- * ending it.
+ * The abort reason that all calls share. Creating an error with a stack trace for each call would dominate the cost of
+ * ending the call.
  */
 const over = new DOMException('the call is over', 'AbortError');
 const succeeded = { 'grpc-status': String(grpcStatus.ok) };
@@ -30,7 +30,8 @@ export class Call {
     const encoding = String(request.headers['grpc-encoding'] ?? 'identity');
     if (encoding !== 'identity') {
       response.setHeader('grpc-accept-encoding', acceptedEncodings);
-      // Readers report errors themselves. An error after they have finished is ignored.
+      // The code that reads the body reports its errors. This handler ignores an error that occurs after reading has
+      // finished.
       this.body = decompressed(request, encoding).on('error', () => undefined);
       response.once('close', () => this.body.destroy());
     }

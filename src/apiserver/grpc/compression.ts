@@ -13,8 +13,8 @@ const decompressors = new Map([
 export const acceptedEncodings = ['identity', ...decompressors.keys()].join(',');
 
 /**
- * The request's frames, uncompressed. Messages are inflated off the event loop, one at a time and only as fast as they
- * are read, so a small request cannot fill the memory. The stream fails with an ApiError.
+ * Returns the request's frames, uncompressed. Messages are inflated off the event loop, one at a time and only as fast
+ * as they are read, so a small request cannot exhaust memory. The stream fails with an ApiError.
  */
 export function decompressed(request: Readable, encoding: string): Readable {
   return Readable.from(plainFrames(request, encoding), { objectMode: false });
@@ -39,7 +39,7 @@ async function* plainFrames(request: Readable, encoding: string): AsyncGenerator
       bytes = rest.length;
     }
   } finally {
-    // A caller that is still sending must be able to finish and read the status.
+    // Discards the rest of the request, so that a client that is still sending can finish and read the status.
     request.resume();
   }
   if (bytes > 0) throw new ApiError('BadRequest', 'the last message is incomplete');

@@ -56,7 +56,7 @@ const special: Readonly<Record<string, string>> = {
 
 const schemaProps = { number: 1, name: 'schema', type: `${extensions}.JSONSchemaProps` };
 
-/** The messages for those types, by package. */
+/** The messages for the types with a custom JSON representation, by package. */
 const specialMessages: Readonly<Record<string, readonly ContractMessage[]>> = {
   [meta]: [
     {
@@ -198,7 +198,7 @@ interface Property {
 const shortName = (name: string) => name.slice(name.lastIndexOf('.') + 1);
 const lowerFirst = (text: string) => text[0]!.toLowerCase() + text.slice(1);
 
-/** `podIPs` to `pod_ips`, `nonResourceURLs` to `non_resource_urls`. */
+/** Converts to snake case, such as `podIPs` to `pod_ips` and `nonResourceURLs` to `non_resource_urls`. */
 function snakeCase(text: string): string {
   return text
     .replace(/\W+/g, '_')

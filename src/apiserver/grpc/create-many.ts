@@ -137,7 +137,7 @@ export class CreateMany {
 
 const writer = new ProtoWriter();
 
-/** `trimast.call.v1.Created` */
+/** Encodes a `trimast.call.v1.Created` message. */
 export function createdOf({ metadata = {} }: KubernetesObject, warnings: Iterable<string>): Uint8Array {
   writer.begin();
   writer.text(1, metadata.name ?? '');

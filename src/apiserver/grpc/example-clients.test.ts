@@ -116,7 +116,10 @@ test("the npm package's client sees each change once", async () => {
   expect(client.revisions.slice(1)).toEqual(revisions);
 });
 
-/** Resolves to the revisions of the changes, the last of which makes the Deployment available. */
+/**
+ * Changes the Deployment while breaking the client's connections. Resolves to the revisions of the changes, the last of
+ * which makes the Deployment available.
+ */
 async function changeWhileBreaking(client: RunningClient, name: string, seenBefore = 0): Promise<string[]> {
   const key = { namespace, name };
   await expect.poll(() => http.find(resources.deployments, key)).toBeDefined();

@@ -1,4 +1,7 @@
-/** Messages on the wire: a flag, the length in four bytes, then the message. */
+/**
+ * The size of a frame header. On the wire, each message follows a one-byte compression flag and its length in four
+ * bytes.
+ */
 import type { Readable } from 'node:stream';
 import { ApiError } from '../../api/status.ts';
 
@@ -109,7 +112,7 @@ export async function* messagesOf(chunks: AsyncIterable<Buffer>): AsyncGenerator
 export async function readMessage(request: Readable): Promise<Buffer> {
   const chunks: Buffer[] = [];
   let bytes = 0;
-  // Uses events, because an async iterator would double the cost.
+  // Listens to stream events, because an async iterator would double the cost of reading.
   await new Promise<void>((resolve, reject) => {
     request.on('data', (chunk: Buffer) => {
       bytes += chunk.length;

@@ -1,5 +1,5 @@
 /**
- * Typed gRPC on the API server's port, with a method for each verb of each built-in kind (`proto/trimast/api`). Every
+ * Typed gRPC on the API server's port, with methods for the verbs of the built-in kinds (`proto/trimast/api`). Every
  * call runs as the equivalent REST request, so authorization, fairness, auditing and admission are identical.
  */
 import { setMaxListeners } from 'node:events';
@@ -58,7 +58,7 @@ export class GrpcCalls {
 
   constructor(options: GrpcCallsOptions) {
     this.#options = options;
-    // Every open stream adds a listener.
+    // Lifts the listener limit, because every open stream listens to this signal.
     setMaxListeners(0, options.closing);
     this.#standard = new StandardServices({
       definitions: () => this.#definitions,
@@ -83,7 +83,7 @@ export class GrpcCalls {
     return request.httpVersionMajor === 2 && (request.headers['content-type'] ?? '').startsWith(contentType);
   }
 
-  /** Never rejects. */
+  /** Serves one gRPC call. Never rejects: errors are sent to the client as the call's status. */
   async answer(request: Http2ServerRequest, response: Http2ServerResponse): Promise<void> {
     const call = new Call(request, response);
     const upgrade: Upgrade = (...connection) => this.#options.requests.upgrade(...connection);
@@ -191,7 +191,7 @@ export class GrpcCalls {
     if (answer.isFailure) throw failureOf(answer.failure);
   }
 
-  /** Like the method above, but returns a failed response instead of throwing. */
+  /** Like `#ask`, but returns a failed response instead of throwing. */
   async #answerOf(call: Call, rest: RestRequestOptions, reader: AnswerReader, isStream = false): Promise<RestAnswer> {
     const answer = new RestAnswer(reader);
     const response = isStream ? new StreamedAnswer(answer) : answer;
@@ -210,7 +210,9 @@ export class GrpcCalls {
   }
 }
 
-/** A request for a log accepts any type, so its failure comes as JSON. */
+/**
+ * Decodes the Status of a failed response. It is protobuf, except for log requests, which accept any type and get JSON.
+ */
 function failureOf(body: Buffer | Uint8Array): ApiError {
   const isJson = body[0] === '{'.charCodeAt(0);
   const status = isJson ? JSON.parse(Buffer.from(body).toString()) : decodeProtobuf(builtInSchemas(), body);

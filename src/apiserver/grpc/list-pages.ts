@@ -4,7 +4,7 @@ import { maxPageBytes, splitByBytes } from '../../api/grpc-pages.ts';
 
 const itemsField = 2;
 
-/** Each message repeats the list's metadata. */
+/** Yields the list in one or more messages, each of which repeats the list's metadata. */
 export function* listMessages(list: Uint8Array): Generator<Uint8Array> {
   if (list.length <= maxPageBytes) return yield list;
   const metadata: Uint8Array[] = [];

@@ -46,7 +46,7 @@ export function withoutEnvelope(body: Uint8Array): Uint8Array {
 }
 
 /**
- * Reads the name from the metadata, which is field 1 of every kind.
+ * Reads the name and namespace from the metadata, which is field 1 of every kind.
  *
  * @throws Error if the message is malformed
  */

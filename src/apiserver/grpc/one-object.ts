@@ -28,7 +28,7 @@ export const isOfOneObject = ({ verb, subresource }: Method): boolean =>
 
 /** The request data that all objects of a call share. */
 export interface Asking {
-  /** Its headers and connection identify the caller. */
+  /** The gRPC request, whose headers and connection identify the caller. */
   readonly request: Http2ServerRequest;
   readonly signal: AbortSignal;
   readonly options: WriteRequestOptions;

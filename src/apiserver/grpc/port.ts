@@ -34,7 +34,8 @@ export async function forwardPort(method: Method, call: Call, upgrade: Upgrade):
     const headers = { port: String(start.value.port), requestid: '0' };
     const errors = session.openStream({ ...headers, streamtype: 'error' });
     const data = session.openStream({ ...headers, streamtype: 'data' });
-    // Readers see errors themselves. This handler covers writes that fail after reading has finished.
+    // The code that reads these streams sees their errors. This handler ignores writes that fail after reading has
+    // finished.
     for (const stream of [errors, data]) stream.on('error', () => undefined);
     errors.end();
     const said = text(errors).catch(() => '');
@@ -65,7 +66,7 @@ async function connect(
     throw new ApiError('ServiceUnavailable', broken);
   });
   const { rest } = await Promise.race([readHead(near), refused]);
-  // From here on, the streams report the end of the connection.
+  // Ignores a later rejection, because from here on the SPDY streams report the end of the connection.
   refused.catch(() => undefined);
   if (rest.length > 0) near.unshift(rest);
   return new SpdySession(near, { role: 'client' });
@@ -80,7 +81,7 @@ async function giveInput(inputs: AsyncIterable<Buffer>, data: SpdyStream): Promi
   data.end();
 }
 
-/** Returns true if the stream failed. */
+/** Forwards the pod's data to the client. Resolves to true if the stream failed. */
 async function giveOutput(data: SpdyStream, call: Call): Promise<boolean> {
   try {
     for await (const bytes of data.iterator({ destroyOnReturn: false })) await call.write(message(1, bytes as Buffer));

@@ -87,7 +87,11 @@ function connect(call: Call, url: string, upgrade: Upgrade): Promise<WebSocket> 
   });
 }
 
-/** Resolves with the command's Status. @throws ApiError when the connection ends before that */
+/**
+ * Forwards stdout and stderr to the client, and resolves to the command's Status.
+ *
+ * @throws ApiError if the connection closes before the Status arrives
+ */
 function takeOutput(socket: WebSocket, call: Call): Promise<Status> {
   return new Promise((resolve, reject) => {
     socket.on('message', (raw: RawData) => {

@@ -1,5 +1,5 @@
 /**
- * The in-process REST request and response for a gRPC call. The API server handles them like a client's, so
+ * The in-process REST request and response for a gRPC call. The API server handles them like those of a REST client, so
  * authorization, fairness, auditing and metrics are the same. They are not Node.js streams, whose overhead would be a
  * large part of the request's cost.
  */
@@ -180,7 +180,7 @@ export class RestAnswer extends EventEmitter {
     this.emit('close');
   }
 
-  /** Resolves after `close`. */
+  /** Resolves once the response has closed. Rejects if it was interrupted or the reader failed. */
   async whole(): Promise<void> {
     if (!this.destroyed) await new Promise((resolve) => this.once('close', resolve));
     if (this.error) throw this.error;

@@ -47,7 +47,8 @@ export type WriteHeaders = {
 };
 
 /**
- * Rejects headers that the method does not support, because ignoring them could harm the caller.
+ * Rejects invalid or unsupported write headers, because ignoring one such as `dry-run` could destroy data. Reads are
+ * not checked.
  *
  * @throws ApiError BadRequest
  */
@@ -61,7 +62,7 @@ export function checkHeaders({ verb, name }: Method, headers: WriteHeaders): voi
 }
 
 /**
- * `page` is the continue token of a list.
+ * Returns the REST request for a gRPC call. `page` is the continue token of a list.
  *
  * @throws ApiError BadRequest
  */
@@ -180,7 +181,10 @@ export function bodyOf({ definition, sends = definition.schema }: Method, object
   return { body: inEnvelope(apiVersion, kind, object), contentType: protobufType };
 }
 
-/** Works only for subresource bodies such as Scale and Eviction, whose groups have no domain. */
+/**
+ * Derives the apiVersion from a schema name. Works only for groups without a domain, such as those of Scale and
+ * Eviction.
+ */
 function apiVersionOfSchema(schema: string): string {
   const [, version = '', group = ''] = schema.split('.').reverse();
   return group === 'core' ? version : `${group}/${version}`;

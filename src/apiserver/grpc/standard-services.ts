@@ -32,7 +32,11 @@ const maxWatches = 1_000;
 export interface StandardServicesOptions {
   readonly definitions: () => readonly ResourceDefinition[];
   readonly isReady: () => Promise<boolean>;
-  /** @throws ApiError when the caller may not get this path of the REST API */
+  /**
+   * Checks that the caller may GET this path of the REST API.
+   *
+   * @throws ApiError if not
+   */
   readonly authorize: (call: Call, path: string) => Promise<void>;
 }
 
@@ -84,7 +88,7 @@ export class StandardServices {
     ]);
   }
 
-  /** The empty name refers to the server as a whole. */
+  /** The service names that health checks accept. The empty name refers to the server as a whole. */
   get #names(): ReadonlySet<string> {
     this.#services ??= new Set([
       '',

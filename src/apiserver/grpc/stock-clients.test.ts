@@ -1,4 +1,4 @@
-/** What stock gRPC clients do by default or by habit: message limits, compression, unset scalars. */
+/** Tests behavior that is common in stock gRPC clients: default message limits, compression and unset scalars. */
 import * as grpc from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { resources } from '../../api/types.ts';

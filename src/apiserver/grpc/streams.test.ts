@@ -208,7 +208,7 @@ test('on shutdown, streams and watches end after delivering what was in flight',
   await ending.stop();
   expect(await creatingEnded).toMatchObject({ code: grpc.status.UNAVAILABLE });
   expect(await watchEnded).toMatchObject({ code: grpc.status.UNAVAILABLE });
-  // This event was still waiting in a delayed batch.
+  // The event for the object "last" was still waiting in a delayed batch at shutdown.
   expect(told.map(({ object }) => object.metadata.name)).toContain('last');
   caller.close();
 });

@@ -20,7 +20,7 @@ export interface UpgradeRequest {
 const headEnd = Buffer.from('\r\n\r\n');
 
 /**
- * Resolves when the connection has closed.
+ * Sends the upgrade request to the REST API. Resolves when the upgraded connection has closed.
  *
  * @throws ApiError from the REST API
  */

@@ -1,6 +1,6 @@
 /**
- * The header `zero-fields` of an apply. Protobuf does not transmit false, 0 or "" for a field that is not `optional`,
- * and making fields optional would break generated code, so the caller names such fields instead. Pure.
+ * Implements the `zero-fields` header of an apply. Protobuf does not transmit false, 0 or "" for a field that is not
+ * `optional`, and making fields optional would break generated code, so the caller names such fields instead. Pure.
  */
 import { findMessage, type MessageField } from '../../api/codec/protobuf/messages.ts';
 import { isRecord } from '../../api/patch/merge-patch.ts';
@@ -45,7 +45,10 @@ function setZero(definition: string, object: JsonObject, path: string): void {
   }
 }
 
-/** Embedded structures are skipped in a path, as they are in JSON. */
+/**
+ * Finds a field by its protobuf or JSON name. Fields of embedded structures count as the parent's own, as they do in
+ * JSON.
+ */
 function findField(message: string, name: string): MessageField | undefined {
   const normal = (text: string) => text.replaceAll('_', '').toLowerCase();
   for (const field of findMessage(message)?.values() ?? []) {

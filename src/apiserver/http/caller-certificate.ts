@@ -46,7 +46,7 @@ export function isMaster(connection: object): boolean {
   return callers.get(connection)?.user?.groups.includes(identities.peersOrganization) ?? false;
 }
 
-/** The HTTP/2 session or the socket that carries the request. */
+/** Returns the HTTP/2 session or the socket that carries the request. */
 export function connectionOf(request: HttpRequest): Connection | undefined {
   return (request as { stream?: { session?: Connection } }).stream?.session ?? request.socket;
 }

@@ -22,7 +22,10 @@ export interface ConnectOptions {
   readonly kind: GroupVersionKind;
 }
 
-/** `rest` is the path after a proxy subresource. Returns undefined if the subresource is not a connection. */
+/**
+ * Returns the options object, or undefined if the subresource is not exec, attach, portforward or proxy. `rest` is the
+ * path after a proxy subresource.
+ */
 export function connectOptions(
   resource: string,
   subresource: string,

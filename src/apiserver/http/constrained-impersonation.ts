@@ -28,7 +28,7 @@ export interface IdentityPart {
 const authenticationGroup = 'authentication.k8s.io';
 const accountPrefix = 'system:serviceaccount:';
 const nodeNameExtra = 'authentication.kubernetes.io/node-name';
-/** No role limits their members, so only unconstrained impersonation grants them. */
+/** No role limits the members of these groups, so impersonating them requires unconstrained impersonation. */
 const privilegedGroups: readonly string[] = [identities.mastersGroup, identities.peersOrganization];
 
 /** The modes in which the identity can be impersonated, narrowest first. */

@@ -59,7 +59,7 @@ export function createDiscoveryRoutes(
     kubernetesVersion,
   );
   let state: DiscoveryState | undefined;
-  /** Rebuilt when the set of served kinds changes. */
+  /** Returns the discovery data, which is rebuilt when the set of served kinds changes. */
   const current = (): DiscoveryState => {
     const generation = api.registry.generation ?? 0;
     if (state?.generation !== generation) state = discoveryState(api, builtInOpenApi, generation);
@@ -104,7 +104,7 @@ export function createDiscoveryRoutes(
     return sendDocument(exchange, 'application/json', json(merged));
   }
 
-  /** The document is large and rarely requested, so it is rebuilt each time instead of cached. */
+  /** The JSON OpenAPI v2 document is large and rarely requested, so it is rebuilt each time instead of cached. */
   async function sendOpenApiV2(exchange: Exchange): Promise<void> {
     const others = await remoteOpenApi('/openapi/v2');
     const { schemas, documented } = current();
@@ -173,7 +173,7 @@ interface DiscoveryState {
   /** The resources that have a schema. */
   readonly documented: readonly ServedResource[];
   readonly openApi: OpenApi;
-  /** For OpenAPI v2. */
+  /** Returns the schemas for OpenAPI v2. */
   readonly schemas: () => SchemaSet;
   readonly openApiV2: () => Buffer;
 }

@@ -78,7 +78,7 @@ test('drain: a new session gets GOAWAY only after its first request', async () =
   harness.server.drain();
   const session = connect(`https://127.0.0.1:${harness.server.port}`, harness.tlsOf('admin') as object);
   const goneAway = new Promise<number>((resolve) => session.once('goaway', (_, lastStreamId) => resolve(lastStreamId)));
-  // An unprompted GOAWAY would arrive together with the server's settings.
+  // If the server sent GOAWAY before any request, it would arrive together with the server's settings.
   await new Promise((resolve) => session.once('remoteSettings', resolve));
   await new Promise((resolve) => setImmediate(resolve));
   const stream = session.request({ ':path': '/version' });

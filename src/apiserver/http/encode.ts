@@ -40,13 +40,13 @@ export interface EncodeOptions {
 /** The chunk size for writing to the socket or the compressor. */
 const chunkBytes = 128 * 1024;
 
-/** Objects of longer lists are not cached after decoding. */
+/** The objects of a list with more items than this are not cached after decoding. */
 const manyItems = 200;
 
 const metaV1 = 'io.k8s.apimachinery.pkg.apis.meta.v1';
 const partialObjectMetadata = `${metaV1}.PartialObjectMetadata`;
 
-/** Custom resources have no protobuf form. */
+/** Whether the kind can be served as protobuf. Custom resources cannot. */
 export function servesProtobuf(definition: ResourceDefinition): boolean {
   return hasProtobufForm(definition.schema);
 }
@@ -175,8 +175,8 @@ function typeMembersOf(definition: ResourceDefinition): Buffer {
 }
 
 /**
- * Copies each stored item once. As in Kubernetes, items of a built-in kind lose the prefix `omitted`, which holds
- * apiVersion and kind.
+ * Encodes a JSON list, copying each stored item once. An item that starts with the bytes in `omitted` (apiVersion and
+ * kind) is sent without them, as Kubernetes does for built-in kinds.
  */
 function* encodeStored(head: string, items: readonly ObjectRecord[], omitted: Buffer | undefined): Generator<Buffer> {
   let chunk = Buffer.allocUnsafe(Math.max(chunkBytes, Buffer.byteLength(head)));
@@ -282,7 +282,7 @@ export class EventEncoder {
     return Buffer.concat(parts);
   }
 
-  /** Stored bytes are copied once. */
+  /** Encodes a batch as JSON lines, copying the stored bytes only once. */
   #lines(batch: readonly WatchRecord[], nowMs: number): Buffer {
     const isPlain = this.#representation.as === 'object';
     const objects = batch.map((event) =>

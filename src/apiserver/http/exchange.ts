@@ -1,4 +1,7 @@
-/** One request and its response, the same over HTTP/2 and HTTP/1.1: writing with back-pressure, errors as Status. */
+/**
+ * Wraps one request and its response, over either HTTP/2 or HTTP/1.1. It writes with backpressure and sends errors as a
+ * Status.
+ */
 
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
@@ -30,14 +33,14 @@ const stalledClientMs = 60_000;
 const compress = promisify(gzip);
 
 /**
- * The abort reason that all exchanges share. Creating an error with a stack trace per request would dominate the cost
- * of ending it.
+ * The abort reason that all exchanges share. Creating an error with a stack trace for each request would dominate the
+ * cost of ending the request.
  */
 const over = new DOMException('the exchange is over', 'AbortError');
 
 type Headers = Record<string, string | string[]>;
 
-/** This many queued events are sent immediately, regardless of the allowed delay. */
+/** Once this many events are queued, they are sent regardless of the allowed delay. */
 const manyEvents = 1_000;
 
 /** Queued watch events, which are encoded only when they can be sent. */
@@ -59,7 +62,7 @@ export class Exchange {
   context: RequestContext;
   /** The audit trail, if this request is audited. */
   audit: AuditTrail | undefined;
-  /** Aborts when the client is gone. */
+  /** Aborts when the response has ended or the client has disconnected. */
   readonly signal: AbortSignal;
   readonly #response: ServerResponse;
   readonly #warnings = new Warnings();
@@ -122,7 +125,7 @@ export class Exchange {
     return this.send(status, 'application/vnd.kubernetes.protobuf', bytes, headers);
   }
 
-  /** Streams a response with backpressure. It is compressed if `large`. */
+  /** Streams a response with backpressure. It is compressed if `large` is true and the client accepts gzip. */
   async stream(contentType: string, chunks: Iterable<Buffer> | AsyncIterable<Buffer>, large: boolean): Promise<void> {
     const zip =
       large && acceptsGzip(this.header('accept-encoding'))
@@ -147,8 +150,8 @@ export class Exchange {
   }
 
   /**
-   * Streams a watch: first the initial events, compressed if `large`, then live events after at most `delayMs`. All
-   * queued events are sent in one write.
+   * Streams a watch: first the initial events, then live events after at most `delayMs`. The initial events are
+   * compressed if `large` is true and the client accepts gzip. All queued events are sent in one write.
    */
   async streamLive(
     contentType: string,

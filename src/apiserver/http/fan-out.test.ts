@@ -8,7 +8,7 @@ test('serves all streams in order, and yields to other work in between', async (
   setImmediate(() => {
     othersAt = served.length;
   });
-  // A stream that is queued meanwhile is served last.
+  // A callback that is queued while the others are being served runs last.
   soon(() => soon(() => served.push(-1)));
   expect(served).toEqual([]);
   while (!served.includes(-1)) await new Promise((resolve) => setImmediate(resolve));

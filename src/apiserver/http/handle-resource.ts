@@ -40,9 +40,9 @@ export interface ResourceHandlerOptions {
   readonly proxy: ResourceProxy | undefined;
   readonly metrics: MetricsSource | undefined;
   readonly watches: WatchSeats;
-  /** Absent: watches are always served. */
+  /** If absent, watches are served even while the replica may be stale. */
   readonly serving?: Serving | undefined;
-  /** Aborts when this server shuts down: watches end, clients resume elsewhere. */
+  /** Aborts when this server shuts down. Watches then end, and clients resume them on another master. */
   readonly closing: AbortSignal;
 }
 
@@ -111,7 +111,10 @@ export async function handleResource(
   throw resourceNotServed();
 }
 
-/** Ignores the groups of custom resources, which exist only while their CRDs do. */
+/**
+ * Whether a built-in kind has this group and version. The groups of custom resources do not count, because they exist
+ * only while their CRDs do.
+ */
 function isBuiltInGroup({ registry }: ResourceApi, { group, version }: Target['resource']): boolean {
   return registry.definitions.some((one) => !one.custom && one.group === group && one.version === version);
 }
@@ -253,7 +256,11 @@ async function handleProxy(
   await proxy.handle(target, request.url ?? '/', request, response, signal, exchange.context.user);
 }
 
-/** @throws ApiError NotFound, Forbidden */
+/**
+ * Authorizes a proxy request, runs admission for it, and returns the proxy.
+ *
+ * @throws ApiError NotFound, Forbidden, ServiceUnavailable
+ */
 export async function proxyFor(
   { api, proxy }: ResourceHandlerOptions,
   context: RequestContext,
@@ -405,7 +412,7 @@ async function sendList(api: ResourceApi, exchange: Exchange, listed: ListedObje
 
 const listMemory = new ListMemory();
 
-/** Decoded objects take several times as much as their text. */
+/** Decoded objects take about this many times as much memory as their stored JSON. */
 const decodedFactor = 6;
 
 /**

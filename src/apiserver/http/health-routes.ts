@@ -15,13 +15,19 @@ export type HealthCheck = () => string | undefined | Promise<string | undefined>
 export type HealthChecks = Readonly<Record<string, HealthCheck>>;
 
 export interface HealthOptions {
-  /** Pass while the process works or can recover on its own. A failure calls for a restart. */
+  /** Checks that pass while the process works or can recover on its own. A failure calls for a restart. */
   readonly livez: HealthChecks;
-  /** Pass while the server should receive requests. */
+  /** Checks that pass while the server should receive requests. */
   readonly readyz: HealthChecks;
-  /** Sent in a response header. See src/lib/cluster-protocol/lifeline.ts. */
+  /**
+   * The port whose connections are reset as soon as this process exits. It is sent in a response header. See
+   * src/lib/cluster-protocol/lifeline.ts.
+   */
   readonly lifelinePort?: number | undefined;
-  /** Sent to load balancers in a response header. See src/lib/cluster-protocol/masters-header.ts. */
+  /**
+   * Returns the list of masters, which is sent to load balancers in a response header. See
+   * src/lib/cluster-protocol/masters-header.ts.
+   */
   readonly masters?: (() => KnownMasters) | undefined;
 }
 

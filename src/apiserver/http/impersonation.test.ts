@@ -7,7 +7,10 @@ import { parseRequestInfo } from './request-info.ts';
 const pods = '/api/v1/namespaces/default/pods';
 const agent = 'system:serviceaccount:default:agent';
 
-/** A caller on node n1 that may list pods in that mode, as those identities. */
+/**
+ * Sets up a caller on node n1 that may list pods in impersonation mode `mode`, as the identities that `identity`
+ * matches.
+ */
 async function deputy(mode: string, identity: Partial<PolicyRule>) {
   const { api, client } = await createTestApi();
   await grant(client, agent, { verbs: [`impersonate-on:${mode}:list`], apiGroups: [''], resources: ['pods'] });

@@ -25,7 +25,8 @@ const extraPrefix = 'impersonate-extra-';
 const maxValues = 64;
 
 /**
- * `rawHeaders` alternates names and values. Without `info`, only unconstrained impersonation is allowed.
+ * Returns the impersonated user, or the caller if the request has no impersonation headers. `rawHeaders` alternates
+ * names and values. Without `info`, only unconstrained impersonation is allowed.
  *
  * @throws ApiError Forbidden, BadRequest
  */
@@ -69,7 +70,7 @@ function wantedBy(rawHeaders: readonly string[]): Wanted | undefined {
   return { name, groups, ...(uid !== undefined && { uid }), ...(Object.keys(extra).length > 0 && { extra }) };
 }
 
-/** Returns the error for the first part that the user may not impersonate, if any. */
+/** Returns the error for the first part of the identity that the user may not impersonate, if any. */
 async function refusalOf(
   authorizer: Authorizer,
   user: UserInfo,
@@ -99,7 +100,7 @@ function impersonates(rawHeaders: readonly string[]): boolean {
   return false;
 }
 
-/** Keys arrive in lower case, percent-encoded where necessary. */
+/** Parses the `Impersonate-Extra-KEY` headers. Keys arrive in lower case, percent-encoded where necessary. */
 function extraOf(headers: ReadonlyMap<string, readonly string[]>): Record<string, string[]> {
   const extra: Record<string, string[]> = {};
   for (const [header, values] of headers) {

@@ -1,7 +1,7 @@
 /**
- * OpenAPI v2 in protobuf, for kubectl 1.28 and older, which refuse to apply and to explain without it. Only what they
- * read of it: the definitions (with kinds and patch strategies), and the query parameters of PATCH operations. Field
- * numbers are those of gnostic's OpenAPIv2.proto:
+ * Encodes OpenAPI v2 in protobuf, which kubectl 1.28 and older need for `apply` and `explain`. It contains only the
+ * parts that they read: the definitions (with kinds and patch strategies), and the query parameters of PATCH
+ * operations. Field numbers are those of gnostic's OpenAPIv2.proto:
  *
  *   Document     1 swagger  2 info  8 paths  9 definitions        Info         1 title  2 version
  *   Paths        2 path (name, item)                              PathItem     8 patch

@@ -76,7 +76,7 @@ export function deleteQuery(
 }
 
 /**
- * `All` is the only valid value.
+ * Whether the `dryRun` values request a dry run. `All` is the only valid value.
  *
  * @throws ApiError BadRequest
  */
@@ -90,7 +90,11 @@ export function dryRunOf(values: readonly string[] | undefined): boolean {
   return given.length > 0;
 }
 
-/** Absent means Warn. @throws ApiError BadRequest */
+/**
+ * Parses `fieldValidation`, which defaults to Warn.
+ *
+ * @throws ApiError BadRequest
+ */
 export function fieldValidationOf(query: URLSearchParams): FieldValidation {
   const value = query.get('fieldValidation') || 'Warn';
   if (value === 'Ignore' || value === 'Warn' || value === 'Strict') return value;

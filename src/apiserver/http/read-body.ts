@@ -1,4 +1,4 @@
-/** Reads a request's body, never more than {@link maxBodyBytes} of it. */
+/** Reads a request's body, and rejects one that is larger than {@link maxBodyBytes}. */
 import { ApiError } from '../../api/status.ts';
 import type { HttpRequest } from '../streaming-types.ts';
 

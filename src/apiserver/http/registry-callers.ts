@@ -1,6 +1,6 @@
 /**
- * The registry authenticates its own callers, also with registry-specific credentials. These functions pass such a
- * caller through the gate.
+ * The image registry authenticates its own callers, some of them with registry-specific credentials. These functions
+ * pass such a caller through the gate, which checks for revocation.
  */
 import type { HttpRequest } from '../streaming-types.ts';
 import type { UserInfo } from '../types.ts';

@@ -32,7 +32,10 @@ const nobody: UserInfo = { name: '', groups: [] };
 const switchingProtocols = 101;
 const internalError = 500;
 
-/** A node that has left is revoked. If it retries because the response was lost, it gets a success response. */
+/**
+ * A node's certificate is revoked once the node has left the cluster. If the node retries this request because the
+ * response was lost, it still gets a success response.
+ */
 const leavePath = '/trimast/leave';
 
 type HandlerOptions = Pick<
@@ -99,8 +102,8 @@ export class RequestHandler {
   }
 
   /**
-   * Calls that identify a user pass priority and fairness and are audited. Sign-ins are audited too. The page's static
-   * files skip both.
+   * Serves a dashboard request. Requests that identify a user go through priority and fairness and are audited.
+   * Sign-ins are audited too. Static files skip both.
    */
   async #serveDashboard(dashboard: Dashboard, exchange: Exchange): Promise<void> {
     const { request, response, url, signal } = exchange;
@@ -122,8 +125,8 @@ export class RequestHandler {
   }
 
   /**
-   * Audits a route that identifies its caller late. Bodies and queries are omitted, because they may contain
-   * credentials.
+   * Audits a request when its response closes, for routes that authenticate the caller themselves. Bodies and queries
+   * are omitted, because they may contain credentials.
    */
   #auditAtEnd(request: HttpRequest, response: HttpResponse, url: URL, callerOf: () => UserInfo | undefined): void {
     if (!this.#gate.auditor) return;
@@ -185,7 +188,7 @@ export class RequestHandler {
   }
 
   /**
-   * Resolves when the connection has closed.
+   * Authenticates, audits and routes an upgrade request. Resolves when the connection has closed.
    *
    * @throws ApiError, before any part of the response is written
    */
@@ -338,12 +341,13 @@ export interface KnownRequest {
 }
 
 /**
- * Logs, proxies and aggregated watches write to the response themselves, and flush its head when they start to stream.
+ * Audits the start of a long-running response when its headers are flushed. Logs, proxies and aggregated watches write
+ * to the response themselves, and flush the headers when they start to stream.
  */
 function auditStart(response: ServerResponse, { verb }: RequestInfo, trail: AuditTrail): void {
   const flushHeaders = response.flushHeaders?.bind(response);
   response.flushHeaders = () => {
-    // Watches are too frequent to sync the audit log for each.
+    // Records a watch without syncing the audit log, because watches are too frequent. Other streams sync it.
     if (verb === 'watch') trail.started(response.statusCode);
     else void trail.opened(response.statusCode);
     flushHeaders?.();
@@ -378,7 +382,7 @@ function spanName(info: RequestInfo): string {
 }
 
 function urlOf(request: HttpRequest): URL | undefined {
-  // Only the path matters; a host is needed to parse it. `//x` is a path here, not a host.
+  // Prepends a dummy host, which the URL parser needs. This also makes `//x` a path instead of a host.
   const path = request.url ?? '/';
   return path.startsWith('/') ? (URL.parse(`https://host${path}`) ?? undefined) : undefined;
 }

@@ -26,7 +26,7 @@ import { handleUpgrade } from './upgrade.ts';
 /** The limit on concurrent requests, excluding watches and pod streams. Further requests get a 429. */
 const maxRequestsInFlight = 1_000;
 const overloadRetrySeconds = 1;
-/** The same estimate of a list's cost as in Kubernetes. */
+/** A list takes one priority and fairness seat per this many objects, as in Kubernetes. */
 const objectsPerSeat = 100;
 const maxListSeats = 10;
 
@@ -131,7 +131,10 @@ export class Router {
     await handleUpgrade(this.#options.resources, { user, signal: gone.signal }, url, request, socket, head, starting);
   }
 
-  /** Returns the seats that a request needs. A list takes one per hundred objects. */
+  /**
+   * Returns the number of priority and fairness seats that a request needs. A list takes one per hundred objects, up to
+   * `maxListSeats`.
+   */
   #widthOf(info: RequestInfo, query: URLSearchParams): number {
     if (info.kind !== 'resource' || info.verb !== 'list') return 1;
     const limit = Number(query.get('limit')) || Number.POSITIVE_INFINITY;

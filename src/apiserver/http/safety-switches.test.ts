@@ -1,4 +1,4 @@
-/** An unknown value of an option that guards data is an error, and nothing is written. */
+/** Tests that an unknown value of a safety option, such as dryRun, is rejected and that nothing is written. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { resources } from '../../api/types.ts';
 import { type HttpHarness, startHttpHarness } from '../testing/http-harness.ts';

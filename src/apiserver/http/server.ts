@@ -67,7 +67,7 @@ const backlog = 256 * sockets;
 const maxStreamsPerConnection = 1_000;
 /** TCP keep-alive detects peers that vanished without closing the connection. */
 const keepAliveMs = 30_000;
-/** A new HTTP/2 session that has sent no request within this time is considered idle. */
+/** A new HTTP/2 session gets this long to send its first request before a draining server sends it GOAWAY. */
 const firstRequestMs = 1_000;
 /** Connections that are still open this long after `close` are destroyed. */
 const drainTimeoutMs = 5_000;
@@ -84,21 +84,21 @@ export interface ApiServerOptions {
   readonly streaming?: StreamingProxy | undefined;
   /** If absent, `proxy` subresources get a 503. */
   readonly proxy?: ResourceProxy | undefined;
-  /** Absent: nothing is traced. */
+  /** If absent, nothing is traced. */
   readonly tracer?: Tracer | undefined;
   /** Shared with the master's other listeners. If absent, the server creates its own from `auditor` and `fairness`. */
   readonly gate?: Gate | undefined;
-  /** Absent: nothing is audited. */
+  /** If absent, nothing is audited. */
   readonly auditor?: Auditor | undefined;
   /** If absent, `metrics.k8s.io` requests get a 503. */
   readonly metrics?: MetricsSource | undefined;
   /** If absent, requests are never queued. */
   readonly fairness?: Fairness | undefined;
-  /** Absent: there are no aggregated API servers. */
+  /** If absent, there are no aggregated API servers. */
   readonly aggregator?: Aggregator | undefined;
   /**
-   * The lifeline port on this host, which `/readyz` reports to load balancers. See
-   * src/lib/cluster-protocol/lifeline.ts.
+   * The port on this host whose connections are reset as soon as this process exits. `/readyz` reports it to load
+   * balancers. See src/lib/cluster-protocol/lifeline.ts.
    */
   readonly lifelinePort?: number | undefined;
   /** The masters to report to load balancers. See src/lib/cluster-protocol/masters-header.ts. */
@@ -121,7 +121,7 @@ export interface ApiServerOptions {
   readonly debugControlPlane?: (() => Promise<object>) | undefined;
   /** Serves `/debug/doctor`: measurements of this master's host. */
   readonly debugDoctor?: (() => Promise<object>) | undefined;
-  /** A client that has not finished its TLS handshake by then is cut off. Default 10,000. */
+  /** A client that has not finished its TLS handshake within this time is disconnected. Default 10,000. */
   readonly handshakeTimeoutMs?: number | undefined;
 }
 
@@ -140,8 +140,8 @@ export interface ApiServer {
   /** Takes over a connection that was accepted at another address of this master. */
   accept(socket: Socket): void;
   /**
-   * Keeps serving, but tells every client to reconnect. It covers the time that load balancers need to notice that this
-   * server is not ready.
+   * Keeps serving, but tells every client to reconnect. Call it before `close`, to give load balancers time to notice
+   * that this server is not ready.
    */
   drain(): void;
   /** Sets the PEM certificate and key for new connections. Open connections are unaffected. */
@@ -235,7 +235,8 @@ class HttpsApiServer implements ApiServer {
     this.#server.on('session', (session) => this.#onSession(session));
     this.#server.on('tlsClientError', (error, socket) => {
       options.logger.debug({ err: error }, 'TLS handshake failed');
-      // Node.js does not close the socket, so a client that stalls in its handshake would stay connected forever.
+      // Records the failure and destroys the socket. Node.js does not close it, so a client that stalls in its
+      // handshake would stay connected forever.
       failedHandshakes.add();
       this.#refusals.failed(socket.remoteAddress, error);
       socket.destroy();
@@ -292,7 +293,8 @@ class HttpsApiServer implements ApiServer {
     // Open requests continue, and new ones go elsewhere. The connection stays open: after GOAWAY, a client can tell
     // from the stream ID that a racing request was not processed, and retry it. After a reset it could not.
     for (const session of this.#sessions) askToLeave(session);
-    // Closing these makes `trimast lb` and the leader check /readyz at once, and stop sending clients here.
+    // Closes the health check connections of load balancers and other masters. `trimast lb` and the leader then check
+    // /readyz at once, and stop sending clients here.
     for (const socket of this.#sockets)
       if (isLoadBalancer(socket) || (this.#checkers.has(socket) && isMaster(socket))) socket.destroySoon();
   }
@@ -358,7 +360,8 @@ class HttpsApiServer implements ApiServer {
       else this.#checkers.delete(request.socket);
       if (this.#draining || (this.#isStale && !isCheck)) http.setHeader('connection', 'close');
     } else if (this.#isStale) {
-      // Sends GOAWAY only after the response, so that reads which need no quorum still work when no master has one.
+      // Sends GOAWAY only after the response, so that reads that need no quorum still work when the cluster has lost
+      // its quorum.
       const { session } = (response as Http2ServerResponse).stream;
       http.on('close', () => session && this.#isStale && askToLeave(session as ServerHttp2Session));
     }

@@ -56,7 +56,7 @@ export async function handleUpgrade(
   await options.streaming.handleUpgrade(context, pod, subresource as UpgradeSubresource, request, socket, head);
 }
 
-/** A client gets this long to read a refusal. */
+/** How long a client has to read the response to a rejected upgrade before its socket is destroyed. */
 const refusalLingerMs = 1_000;
 
 /** Writes an error response to the raw socket and closes it. */

@@ -1,6 +1,7 @@
 /**
- * One gzip stream (RFC 1952) for a streaming list. The initial objects are compressed. Later events go out as stored
- * blocks (RFC 1951, 3.2.4), so a watch keeps no compressor and an event costs a checksum.
+ * Writes one gzip stream (RFC 1952) for a streaming list. The initial objects are compressed. Later events are sent as
+ * uncompressed "stored" blocks (RFC 1951, 3.2.4), so an open watch needs no compressor and each event costs only a
+ * checksum.
  */
 import { promisify } from 'node:util';
 import { constants, crc32, deflateRaw } from 'node:zlib';
@@ -25,7 +26,7 @@ export class WatchGzip {
       const block = chunk.subarray(at, at + maxStoredBytes);
       parts.push(blockHeader(block.length), block);
     }
-    // Go's gzip reader releases buffered data only at an empty block.
+    // Appends an empty block, because Go's gzip reader returns buffered data only when it reaches one.
     return Buffer.concat([...parts, blockHeader(0)]);
   }
 

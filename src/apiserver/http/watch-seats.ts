@@ -5,7 +5,7 @@
 import { ApiError } from '../../api/status.ts';
 import type { UserInfo } from '../types.ts';
 
-/** The per-user limit keeps one user from taking all seats. */
+/** The per-user limit keeps one user from using up the total limit. */
 const defaultLimits = { total: 20_000, perUser: 10_000 };
 const retrySeconds = 5;
 
@@ -27,7 +27,8 @@ export class WatchSeats {
   }
 
   /**
-   * Returns a function that releases the seat. Call it exactly once.
+   * Counts one more open watch or stream for the user. Returns a function that releases it, which must be called
+   * exactly once.
    *
    * @throws ApiError TooManyRequests
    */
@@ -40,7 +41,11 @@ export class WatchSeats {
     return () => this.#giveBack(name);
   }
 
-  /** Holds a seat while `work` runs. @throws ApiError TooManyRequests, or what `work` throws */
+  /**
+   * Counts against the limits while `work` runs.
+   *
+   * @throws ApiError TooManyRequests, or the error of `work`
+   */
   async during(user: UserInfo, work: () => Promise<void>): Promise<void> {
     const release = this.take(user);
     try {

@@ -40,7 +40,9 @@ export class MetricsClient {
   }
 
   /**
-   * GET of `/apis/GROUP/VERSION/PATH` from an aggregated API, in the version that the cluster prefers. @throws ApiError
+   * Gets `/apis/GROUP/VERSION/PATH` from an aggregated API, using the group's first available version.
+   *
+   * @throws ApiError
    */
   async get(group: string, path: string): Promise<unknown> {
     const remote = this.#remoteOf(group);

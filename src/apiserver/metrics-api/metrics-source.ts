@@ -41,7 +41,11 @@ export class MetricsSource {
     this.#options = options;
   }
 
-  /** @throws ApiError BadRequest for a selector that cannot be read */
+  /**
+   * Returns the `NodeMetrics` of the selected nodes.
+   *
+   * @throws ApiError BadRequest for an invalid selector
+   */
   async nodes(selection: Selection): Promise<object[]> {
     return this.usageOf(await this.#select<Node>(resources.nodes, selection));
   }
@@ -55,7 +59,11 @@ export class MetricsSource {
     });
   }
 
-  /** @throws ApiError BadRequest for a selector that cannot be read */
+  /**
+   * Returns the `PodMetrics` of the selected pods.
+   *
+   * @throws ApiError BadRequest for an invalid selector
+   */
   async pods(selection: Selection): Promise<object[]> {
     const pods = await this.#select<Pod>(resources.pods, selection);
     const names = new Set(pods.map(({ spec }) => spec?.nodeName ?? ''));

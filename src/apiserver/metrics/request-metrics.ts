@@ -71,7 +71,8 @@ const handshakeErrors = metrics.counter({
   help: 'TLS handshakes that failed.',
 });
 
-// Error budget rules add failures to slow responses. Without these series, that sum would be empty while nothing fails.
+// Creates the error series in advance. Error budget rules add failures to slow responses, and without these series that
+// sum would be empty while nothing fails.
 for (const verb of ['GET', 'LIST', 'POST', 'PUT', 'PATCH', 'DELETE'])
   total.with(verb, '', '', '', '', '', component, '', '500');
 
@@ -96,9 +97,9 @@ export function deprecatedApiRequested({
   deprecated.with(resource.group, resource.version, resource.resource, subresource ?? '', '').set(1);
 }
 
-/** A request that has begun; `end` is to be called exactly once. */
+/** Records the metrics of a request in progress. Call `end` exactly once. */
 export interface RequestRecord {
-  /** `elsewhereMs` is the time spent waiting for a seat or for webhooks. */
+  /** `elsewhereMs` is the time spent waiting in priority and fairness queues or for webhooks. */
   end(code: number, bytes: number | undefined, elsewhereMs: number): void;
 }
 

@@ -12,7 +12,7 @@ export interface EndpointConfig {
   readonly caFile?: string | undefined;
   readonly certFile?: string | undefined;
   readonly keyFile?: string | undefined;
-  /** Its content is sent as a bearer token. */
+  /** A file whose content is sent as a bearer token. */
   readonly tokenFile?: string | undefined;
 }
 
@@ -63,7 +63,7 @@ export class HttpsEndpoint {
   }
 
   /**
-   * Posts a review, which has no side effects, and retries on transient failures.
+   * Posts a review object, such as a TokenReview. Reviews have no side effects, so transient failures are retried.
    *
    * @throws EndpointError
    */

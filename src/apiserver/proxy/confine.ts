@@ -32,11 +32,13 @@ export function confinedHeaders(request: HttpRequest, given: IncomingHttpHeaders
     return { ...headers, vary: appended(headers.vary, 'x-forwarded-for') };
   }
   const { 'sec-fetch-site': site, 'sec-fetch-dest': destination, origin } = request.headers;
-  // Cookies could displace the session, or make every request too large.
+  // Drops `Set-Cookie` for browsers. Such cookies could displace the dashboard's session cookie, or make every request
+  // too large.
   if (site !== undefined || origin !== undefined) delete headers['set-cookie'];
-  // Only the dashboard fetches from this origin, and it would repeat its request, with the session, at the new address.
+  // Drops redirects for same-origin fetches. Only the dashboard makes them, and it would repeat its request, with its
+  // session, at the new address.
   if (site === 'same-origin' && destination === 'empty') delete headers.location;
-  // A browser enforces each policy of a list.
+  // Appends the sandbox to the upstream's own policy. A browser enforces every policy in the list.
   return { ...headers, 'content-security-policy': appended(headers['content-security-policy'], sandboxPolicy) };
 }
 

@@ -65,7 +65,8 @@ export async function forwardRequest(
     if (hasBody(request)) (request as IncomingMessage).pipe(outgoing);
     else outgoing.end();
   });
-  // The default for browsers is replaced by what `confinedHeaders` decides.
+  // Removes the default Content-Security-Policy for browsers, because `confinedHeaders` decides the policy of proxied
+  // responses.
   out.removeHeader?.('content-security-policy');
   const { headers, body } = adapt?.(answer) ?? { headers: answer.headers };
   for (const [name, value] of Object.entries(confinedHeaders(request, headers))) {

@@ -1,4 +1,7 @@
-/** The `proxy` subresource of pods, services and nodes: any HTTP verb, any path below it, upgrades too. */
+/**
+ * Serves the `proxy` subresource of pods, services and nodes, for any HTTP method, any subpath and upgraded
+ * connections.
+ */
 
 import { lookup } from 'node:dns/promises';
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -69,7 +72,12 @@ export interface ResourceProxyOptions {
   readonly dial: DialPod;
   readonly random: () => number;
   readonly limits?: SeatLimits | undefined;
-  /** An agent sees only the master's certificate, so the caller's right to a path is checked here. @throws ApiError */
+  /**
+   * Checks that the caller may request this path from an agent. The agent cannot check that, because it sees only the
+   * master's certificate.
+   *
+   * @throws ApiError
+   */
   readonly authorizeAgentCall?: ((call: AgentCall) => Promise<void>) | undefined;
 }
 
@@ -174,7 +182,12 @@ async function connectTo(
   }
 }
 
-/** A node chooses its own address, which may be a host name. @throws ApiError BadRequest, ServiceUnavailable */
+/**
+ * Resolves a node's address, and rejects it unless it is global unicast. A node reports its own address, which may be a
+ * host name.
+ *
+ * @throws ApiError BadRequest, ServiceUnavailable
+ */
 async function allowedAddress(host: string): Promise<string> {
   const { address } = await lookup(host).catch((error: Error) => {
     throw unreachable(error.message, error);

@@ -25,7 +25,7 @@ export function parseProxyName(text: string, what: string): ProxyName {
   return { scheme: scheme === 'https' ? 'https' : 'http', name, port: port! };
 }
 
-/** The master's own host, link-local and multicast addresses. */
+/** Unspecified, loopback, link-local, multicast and broadcast addresses. */
 const notGlobalUnicast = new BlockList();
 for (const range of [
   '0.0.0.0/8',
@@ -41,7 +41,7 @@ for (const range of [
   notGlobalUnicast.addSubnet(base, Number(length), isIPv6(base) ? 'ipv6' : 'ipv4');
 }
 
-/** Whether a master may dial an address that an object names. */
+/** Whether the address is global unicast. The proxy subresources refuse other addresses that an API object names. */
 export function isGlobalUnicast(ip: string): boolean {
   return isIP(ip) !== 0 && !notGlobalUnicast.check(ip, isIPv6(ip) ? 'ipv6' : 'ipv4');
 }
@@ -68,7 +68,8 @@ export function podAddress(pod: Pod, { scheme, port }: ProxyName): PodAddress {
 }
 
 /**
- * A ready endpoint behind the port, chosen by `random` in [0, 1).
+ * Returns a ready endpoint of the Service port, chosen by `random` in [0, 1).
+ *
  * @throws ApiError ServiceUnavailable
  */
 export function serviceAddress(

@@ -48,7 +48,8 @@ beforeAll(async () => {
   });
   const agents = new AgentClient(new ReloadingCertificates(h.pki.files('master')));
   const direct = podDialer(agents, () => Promise.reject(new Error('there are no nodes')));
-  // The test servers listen on loopback, which objects may not name, so every dial is redirected there.
+  // The proxy rejects loopback addresses in objects, but the test servers listen on loopback, so every dial is
+  // redirected there.
   const dial: DialPod = (address, signal) => direct({ ...address, ip: '127.0.0.1' }, signal);
   const authorizeAgentCall = async ({ user, node, method, path }: AgentCall) => {
     throw new ApiError('Forbidden', `asked about ${user.name} ${node} ${method} ${path}`);

@@ -7,7 +7,7 @@ import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
 import type { AdaptAnswer } from './forward.ts';
 
-/** A larger page passes unchanged. */
+/** A page larger than this is forwarded without rewriting. */
 const maxPageBytes = 8 * 1024 * 1024;
 const tag = /<[a-z][^<>]*>/gi;
 /** Attributes that hold links (HTML Living Standard, index of attributes). */
@@ -42,7 +42,10 @@ export function rewriteHtml(html: string, prefix: string, host: string): string 
   );
 }
 
-/** Pages are requested without compression. A page that is compressed anyway is not rewritten. */
+/**
+ * Whether the response is an HTML page that can be rewritten. Pages are requested without compression, and one that is
+ * compressed anyway is not rewritten.
+ */
 function isPage({ headers, statusCode }: IncomingMessage): boolean {
   if (statusCode === 204 || statusCode === 304 || headers['content-encoding'] !== undefined) return false;
   if (Number(headers['content-length'] ?? 0) > maxPageBytes) return false;

@@ -14,7 +14,11 @@ import type { PodAddress } from './pod-dialer.ts';
 /** Each endpoint tried costs one read. */
 const maxEndpointsTried = 100;
 
-/** `random`: in [0, 1). @throws ApiError ServiceUnavailable */
+/**
+ * Returns the address of a pod behind the Service port. `random`, in [0, 1), selects the first endpoint to try.
+ *
+ * @throws ApiError ServiceUnavailable
+ */
 export async function servicePod(
   client: Pick<ApiClient, 'get'>,
   service: Service,

@@ -23,7 +23,7 @@ export interface AgentRequest {
   readonly path: string;
   readonly headers: Record<string, string | string[]>;
   readonly body?: Uint8Array | undefined;
-  /** Ends the exchange. */
+  /** Aborts the request and its response. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -153,7 +153,7 @@ function startTimeout(outgoing: ReturnType<typeof request>, reject: (error: Erro
   outgoing.on('error', reject);
 }
 
-/** An agent reports errors as a Status, and a kubelet as a line of text. */
+/** Converts an error response to an ApiError. An agent reports errors as a Status, and a kubelet as a line of text. */
 async function readError(response: IncomingMessage, endpoint: AgentEndpoint): Promise<ApiError> {
   const chunks: Buffer[] = [];
   let bytes = 0;

@@ -28,7 +28,9 @@ export function chooseLogProtocol(request: IncomingMessage): string {
 }
 
 /**
- * Accepts the connection. `protocol` as chosen by {@link chooseLogProtocol}. @throws ApiError for a broken handshake
+ * Completes the WebSocket handshake with `protocol`, as chosen by {@link chooseLogProtocol}.
+ *
+ * @throws ApiError for an invalid handshake
  */
 export function acceptLogSocket(
   request: IncomingMessage,

@@ -63,7 +63,7 @@ export function createStreamingProxy(options: StreamingProxyOptions): StreamingP
   };
   return {
     handleLog: (context, pod, request, response) =>
-      // The HTTP/2 compatibility API has the same methods, but the two responses share no type.
+      // The cast is safe: the HTTP/2 compatibility API has the same methods, although the two responses share no type.
       limited(context, pod, () => proxyLog(client, options, context, pod, request, response as ServerResponse)),
     handleLogUpgrade: (context, pod, request, socket, head) =>
       limited(context, pod, () => proxyLogSocket(client, options, context, pod, request, socket, head)),

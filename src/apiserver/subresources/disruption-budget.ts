@@ -6,14 +6,14 @@ import { ApiError } from '../../api/status.ts';
 
 /** The limit on evictions that the disruption controller has not confirmed yet. */
 const maxDisruptedPods = 2_000;
-/** When a client should retry while the controller is still processing the budget. */
+/** The delay after which a client should retry if the controller is still processing the budget. */
 const retryAfterSeconds = 10;
 const violation = "Cannot evict pod as it would violate the pod's disruption budget.";
 const budgetResource = { group: 'policy', kind: 'poddisruptionbudget' } as const;
 
 /**
- * `free`: no budget applies. `unready`: the pod is not healthy, so it may be evicted for free if it has not changed.
- * `charge`: the eviction uses up one of the budget's disruptions.
+ * `free`: no budget applies. `unready`: the pod is not healthy, so it may be evicted without charging the budget,
+ * provided that it has not changed since this decision. `charge`: the eviction uses up one of the budget's disruptions.
  */
 export type Verdict =
   | { readonly type: 'free' }

@@ -14,8 +14,8 @@ export function tellDisruption(pod: Pod, why: PodCondition): void {
 }
 
 /**
- * Sets the condition and deletes the pod in one write, where an external client would need two. Admission sees a
- * deletion.
+ * Sets the disruption condition and deletes the pod in one write, where an external client would need two. Admission
+ * sees a deletion.
  */
 export async function disruptPod(
   core: ApiCore,

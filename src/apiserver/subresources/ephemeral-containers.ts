@@ -7,7 +7,12 @@ import { moveGeneration, sameJson } from '../../api/kinds/strategy.ts';
 import { invalid } from '../../api/meta/field-error.ts';
 import { type KubernetesObject, resources } from '../../api/types.ts';
 
-/** In place; `old` is a private copy of what is stored. @throws ApiError Invalid */
+/**
+ * Modifies `object` in place so that only its ephemeral containers and generation differ from `old`, a private copy of
+ * the stored pod.
+ *
+ * @throws ApiError Invalid if an existing ephemeral container is changed or removed
+ */
 export function prepareEphemeralContainers(object: KubernetesObject, old: KubernetesObject): void {
   const wanted = (object as Pod).spec?.ephemeralContainers ?? [];
   const before = (old as Pod).spec?.ephemeralContainers ?? [];

@@ -1,7 +1,7 @@
-/** PUT to `namespaces/NAME/finalize`: changes spec.finalizers and nothing else. */
+/** PUT to `namespaces/NAME/finalize`: changes only spec.finalizers and metadata.finalizers. */
 import type { KubernetesObject } from '../../api/types.ts';
 
-/** In place; `old` is a private copy of what is stored. */
+/** Modifies `object` in place so that only its finalizers differ from `old`, a private copy of the stored namespace. */
 export function prepareFinalize(object: KubernetesObject, old: KubernetesObject): void {
   const wanted = (object.spec as { finalizers?: string[] } | undefined)?.finalizers;
   const metadataFinalizers = object.metadata?.finalizers;

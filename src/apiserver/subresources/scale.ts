@@ -139,7 +139,7 @@ export async function patchScale(
   return replaceReplicas(core, context, target, definition, options, wanted);
 }
 
-/** The applier owns only the replicas field of the parent object. */
+/** Applies a Scale. The applier owns only the replicas field of the parent object. */
 async function applyScale(
   core: ApiCore,
   context: RequestContext,
@@ -189,7 +189,7 @@ async function replaceReplicas(
   options: WriteRequestOptions,
   wanted: (current: Scale) => Scale,
 ): Promise<Scale> {
-  // Authorized as the subresource; from here on it is an update of the object's spec.
+  // The request was authorized for the scale subresource. From here on, it is an update of the parent object's spec.
   const parent = { ...target, subresource: undefined };
   const record = await replaceObject(
     core,

@@ -1,6 +1,6 @@
 /**
- * POST to `serviceaccounts/NAME/token`: a token for the account, bound to an audience, a time and perhaps an object
- * (TokenRequest).
+ * POST to `serviceaccounts/NAME/token` (TokenRequest): issues a token for the account, with audiences, an expiry and
+ * optionally a bound object.
  */
 
 import type { FieldError } from '../../api/definition.ts';
@@ -32,7 +32,10 @@ export const tokenRequestKind = {
 const defaultSeconds = 3_600;
 const minSeconds = 600;
 const maxSeconds = 2 ** 32;
-/** The lifetime of a pod's default token. Such tokens are extended beyond the expiry that clients are told. */
+/**
+ * The lifetime in seconds that is requested for a pod's default token. Such tokens stay valid beyond the expiry that
+ * clients are told.
+ */
 const podTokenSeconds = 3_607;
 const extendedSeconds = 365 * 24 * 3_600;
 

@@ -42,7 +42,7 @@ const pages: BuiltPages = {
   head: '<body>',
   tail: '</body>',
   hashes: { style: "'sha256-style'", script: "'sha256-script'" },
-  // A minimal first view that shows the signed-in user.
+  // A minimal server-rendered dashboard page that shows the signed-in user.
   firstView: `const key = '/ui/session';
     const firstView = {
       nextQuestions: (address, answers) => (key in answers ? [] : [{ key, path: key }]),

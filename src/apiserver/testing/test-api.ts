@@ -59,7 +59,7 @@ export function pod(name: string, nodeName?: string): KubernetesObject {
   return { apiVersion: 'v1', kind: 'Pod', metadata: { name, namespace: 'default' }, spec: { containers, nodeName } };
 }
 
-/** Gives a user the rule in the whole cluster. */
+/** Grants the rule to a user cluster-wide, and returns that user. */
 export async function grant(client: ApiClient, name: string, rule: PolicyRule): Promise<UserInfo> {
   const metadata = { generateName: 'granted-' };
   const role = await client.create<KubernetesObject>(rbacResources.clusterRoles, { metadata, rules: [rule] });

@@ -35,7 +35,11 @@ export class Tracer {
   #cancel: (() => void) | undefined;
   #sending: Promise<void> = Promise.resolve();
 
-  /** `instance`: name of this master. @throws Error for a configuration that cannot be used */
+  /**
+   * `instance` is the name of this master.
+   *
+   * @throws Error for an invalid configuration
+   */
   constructor(config: TracingConfig, instance: string, clock: Clock, logger: Logger) {
     this.#endpoint = new HttpsEndpoint(config);
     this.#share = (config.samplingRatePerMillion ?? 0) / million;

@@ -51,7 +51,7 @@ it('splits a large request, so that other work can run in between', async () => 
 
 it('retries with another name if one is taken', async () => {
   let draws = 0;
-  // The same five characters for the first three pods.
+  // Makes the first three pods draw the same name suffix.
   const random = () => (draws++ < 15 ? 0 : Math.random());
   const { client } = await createTestApi({ random });
   const made = values(await client.createCopies(resources.pods, template, 4));

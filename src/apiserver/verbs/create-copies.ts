@@ -83,7 +83,10 @@ interface Stencil {
   readonly parts: readonly [Uint8Array, Uint8Array, Uint8Array];
 }
 
-/** Returns undefined if the name or uid also appears elsewhere in the object. */
+/**
+ * Encodes the prototype as a template for the copies. Returns undefined if its name or uid also appears elsewhere in
+ * the object.
+ */
 function stencilOf(prototype: KubernetesObject): Stencil | undefined {
   const text = Buffer.from(encodeForStorage(prototype)).toString();
   const { name = '', uid = '' } = prototype.metadata ?? {};
@@ -99,7 +102,10 @@ function stencilOf(prototype: KubernetesObject): Stencil | undefined {
   };
 }
 
-/** Returns undefined if the name is taken, or the namespace was deleted or recreated. */
+/**
+ * Writes one copy with a new name and uid. Returns undefined if the name is taken, or the namespace was deleted or
+ * recreated.
+ */
 function insertCopy(
   core: ApiCore,
   context: RequestContext,

@@ -66,7 +66,10 @@ export async function createEvents(
   return writeInTurns(context, definition, occurrences, create);
 }
 
-/** Empty fields are neither stored nor owned, so such an Event cannot reuse the prototype. */
+/**
+ * Whether the occurrence has no empty field. Empty fields are neither stored nor owned, so an Event with one cannot
+ * reuse the prototype.
+ */
 const hasAllFields = ({ name, message, count, firstTimestamp, lastTimestamp, involvedObject }: Occurrence) =>
   Boolean(name && message && count && firstTimestamp && lastTimestamp) &&
   Object.values(involvedObject).every((value) => value !== '');

@@ -37,7 +37,7 @@ const maxGeneratedNames = 8;
 const maxRaces = 32;
 
 export interface CreateOptions extends WriteRequestOptions {
-  /** Set by an apply, which has already computed them. Otherwise the writer owns what it wrote. */
+  /** The managed fields, if an apply has already computed them. Otherwise the writer owns the fields that it wrote. */
   readonly managedFields?: readonly ManagedFieldsEntry[] | undefined;
 }
 
@@ -60,8 +60,8 @@ export async function createObject(
   const turn = writeTurn(context, definition);
   if (turn) await turn;
   for (let attempt = 1; ; attempt++) {
-    // The decoded object is private, except for the free-form parts of an in-process caller's object. Each attempt
-    // decodes again, but only the first emits warnings.
+    // Each attempt decodes the body again, but only the first emits warnings. A custom resource from an in-process
+    // caller is also copied, because decoding shares its free-form parts with the caller.
     const told = attempt === 1 ? context : {};
     const decoded = toStored(definition, decodeObject(core, definition, body, told));
     const object = 'object' in body && definition.custom ? copyJson(decoded) : decoded;
@@ -132,7 +132,8 @@ export async function prepareNew(
   validateNew(definition, object);
   if (context.warn) for (const warning of strategy.warnings?.(object, undefined) ?? []) context.warn(warning);
   await core.admission.validate(request);
-  // Checked last and only for real writes, so a dry run of "get" output succeeds and other errors are reported first.
+  // Rejects a resourceVersion last and only for real writes, so that other errors are reported first and a dry run of
+  // `kubectl get` output succeeds.
   if (carriesVersion && !dryRun)
     throw new ApiError('BadRequest', 'resourceVersion should not be set on objects to be created');
   return request;
@@ -223,12 +224,16 @@ function allocate(core: ApiCore, definition: ResourceDefinition, object: Kuberne
   return { value, part, complete };
 }
 
-/** The error for a create that lost every race for quota or allocations. */
+/** The error for a create whose every attempt conflicted with concurrent quota charges or allocations. */
 function race(definition: ResourceDefinition, name: string): ApiError {
   return conflict(definition, name, 'quotas or addresses that it needs are being taken by others; please try again');
 }
 
-/** @throws ApiError NotFound; Forbidden while the namespace is being deleted */
+/**
+ * Returns the stored namespace, if objects may be created in it.
+ *
+ * @throws ApiError NotFound; Forbidden while the namespace is being deleted
+ */
 export async function usableNamespace(
   core: ApiCore,
   context: RequestContext,

@@ -10,7 +10,7 @@ import { type ListedObjects, type ListRequest, listAuthorized } from './list.ts'
 /** The limit on concurrent deletions. Their writes share consensus rounds. */
 const maxParallelDeletions = 64;
 
-/** Returns what was listed, as upstream does. */
+/** Returns the listed objects, as Kubernetes does. */
 export async function deleteCollection(
   core: ApiCore,
   context: RequestContext,
@@ -29,7 +29,7 @@ export async function deleteCollection(
       try {
         await deleteAuthorized(core, context, definition, namespace, name, { ...options, preconditions });
       } catch (error) {
-        // The listed object was already deleted or replaced.
+        // Ignores the error if the listed object was already deleted or replaced.
         if (!isReason(error, 'NotFound') && !(isReason(error, 'Conflict') && !options.preconditions)) throw error;
       }
     }

@@ -1,7 +1,7 @@
 /**
  * DELETE with `ignoreStoreReadErrorWithClusterBreakingPotential`: removes an object that cannot be decrypted or
  * decoded. Its finalizers are unknown and admission cannot see it, so this needs a permission of its own. A readable
- * object stays.
+ * object is never deleted this way.
  */
 import { fieldInvalid, invalid } from '../../api/meta/field-error.ts';
 import type { KeyValue } from '../../store/types.ts';
@@ -58,7 +58,8 @@ function isReadable(item: KeyValue): boolean {
     decodeFresh(recordOf(item));
     return true;
   } catch (error) {
-    // Other errors, such as a fault of this master's disk, do not prove that the object is unreadable.
+    // Only a parse or decryption error proves that the object is unreadable. Other errors, such as a fault of this
+    // master's disk, are rethrown.
     if (error instanceof SyntaxError || error instanceof UndecryptableError) return false;
     throw error;
   }

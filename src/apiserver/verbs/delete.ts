@@ -15,7 +15,10 @@ export interface DeleteOptions extends DeleteRequest {
   readonly admitted?: boolean | undefined;
 }
 
-/** If `deleted` is false, the object is only marked, and its node or a controller completes the deletion. */
+/**
+ * If the result's `deleted` is false, the object is only marked for deletion, and its node or a controller completes
+ * the deletion.
+ */
 export async function deleteObject(
   core: ApiCore,
   context: RequestContext,
@@ -28,8 +31,8 @@ export async function deleteObject(
 }
 
 /**
- * For operations that imply deletion and were authorized separately, such as deletecollection. `amend` replaces fields
- * of an object that is only marked for deletion.
+ * Deletes without authorizing, for operations that were authorized separately, such as deletecollection. `amend`
+ * modifies the object if it is only marked for deletion instead of removed.
  */
 export function deleteAuthorized(
   core: ApiCore,

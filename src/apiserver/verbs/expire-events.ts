@@ -13,7 +13,7 @@ import type { RequestContext } from '../types.ts';
 import { writeInTurns } from '../write-turn.ts';
 
 /**
- * Keeps an Event that has changed since the given version.
+ * Deletes the Events, except those that have changed since the given resourceVersion.
  *
  * @throws ApiError the first failure, after all deletions have settled
  */
@@ -25,7 +25,8 @@ export async function expireEvents(
   const target = { resource: resources.events };
   const definition = resolve(core, target, 'deletecollection');
   await authorize(core, context, target, 'deletecollection');
-  // One revision each: a watcher that resumes within a shared revision would miss the rest of it.
+  // Deletes each Event in its own transaction. If several shared a revision, a watcher that resumes from that revision
+  // could miss some of them.
   const results = await writeInTurns(context, definition, events, ({ namespace, name, resourceVersion }) => {
     const key = objectKey(definition, namespace, name);
     const compare = [{ key, target: 'modRevision', operator: '=', operand: Number(resourceVersion) }] as const;

@@ -21,7 +21,7 @@ export interface Prepared {
   readonly object?: KubernetesObject | undefined;
 }
 
-/** Returns undefined if the name is taken, or the namespace was deleted or recreated. */
+/** Writes the object. Returns undefined if the name is taken, or the namespace was deleted or recreated. */
 export async function insertPrepared(
   core: ApiCore,
   context: RequestContext,

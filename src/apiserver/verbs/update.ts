@@ -42,7 +42,8 @@ export async function updateObject(
   let isFirst = true;
   const wanted = (current: ObjectRecord): KubernetesObject => {
     if (definition.needsResourceVersion && unversioned) throw versionMissing(definition, target.name);
-    // The decoded object is private, except for the free-form parts of an in-process caller's object.
+    // Each attempt needs an object that it may modify. A custom resource from an in-process caller is copied, because
+    // decoding shares its free-form parts with the caller.
     const object = 'object' in body && definition.custom ? copyJson(decoded) : isFirst ? decoded : decode({});
     isFirst = false;
     if (!isPartial(definition, target, body)) return object;
@@ -119,7 +120,7 @@ export async function replaceObject(
     const object = derive(current);
     const requested = object.metadata?.managedFields;
     stampUpdate(definition, target, object, stored);
-    // Skips defaulting if the spec is the stored object's own, because that one is shared.
+    // Skips defaulting if the object uses the cached stored object's spec, which is shared and must not be modified.
     const hasOwnSpec = object.spec === undefined || object.spec !== stored.spec;
     if (hasOwnSpec) definition.strategy.setDefaults?.(object);
     const old = hasOwnSpec ? withDefaults(definition, stored) : stored;
@@ -166,8 +167,8 @@ export async function replaceObject(
 
 /**
  * Returns a copy with this version's defaults, so that a default missing from an older stored object does not count as
- * the writer's change. Otherwise a Job with such an immutable template could not even be labelled. Custom resources are
- * already defaulted on read.
+ * the writer's change. Otherwise an older Job, whose template is immutable, could not even be labelled. Custom
+ * resources are already defaulted on read.
  */
 function withDefaults({ strategy, custom }: ResourceDefinition, stored: KubernetesObject): KubernetesObject {
   if (!strategy.setDefaults || custom) return stored;

@@ -25,15 +25,15 @@ export interface WatchRequest extends SelectorOptions {
   readonly resourceVersionMatch?: string | undefined;
   readonly sendInitialEvents?: boolean | undefined;
   readonly allowWatchBookmarks?: boolean | undefined;
-  /** Absent: {@link defaultBookmarkMs}. */
+  /** Defaults to {@link defaultBookmarkMs}. */
   readonly bookmarkIntervalMs?: number | undefined;
   /** Receives a function that queues a bookmark at once. Only for consumers in this process. */
   readonly offerBookmarks?: ((sendBookmark: () => void) => void) | undefined;
   /** The consumer is an in-process informer, which may fall behind but never stalls. */
   readonly isInformer?: boolean | undefined;
   /**
-   * Ends the watch after the initial events and those that are queued. It sends no ERROR, because client-go lists again
-   * after one, while it resumes a watch that has ended from its last event.
+   * When this signal aborts, the watch ends after the initial and the queued events. It sends no ERROR: client-go
+   * relists after an ERROR, but resumes from the last event after a normal end.
    */
   readonly until?: AbortSignal | undefined;
   /** If absent or 0, a random time between {@link defaultWatchSeconds} and twice that. */
@@ -44,7 +44,7 @@ export type WatchRecord =
   | {
       readonly type: 'ADDED' | 'MODIFIED' | 'DELETED';
       readonly record: ObjectRecord;
-      /** Present only until the filter has evaluated it. */
+      /** The object's previous state. It is present only until the selector has been evaluated on it. */
       readonly previous?: ObjectRecord | undefined;
     }
   | { readonly type: 'BOOKMARK'; readonly revision: number; readonly initialEventsEnd: boolean }
@@ -81,8 +81,8 @@ export interface LiveEvents {
 /** The limit on queued events per consumer. */
 export const maxQueuedEvents = 10_000;
 /**
- * The limit for an informer, which a burst of writes can leave far behind. Ending its watch would make it relist
- * everything and fall behind again meanwhile.
+ * The limit on queued events for an informer, which a burst of writes can leave far behind. Ending its watch would make
+ * it relist everything and fall behind again meanwhile.
  */
 const maxInformerEvents = Math.max(maxQueuedEvents, getHeapStatistics().heap_size_limit / 8_192);
 
@@ -114,7 +114,8 @@ export async function watchObjects(
   const range = single ? { key: objectKey(definition, namespace, name) } : collectionRange(definition, namespace);
   const nameOnly =
     target.name === undefined ? undefined : (object: KubernetesObject) => object.metadata?.name === target.name;
-  // If the key alone implements the selector, events need no filtering and are shared by all watchers of the object.
+  // If the store key alone implements the selector, events need no filtering and are shared by all watchers of the
+  // object.
   const selectsMore = !filter.nameIsAll || (filter.name !== undefined && filter.name !== name);
   const matches = single && !selectsMore ? undefined : and(filter.matches, nameOnly);
 
@@ -228,8 +229,8 @@ function startTimers(core: ApiCore, request: WatchRequest, queue: WatchQueue, ne
   const seconds = request.timeoutSeconds || defaultWatchSeconds * (1 + core.random());
   const { bookmarkIntervalMs = defaultBookmarkMs } = request;
   const bookmark = (): void => {
-    // Not the store's revision: a watch that started in the past, or whose replica installed a snapshot, may not have
-    // received all events up to it.
+    // Uses the watch's own progress instead of the store's revision. A watch that started at an older revision, or
+    // whose replica installed a snapshot, may not have received all events up to the store's revision.
     queue.push([{ type: 'BOOKMARK', revision: nextRevision() - 1, initialEventsEnd: false }]);
   };
   request.offerBookmarks?.(bookmark);

@@ -33,7 +33,7 @@ function find(resource: GroupVersionResource): VirtualResource | undefined {
 }
 
 /**
- * Returns undefined if the target is not a virtual resource.
+ * Returns a function that authorizes and serves the POST, or undefined if the target is not a virtual resource.
  *
  * @throws ApiError MethodNotAllowed
  */

@@ -119,7 +119,10 @@ function memberMessage(member: RaftMember, directory: MemberDirectory) {
   };
 }
 
-/** Requires exactly one URL of the form `https://host:port`. */
+/**
+ * Returns the `host:port` of the peer URL. Requires exactly one URL, of the form `https://host:port` or
+ * `http://host:port`.
+ */
 function addressOf(peerUrls: readonly string[]): string {
   const match = /^https?:\/\/((?:[^/:[\]]+|\[[^\]]+\]):\d{1,5})$/.exec(peerUrls[0] ?? '');
   if (!match || peerUrls.length !== 1) throw etcdError('memberBadUrls');

@@ -329,7 +329,7 @@ function keyValuePieces(field: number, items: readonly KeyValue[]): Pieces {
 function keyValueBytes(item: KeyValue): number {
   const number = (value: number) => (value === 0 ? 0 : 1 + varintBytes(value));
   const bytes = (length: number) => (length === 0 ? 0 : 1 + varintBytes(length) + length);
-  // A negative id takes ten bytes, and one beyond 2^53 has eight or nine.
+  // Computes the lease ID's varint size from its bits, because the ID may be negative (ten bytes) or exceed 2^53.
   const lease = item.leaseId ? 1 + Math.ceil(BigInt.asUintN(64, item.leaseId).toString(2).length / 7) : 0;
   const { key, createRevision, modRevision, version } = item;
   const numbers = number(createRevision) + number(modRevision) + number(version);
@@ -419,7 +419,7 @@ export type WatchCommand =
       readonly progressNotify: boolean;
       readonly filters: { readonly noPut: boolean; readonly noDelete: boolean };
       readonly previous: boolean;
-      /** 0: the server chooses. */
+      /** If 0, the server chooses the ID. */
       readonly watchId: number;
       readonly fragment: boolean;
     }

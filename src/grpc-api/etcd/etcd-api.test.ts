@@ -1,4 +1,4 @@
-/** Every service over real connections, with grpc-js as the client and a store of one replica in memory. */
+/** Tests every service over real connections, with grpc-js as the client and a single-replica store in memory. */
 import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { create as createMessage, fromBinary, toBinary } from '@bufbuild/protobuf';

@@ -29,7 +29,10 @@ export type { MemberDirectory } from './cluster-service.ts';
 /** The organizations whose certificates may use this API. It exposes the whole store, including Kubernetes Secrets. */
 export const etcdClientOrganizations: readonly string[] = ['trimast:etcd-clients', 'system:masters', 'trimast:masters'];
 
-/** etcd clients open many connections at once. See LeanServer. */
+/**
+ * The number of listening sockets. There are several because etcd clients open many connections at once. See
+ * LeanServer.
+ */
 const acceptors = 16;
 
 export interface EtcdApiOptions {
@@ -43,7 +46,7 @@ export interface EtcdApiOptions {
   readonly directory: MemberDirectory;
   /** If absent, the listener uses no TLS. For tests. */
   readonly tls?: { readonly caFile: string; readonly certFile: string; readonly keyFile: string } | undefined;
-  /** If absent, every client in the organizations above may call every method. */
+  /** If absent, every client in `etcdClientOrganizations` may call every method. */
   readonly entrance?: EtcdEntrance | undefined;
   /** If absent, only watches that require a leader end when there is none. */
   readonly serving?: Serving | undefined;

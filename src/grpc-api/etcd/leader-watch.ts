@@ -38,7 +38,7 @@ interface Guard {
 const guards = new WeakMap<LeaderSource, Guard>();
 const minSweep = 64;
 
-/** If the client requires a leader, ends this stream when there has been none for a while. */
+/** If the client requires a leader, ends this stream once there has been no leader for `leaderlessLimitMs`. */
 export function requireLeader(call: Call, source: LeaderSource): void {
   if (!wantsLeader(call)) return;
   let guarded = guards.get(source);

@@ -10,7 +10,7 @@ export const maxWatchesPerStream = 10_000;
 export const maxKeepAlivesInFlight = 1_000;
 /** The size of one snapshot message. */
 export const snapshotMessageBytes = 32 * 1024;
-/** The TTL of the lease that is granted for a lock or campaign without one. */
+/** The TTL of the lease that is granted for a lock or campaign request that names no lease. */
 export const defaultSessionSeconds = 60;
 /** A stream that requires a leader ends when none has been known for this long. */
 export const leaderlessLimitMs = 3_000;

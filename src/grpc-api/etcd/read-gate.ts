@@ -1,6 +1,6 @@
 /**
  * Batches linearizable reads, so that those of one event loop turn share one confirmation from the leader. If no
- * confirmation is pending, a read does not wait for the end of the turn.
+ * confirmation is pending, one is requested without waiting for the end of the turn.
  */
 import type { Store } from '../../store/types.ts';
 

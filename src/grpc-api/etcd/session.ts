@@ -21,7 +21,7 @@ export async function leaseOrNew(store: Store, leaseId: bigint): Promise<bigint>
 }
 
 /**
- * Joins the queue, or returns the lease's existing place.
+ * Joins the queue, or returns the existing entry if the lease is already in it.
  *
  * @throws StoreError lease-not-found
  */
@@ -38,7 +38,7 @@ export async function takePlace(store: Store, prefix: string, leaseId: bigint, v
   return { key, revision: present?.createRevision ?? revision, present, answered: revision };
 }
 
-/** Returns the holder's key: the oldest under the prefix. */
+/** Returns the entry that holds the lock or leadership: the oldest key under the prefix. */
 export function holderOf(store: Store, prefix: string): KeyValue | undefined {
   return store.range({
     key: prefix,

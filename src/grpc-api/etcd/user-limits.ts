@@ -9,7 +9,10 @@ export interface EtcdUserLimits {
   readonly watches: number;
 }
 
-/** Half of the port's connections, and several times what a busy kube-apiserver keeps open. */
+/**
+ * Per user: half of the port's connection limit, and several times the calls and watches that a busy kube-apiserver
+ * keeps open.
+ */
 export const defaultUserLimits: EtcdUserLimits = { connections: 5_000, calls: 20_000, watches: 100_000 };
 
 export class UserCounter {

@@ -1,6 +1,6 @@
 /**
  * etcdserverpb.Watch, with many watches per stream. If the client stops reading, its watches pause and later resume
- * from history, so a slow client costs no memory. Events are encoded once for all watchers.
+ * from history, so events do not pile up for a slow client. Events are encoded once for all watchers.
  */
 
 import { type Call, type Method, ProtoWriter } from '../../lib/lean-grpc/index.ts';
@@ -71,7 +71,8 @@ class WatchStream {
     this.#header = header;
     this.#call = call;
     call.onMessage = (message) => this.#command(message);
-    // As in etcd, a client that half-closes the stream keeps its watches.
+    // Closes the watches only on cancellation or close. As in etcd, a client that half-closes the stream keeps its
+    // watches.
     call.onCancel = () => this.#closeAll();
     call.onClosed(() => this.#closeAll());
     call.onDrain = () => this.#setFull(false);

@@ -237,7 +237,7 @@ function writeKeyValue(writer: ProtoWriter, item: KeyValue): void {
   writer.close(start);
 }
 
-/** A `reason` of 0 means that the outcome is unknown. */
+/** Writes a failed call's result. A `reason` of 0 means that the outcome is unknown. */
 export function writeFailure(writer: ProtoWriter, number: number, reason: number, message: string): void {
   const result = writer.open(2);
   writer.number(1, number);

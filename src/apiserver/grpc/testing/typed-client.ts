@@ -19,7 +19,7 @@ export const published: FileDescriptorSet = fromBinary(
 );
 const registry = createFileRegistry(published);
 
-/** `service`: such as `core.v1.CoreService`. */
+/** Looks up a method. `service` is a name such as `core.v1.CoreService`. */
 export function methodOf(service: string, name: string): DescMethod {
   return registry.getService(`trimast.api.${service}`)!.methods.find((one) => one.name === name)!;
 }

@@ -18,7 +18,7 @@ import { defaultLimits } from '../../../lib/lean-grpc/limits.ts';
 import { gatewayRoutes } from './gateway-routes.ts';
 
 const json = 'application/json';
-/** A JSON response is built as one string, whose length is limited. */
+/** The size limit for a response, because a JSON response is built as one string and strings have a maximum length. */
 const maxAnswerBytes = 64 * 1024 * 1024;
 const prefixBytes = 5;
 
@@ -78,7 +78,7 @@ function refuse(exchange: HttpExchange, status: GrpcStatus, message: string): vo
   respond(exchange, httpStatus[status] ?? 500, json, JSON.stringify(errorOf(status, message)));
 }
 
-/** etcd up to 3.5 uses the field `error` for the message, and clients read either field. */
+/** Puts the message in both `error` and `message`. etcd up to 3.5 uses `error`, and clients read either field. */
 function errorOf(code: GrpcStatus, message: string): object {
   return { error: message, code, message, details: [] };
 }

@@ -12,7 +12,10 @@ export interface Page {
 
 const json = 'application/json';
 const plain = 'text/plain; charset=utf-8';
-/** A member that cannot reach the others must report that before the health checker times out. */
+/**
+ * The timeout of a health check's linearizable read. A member that cannot reach a quorum must respond before the health
+ * checker times out.
+ */
 const readTimeoutMs = 2_000;
 
 /** Returns undefined for an unknown path. `query` takes etcd's parameters: `serializable=true`, `exclude=NOSPACE`. */

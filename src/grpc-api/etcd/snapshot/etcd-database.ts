@@ -1,8 +1,8 @@
 /**
  * Exports the store as an etcd database. `etcdutl snapshot status` can read it, and an etcd restored from it has the
- * same keys, revisions and leases. It holds every key at one revision, and older versions appear compacted.
+ * same keys, revisions and leases. It holds only the latest version of each key, and older versions appear compacted.
  *
- *   bucket key      = revision (8, big-endian) '_' place within it (8, big-endian) ['t' for a deletion] → KeyValue
+ *   bucket key      = revision (8, big-endian) '_' sub-revision (8, big-endian) ['t' for a deletion] → KeyValue
  *   bucket lease    = id (8, big-endian) → { id = 1, TTL = 2, remaining TTL = 3 }
  *   bucket members  = id in hexadecimal → JSON
  */
