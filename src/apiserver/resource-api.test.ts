@@ -31,7 +31,7 @@ function deployment(name: string, replicas: number) {
   };
 }
 
-test('create gives uid, creationTimestamp and resourceVersion, and get returns the same', async () => {
+test('create sets uid, creationTimestamp and resourceVersion, and get returns the same object', async () => {
   const { client } = await createTestApi();
   const created = await client.create<ConfigMap>(resources.configMaps, configMap('a', { k: 'v' }));
   expect(created.metadata?.uid).toMatch(/^[0-9a-f-]{36}$/);
@@ -239,7 +239,7 @@ test('an in-process client gets every page, whether or not the last one is full'
   }
 });
 
-test('an expired continue token returns a new token that continues inconsistently', async () => {
+test('an expired continue token fails with a 410 whose new token continues the list at the latest revision', async () => {
   const { api, client, store } = await createTestApi();
   for (const name of ['a', 'b', 'c']) await client.create(resources.configMaps, configMap(name));
   const target = { resource: resources.configMaps, namespace: 'default' };
@@ -268,7 +268,7 @@ test('lists support NotOlderThan and Exact, and reject future versions and forbi
   expect((await failure(list({ continue: 'garbage' }))).code).toBe(400);
 });
 
-test('selectors: by label, by field, and an unknown field is refused', async () => {
+test('lists filter by label and by field, and reject an unknown field selector', async () => {
   const { client } = await createTestApi();
   await client.create(resources.configMaps, configMap('a', {}, { app: 'x' }));
   await client.create(resources.configMaps, configMap('b', {}, { app: 'y' }));

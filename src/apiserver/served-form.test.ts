@@ -38,7 +38,7 @@ test('an event is one object in both API groups, each with its own field names',
   expect(await client.get<Event>(events, key)).toMatchObject({ deprecatedCount: 7, note: 'hello' });
 });
 
-test('patch, update, list by field and delete work on the served names', async () => {
+test('patch, update, list by field and delete use the field names of events.k8s.io', async () => {
   const { client } = await createTestApi();
   const created = await client.create<Event>(events, newEvent);
   const series = { count: 2, lastObservedTime: '2017-09-19T13:49:11.000000Z' };
@@ -59,7 +59,7 @@ test('patch, update, list by field and delete work on the served names', async (
   expect((await client.list(core, {})).items).toEqual([]);
 });
 
-test('a watch gets the served form, regardless of which API wrote the event', async () => {
+test('a watch on events.k8s.io gets events in that form, even if they were written through core/v1', async () => {
   const { client } = await createTestApi();
   const { resourceVersion } = await client.list(events, {});
   const stop = new AbortController();
@@ -79,7 +79,7 @@ test('a watch gets the served form, regardless of which API wrote the event', as
   stop.abort();
 });
 
-test('events.k8s.io/v1 is strict where core/v1 is not', async () => {
+test('events.k8s.io/v1 requires an action, and rejects a change of the note', async () => {
   const { client } = await createTestApi();
   const { action: _, ...incomplete } = newEvent;
   await expect(client.create<Event>(events, incomplete as Event)).rejects.toMatchObject({

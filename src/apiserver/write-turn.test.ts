@@ -5,7 +5,7 @@ import { createTestApi, pod } from './testing/test-api.ts';
 const names = Array.from({ length: 500 }, (_, index) => `pod-${index}`);
 const key = (name: string) => ({ namespace: 'default', name });
 
-it('creates, updates and deletions that come at once are spread over turns of the event loop', async () => {
+it('concurrent creates, updates and deletions are spread over several event loop turns', async () => {
   const { client, store } = await createTestApi();
   // Simulates one millisecond per write, independent of the host's speed.
   const transact = vi.spyOn(store, 'transact');

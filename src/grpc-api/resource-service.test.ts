@@ -174,7 +174,7 @@ describe('unary methods', () => {
     ['ServiceUnavailable', grpc.status.UNAVAILABLE],
     ['InternalError', grpc.status.INTERNAL],
   ] satisfies [StatusReason, grpc.status][])(
-    '%s has its own gRPC code and carries the Status',
+    'the API error %s maps to its gRPC code and carries the Status',
     async (reason, code) => {
       api.intercept = () => {
         throw new ApiError(reason, 'grüße', { retryAfterSeconds: 3 });

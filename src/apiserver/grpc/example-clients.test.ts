@@ -74,7 +74,7 @@ const clients: Record<string, () => Prepared | Promise<Prepared>> = {
   java: () => prepareJava(folderOf('java')),
 };
 
-test.for(Object.keys(clients))('%s sees each change once', { timeout }, async (name, { skip }) => {
+test.for(Object.keys(clients))('the %s example client sees each change once', { timeout }, async (name, { skip }) => {
   const prepared = await clients[name]!();
   if ('missing' in prepared) return skip(prepared.missing);
   const manifest = join(http.pki.path, `${name}.json`);

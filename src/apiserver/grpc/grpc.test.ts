@@ -122,18 +122,21 @@ test('apply owns the fields it sets, a dry run changes nothing, and warnings are
   await expect(other).rejects.toMatchObject({ code: grpc.status.ABORTED });
 });
 
-test.each(['True', 'All', '1', 'ture', ''])('dry-run: "%s" never writes', async (value) => {
-  const key = { namespace: 'default', name: `dry-${value.toLowerCase()}-run` };
-  const dry = async (method: string, request: object) => {
-    const result = call(apps, method, request, { 'dry-run': value });
-    if (['True', 'All', '1'].includes(value)) await result;
-    else await expect(result).rejects.toMatchObject({ code: grpc.status.INVALID_ARGUMENT });
-  };
-  await dry('CreateDeployment', deployment(key.name, 1));
-  await call(apps, 'CreateDeployment', deployment(key.name, 1));
-  await dry('DeleteDeployment', key);
-  expect((await call(apps, 'GetDeployment', key)).metadata.name).toBe(key.name);
-});
+test.each(['True', 'All', '1', 'ture', ''])(
+  'the header dry-run: "%s" either runs a dry run or is rejected, and never writes',
+  async (value) => {
+    const key = { namespace: 'default', name: `dry-${value.toLowerCase()}-run` };
+    const dry = async (method: string, request: object) => {
+      const result = call(apps, method, request, { 'dry-run': value });
+      if (['True', 'All', '1'].includes(value)) await result;
+      else await expect(result).rejects.toMatchObject({ code: grpc.status.INVALID_ARGUMENT });
+    };
+    await dry('CreateDeployment', deployment(key.name, 1));
+    await call(apps, 'CreateDeployment', deployment(key.name, 1));
+    await dry('DeleteDeployment', key);
+    expect((await call(apps, 'GetDeployment', key)).metadata.name).toBe(key.name);
+  },
+);
 
 test('a list returns pages of one revision, and a watch continues from it', async () => {
   for (const name of ['a', 'b', 'c'])
@@ -206,7 +209,7 @@ test('exec carries input, output and the exit code, and requires permission', as
   eve.close();
 });
 
-test('a log that cannot be read fails with its own code', async () => {
+test('reading the log of a missing pod fails with NOT_FOUND, and without permission with PERMISSION_DENIED', async () => {
   const read = (as: TypedClient) =>
     as.stream('core.v1.CoreService', 'ReadPodLog', { namespace: 'default', name: 'absent' }).toArray();
   await expect(read(client)).rejects.toMatchObject({ code: grpc.status.NOT_FOUND });

@@ -33,7 +33,7 @@ const deployment = (name: string, spec: object = {}) => ({
   },
 });
 
-test('a list of large objects fits the default message limit', async () => {
+test("a list of large objects is split into messages that fit a client's default size limit", async () => {
   for (const name of 'abcdef') await client.call(core, 'CreateConfigMap', configMap(name, 900_000));
   const pages = await client.stream(core, 'ListConfigMaps', { labelSelector: 'size=900000', pageSize: 5 }).toArray();
   const names = pages.map(({ items }) => items.map(({ metadata }: ReturnType<typeof configMap>) => metadata.name));
@@ -41,22 +41,25 @@ test('a list of large objects fits the default message limit', async () => {
   expect(new Set(pages.map(({ metadata }) => metadata.resourceVersion)).size).toBe(1);
 });
 
-test.each(['gzip', 'deflate'] as const)('%s requests are accepted, up to the usual size', async (encoding) => {
-  const options = { 'grpc.default_compression_algorithm': grpc.compressionAlgorithms[encoding] };
-  const compressing = new TypedClient(http, 'admin', options);
-  const created = await compressing.call(core, 'CreateConfigMap', configMap(encoding, 500_000));
-  expect(created.data.text).toHaveLength(500_000);
-  await expect(compressing.call(core, 'CreateConfigMap', configMap('huge', 4_000_000))).rejects.toMatchObject({
-    code: grpc.status.RESOURCE_EXHAUSTED,
-  });
-  const names = Array.from({ length: 20 }, (_, index) => `${encoding}-${index}`);
-  const many = compressing.both(core, 'CreateManyConfigMaps');
-  for (const name of names) many.write(configMap(name));
-  expect((await many.end().toArray()).map(({ name }) => name)).toEqual(names);
-  const tooLarge = compressing.both(core, 'CreateManyConfigMaps').end(configMap('huge', 4_000_000));
-  await expect(tooLarge.toArray()).rejects.toMatchObject({ code: grpc.status.RESOURCE_EXHAUSTED });
-  compressing.close();
-});
+test.each(['gzip', 'deflate'] as const)(
+  '%s-compressed requests are accepted, and the size limit applies after decompression',
+  async (encoding) => {
+    const options = { 'grpc.default_compression_algorithm': grpc.compressionAlgorithms[encoding] };
+    const compressing = new TypedClient(http, 'admin', options);
+    const created = await compressing.call(core, 'CreateConfigMap', configMap(encoding, 500_000));
+    expect(created.data.text).toHaveLength(500_000);
+    await expect(compressing.call(core, 'CreateConfigMap', configMap('huge', 4_000_000))).rejects.toMatchObject({
+      code: grpc.status.RESOURCE_EXHAUSTED,
+    });
+    const names = Array.from({ length: 20 }, (_, index) => `${encoding}-${index}`);
+    const many = compressing.both(core, 'CreateManyConfigMaps');
+    for (const name of names) many.write(configMap(name));
+    expect((await many.end().toArray()).map(({ name }) => name)).toEqual(names);
+    const tooLarge = compressing.both(core, 'CreateManyConfigMaps').end(configMap('huge', 4_000_000));
+    await expect(tooLarge.toArray()).rejects.toMatchObject({ code: grpc.status.RESOURCE_EXHAUSTED });
+    compressing.close();
+  },
+);
 
 test('apply sets false and zero for the fields named in zero-fields', async () => {
   const theirs = deployment('paused', { paused: true, minReadySeconds: 5 });
@@ -76,7 +79,7 @@ test('apply sets false and zero for the fields named in zero-fields', async () =
   expect([spec.paused, spec.minReadySeconds, spec.template.spec.containers[0].tty].filter(Boolean)).toEqual([]);
 });
 
-test('an ordinary manifest is applied as a patch', async () => {
+test('an apply patch with a JSON manifest can set a field to false', async () => {
   const apply = (manager: string, paused: boolean) => {
     const patch = JSON.stringify({ apiVersion: 'apps/v1', kind: 'Deployment', ...deployment('plain', { paused }) });
     const request = { namespace, name: 'plain', type: PatchType.APPLY, patch };
@@ -86,7 +89,7 @@ test('an ordinary manifest is applied as a patch', async () => {
   expect((await apply('tests', false)).spec.paused).toBeUndefined();
 });
 
-test('an IntOrString needs no type', async () => {
+test('the type of an IntOrString is inferred if omitted, and an unknown type is rejected', async () => {
   const create = (name: string, targetPort: object) =>
     client.call(core, 'CreateService', { metadata: { name, namespace }, spec: { ports: [{ port: 80, targetPort }] } });
   expect((await create('named', { strVal: 'http' })).spec.ports[0].targetPort).toEqual({ type: '1', strVal: 'http' });

@@ -34,7 +34,7 @@ test('constrained impersonation needs permission for both the identity and the r
   await expect(actAs('ann', [], 'GET', '/metrics')).rejects.toThrow('cannot impersonate resource');
 });
 
-test('user-info never covers nodes, service accounts or privileged groups, regardless of the role', async () => {
+test('the user-info mode never allows impersonating nodes, service accounts or privileged groups, regardless of the role', async () => {
   const actAs = await deputy('user-info', { resources: ['*'] });
   await actAs('ann', ['Impersonate-Group', 'team', 'Impersonate-Extra-a.test%2Fscope', 'x']);
   for (const user of ['system:node:n1', agent]) await expect(actAs(user)).rejects.toThrow('is forbidden');
@@ -46,7 +46,7 @@ test('user-info never covers nodes, service accounts or privileged groups, regar
     await expect(actAs('ann', more)).rejects.toThrow('is forbidden');
 });
 
-test('a pod may act as its own node, with the groups of a node only', async () => {
+test('a pod may impersonate its own node only, and gets only the groups of a node', async () => {
   const actAs = await deputy('associated-node', { resources: ['nodes'] });
   expect((await actAs('system:node:n1')).groups).toEqual(['system:nodes', 'system:authenticated']);
   await expect(actAs('system:node:n2')).rejects.toThrow('is forbidden');
@@ -56,7 +56,7 @@ test('a pod may act as its own node, with the groups of a node only', async () =
 test.each([
   ['arbitrary-node', 'nodes', 'system:node:'],
   ['serviceaccount', 'serviceaccounts', 'system:serviceaccount:default:'],
-])('%s is limited by name', async (mode, resource, prefix) => {
+])("impersonation in mode %s is limited to the role's resourceNames", async (mode, resource, prefix) => {
   const actAs = await deputy(mode, { resources: [resource], resourceNames: ['a'] });
   expect((await actAs(`${prefix}a`)).impersonationConstraint).toBe(`impersonate:${mode}`);
   await expect(actAs(`${prefix}b`)).rejects.toThrow('is forbidden');

@@ -47,7 +47,7 @@ test('objects and lists, whole and as metadata, are the same in protobuf as in J
   expect(listed.bytes.includes('pb-b')).toBe(true);
 });
 
-test('errors and deletions can be returned in protobuf, but tables only in JSON', async () => {
+test('errors can be returned in protobuf, but tables cannot', async () => {
   const missing = await get(`${configMaps}/missing`);
   expect(missing.status).toBe(404);
   expect(decode(missing.bytes)).toMatchObject({ kind: 'Status', reason: 'NotFound', code: 404 });

@@ -45,7 +45,7 @@ test.each([
   ['GET', '/apis/apps/v1', 'get /apis/apps/v1'],
   ['POST', '/version', 'post /version'],
   ['GET', '/healthz', 'get /healthz'],
-])('%s %s', (method, url, expected) => {
+])('parses the verb and target of %s %s', (method, url, expected) => {
   expect(parse(method, url)).toBe(expected);
 });
 

@@ -27,7 +27,7 @@ test.each([
   ['POST', '/eviction', eviction({ dryRun: ['true'] })],
   ['POST', '/eviction', eviction({ propagationPolicy: 'orphan' })],
   ['PATCH', '?force=yes', { metadata: { labels: { changed: 'yes' } } }],
-])('%s %s %j is refused', async (method, suffix, body) => {
+])('%s %s %j is rejected as an unsupported value, and the object is unchanged', async (method, suffix, body) => {
   const before = await http.call('GET', path);
   const headers = { 'content-type': method === 'PATCH' ? 'application/merge-patch+json' : 'application/json' };
   const response = await http.call(method, path + suffix, { body, headers });

@@ -58,7 +58,7 @@ test('create, get, update, patch and delete an object', async () => {
   expect((await http.call('GET', `${configMaps}/${name}`)).body).toMatchObject({ code: 404, reason: 'NotFound' });
 });
 
-test('JSON patch, strategic merge patch and apply are applied; other patch types are a 415', async () => {
+test('applies JSON and strategic merge patches, rejects an invalid apply with 422 and a CBOR patch with 415', async () => {
   const name = fresh();
   await created(name, { a: '1' });
   const patch = (type: string, body: unknown) =>
@@ -181,7 +181,7 @@ test('a stale resourceVersion is a 409', async () => {
   expect(stale.body).toMatchObject({ code: 409, reason: 'Conflict' });
 });
 
-test('lists: selectors, limit and continue over the wire', async () => {
+test('lists support label selectors, limit and continue, and reject an invalid field selector or resourceVersion', async () => {
   for (let i = 0; i < 3; i++) await created(fresh(), {}, { page: 'yes' });
   const first = await http.call('GET', `${configMaps}?labelSelector=page%3Dyes&limit=2`);
   expect(first.body).toMatchObject({ kind: 'ConfigMapList', apiVersion: 'v1' });
@@ -199,7 +199,7 @@ test('items in a list of a built-in kind omit apiVersion and kind', async () => 
   expect([body.kind, body.items]).toEqual(['ConfigMapList', [item]]);
 });
 
-test('tables and metadata-only forms', async () => {
+test('serves a list as a table or as metadata only', async () => {
   const name = fresh();
   await created(name);
   const table = await http.call('GET', configMaps, { headers: { accept: tableAccept } });
@@ -294,7 +294,7 @@ test('a watch with a selector reports ADDED and DELETED when an object starts an
   await events.return(undefined);
 });
 
-test('a watch from a revision that was compacted says so in an ERROR event, and ends', async () => {
+test('a watch from a compacted revision sends an ERROR event with code 410, and ends', async () => {
   const object = await created(fresh());
   await created(fresh());
   await http.store.compact(http.store.revision);
@@ -309,7 +309,7 @@ test('a watch ends after timeoutSeconds', async () => {
   expect((await events.next()).done).toBe(true);
 });
 
-test('a watch as a table carries its columns once', async () => {
+test('a watch in table format sends the column definitions only with the first event', async () => {
   const name = fresh();
   const first = await created(name, {}, { tabled: 'yes' });
   const path = `${configMaps}?watch=true&labelSelector=tabled%3Dyes&resourceVersion=0`;
@@ -326,14 +326,14 @@ test('a watch as a table carries its columns once', async () => {
 
 const streaming = 'watch=true&sendInitialEvents=true&allowWatchBookmarks=true&resourceVersionMatch=NotOlderThan';
 
-test('a streaming list as a table marks its end in a row', async () => {
+test('a streaming list in table format marks the end of its initial events with an annotated row', async () => {
   const events = http.watch(`${configMaps}?${streaming}&labelSelector=none`, { accept: tableAccept });
   const [row] = (await events.next()).value.object.rows;
   expect(row.object.metadata.annotations).toEqual({ 'k8s.io/initial-events-end': 'true' });
   await events.return(undefined);
 });
 
-test('a long streaming list is one gzip stream, whose later events arrive at once', async () => {
+test('a long streaming list is one gzip stream, in which later events arrive without delay', async () => {
   const own = await startHttpHarness();
   const add = (name: string, bytes: number) =>
     own.client.create(resources.configMaps, configMap(name, { a: 'x'.repeat(bytes) }));
@@ -355,7 +355,7 @@ test('a long streaming list is one gzip stream, whose later events arrive at onc
   expect(types.slice(0, 203)).toEqual([...Array(201).fill('ADDED'), 'BOOKMARK', 'ADDED']);
 });
 
-test('/statusz is text, or an object for a client that asks for one', async () => {
+test('/statusz returns text by default, and a Statusz object if the client requests one', async () => {
   expect((await http.call('GET', '/statusz')).text).toContain('Binary version: 1.37');
   const as = (accept: string) => http.call('GET', '/statusz', { headers: { accept } });
   const { body } = await as('application/json;g=config.k8s.io;v=v1beta1;as=Statusz');
@@ -383,7 +383,7 @@ test('a client can close its watch and then its session', async () => {
   await once(session, 'close');
 });
 
-test('discovery, plain and aggregated, with ETag and 304', async () => {
+test('serves plain and aggregated discovery, and responds with 304 to a matching ETag', async () => {
   const accept = 'application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList,application/json';
   const aggregated = await http.call('GET', '/apis', { headers: { accept } });
   expect(aggregated.headers['content-type']).toContain('as=APIGroupDiscoveryList');
@@ -397,7 +397,7 @@ test('discovery, plain and aggregated, with ETag and 304', async () => {
   expect((await http.call('GET', '/apis/nope')).status).toBe(404);
 });
 
-test('OpenAPI v3: the index leads to a document', async () => {
+test('the OpenAPI v3 index links to the document of each group version', async () => {
   const index = await http.call('GET', '/openapi/v3');
   const url = index.body.paths['apis/apps/v1'].serverRelativeURL;
   const document = await http.call('GET', url);
@@ -405,7 +405,7 @@ test('OpenAPI v3: the index leads to a document', async () => {
   expect(document.headers.etag).toBeDefined();
 });
 
-test('OpenAPI v2 in protobuf, for kubectl 1.28 and older', async () => {
+test('serves OpenAPI v2 as JSON, and as protobuf for kubectl 1.28 and older', async () => {
   const accept = 'application/com.github.proto-openapi.spec.v2@v1.0+protobuf';
   const answer = await http.call('GET', '/openapi/v2', { headers: { accept } });
   expect(answer.headers['content-type']).toBe('application/com.github.proto-openapi.spec.v2.v1.0+protobuf');
@@ -422,7 +422,7 @@ test('OpenAPI v2 in protobuf, for kubectl 1.28 and older', async () => {
   expect(references.filter((name) => !json.definitions[name])).toEqual([]);
 });
 
-test('version and health, verbose and by name', async () => {
+test('serves /version and the health checks, including verbose output and single checks by name', async () => {
   expect((await http.call('GET', '/version')).body).toMatchObject({ major: '1', minor: '37' });
   expect((await http.call('GET', '/livez')).text).toBe('ok');
   const ready = await http.call('GET', '/readyz?verbose');
@@ -487,7 +487,7 @@ test('HTTP/2: a client that cancels many requests keeps its connection', async (
   session.destroy();
 });
 
-test('HTTP/2: many requests at once on one connection', async () => {
+test('HTTP/2: serves many concurrent requests on one connection', async () => {
   const session = connectHttp2(
     `https://127.0.0.1:${http.server.port}`,
     http.tlsOf('admin') as SecureClientSessionOptions,
@@ -618,7 +618,7 @@ test('a watch over a WebSocket sends one message per event, and gets a 403 witho
   expect(refusal.statusCode).toBe(403);
 });
 
-test('a long list in every form: whole, compressed or not, as a table, as metadata', async () => {
+test('serves a long list as full objects with or without compression, as a table and as metadata only', async () => {
   const place = '/registry/core/configmaps/long/';
   const names = Array.from({ length: 300 }, (_, index) => `o${String(index).padStart(3, '0')}`);
   const object = (name: string, index: number) => ({

@@ -4,7 +4,7 @@ import { WatchSeats } from './watch-seats.ts';
 const ann = { name: 'ann', groups: [] };
 const bob = { name: 'bob', groups: [] };
 
-test('enforces the per-user and total limits, and frees released seats', () => {
+test('enforces the per-user and total watch limits, and admits a new watch after one is released', () => {
   const seats = new WatchSeats({ total: 3, perUser: 2 });
   const giveBack = seats.take(ann);
   seats.take(ann);

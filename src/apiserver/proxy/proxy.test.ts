@@ -170,7 +170,7 @@ test('a script of another origin cannot pose as kubectl proxy', async () => {
   expect(headers['set-cookie']).toBeUndefined();
 });
 
-test("a pod sees no cluster's session cookie", async () => {
+test('a pod does not receive the dashboard session cookie of any cluster', async () => {
   await h.call('GET', `${root}/pods/p/proxy/x`, { headers: { cookie: '__Host-trimast-0a=secret; own=1' } });
   expect(seen.at(-1)?.headers.cookie).toBe('own=1');
 });

@@ -154,7 +154,7 @@ describe('logs', () => {
     server.close();
   });
 
-  test('an error of the agent keeps its Status', async () => {
+  test("fail with the agent's Status if the agent returns an error", async () => {
     answer = (_call, response) => {
       const status = new ApiError(
         'BadRequest',
@@ -168,18 +168,18 @@ describe('logs', () => {
   test.each([
     [400, 'previous terminated container "main" in pod "web" not found'],
     [404, 'pod "web" does not exist'],
-  ])("a kubelet's plain-text error with status %d keeps its message", async (code, words) => {
+  ])("fail with a kubelet's plain-text message and its status %d", async (code, words) => {
     answer = (_call, response) => response.writeHead(code).end(`${words}\n`);
     expect(await message()).toEqual([code, words]);
   });
 
-  test("the agent's rejection of the master's certificate is a 500, not a 403", async () => {
+  test("fail with a 500, not a 403, if the agent rejects the master's certificate", async () => {
     answer = (_call, response) =>
       response.writeHead(403).end(JSON.stringify(new ApiError('Forbidden', 'no').toStatus()));
     expect((await log()).code).toBe(500);
   });
 
-  test('a client that goes away ends the request to the agent', async () => {
+  test('stop being fetched from the agent when the client disconnects', async () => {
     const closed = Promise.withResolvers<void>();
     answer = (_call, response) => {
       response.write('first\n');
@@ -206,7 +206,7 @@ describe('logs over WebSocket', () => {
     return { protocol: socket.protocol, messages };
   }
 
-  test('are binary messages, after an empty one', async () => {
+  test('are sent as binary messages, after an initial empty message', async () => {
     const binary = [Buffer.alloc(0), Buffer.from('line\n')];
     expect(await messages(['binary.k8s.io'])).toEqual({ protocol: 'binary.k8s.io', messages: binary });
     expect(await messages([])).toEqual({ protocol: '', messages: binary });
@@ -230,7 +230,7 @@ describe('logs over WebSocket', () => {
     expect(await frontFailure).toMatchObject({ reason: 'BadRequest', message: 'waiting to start' });
   });
 
-  test('a client that goes away ends the request to the agent', async () => {
+  test('stop being fetched from the agent when the client disconnects', async () => {
     const closed = Promise.withResolvers<void>();
     answer = (_call, response) => {
       response.write('first\n');
@@ -243,7 +243,7 @@ describe('logs over WebSocket', () => {
   });
 });
 
-describe('the container', () => {
+describe('the container of a log request', () => {
   const containers = [{ name: 'a' }, { name: 'b' }];
 
   test('must be named when there are several', async () => {
@@ -268,20 +268,20 @@ describe('the container', () => {
   });
 });
 
-describe('the node', () => {
-  test('that is gone is a 503', async () => {
+describe('a log request for a pod whose node', () => {
+  test('no longer exists gets a 503', async () => {
     node = { ...node, metadata: { name: 'other' } };
     expect(await message()).toEqual([503, 'node "worker-1" of pod "web" does not exist']);
   });
 
-  test('whose agent is unreachable is a 503 that names the address', async () => {
+  test('has an unreachable agent gets a 503 that names the address', async () => {
     node = { ...node, status: { ...node.status, daemonEndpoints: { kubeletEndpoint: { Port: 1 } } } };
     const [code, why] = await message();
     expect(code).toBe(503);
     expect(why).toContain('cannot reach the agent of node "worker-1" at 127.0.0.1:1: connect ECONNREFUSED');
   });
 
-  test('must prove its name', async () => {
+  test("presents another node's certificate gets a 503", async () => {
     node = { ...node, metadata: { name: 'worker-2' } };
     pod = { ...pod, spec: { nodeName: 'worker-2', containers: [{ name: 'main' }] } };
     const [code, why] = await message();
@@ -330,7 +330,7 @@ describe('upgrades', () => {
     ],
     ['attach?stdin=false&stdout=true&stderr=true', '/attach/default/web/main?output=1&error=1'],
     ['portforward?ports=80,81&ports=82', '/portForward/default/web?port=80&port=81&port=82'],
-  ])("%s is translated to the kubelet's query format", async (path, expected) => {
+  ])("translate %s to the kubelet's query format", async (path, expected) => {
     upgraded = (socket) =>
       socket.end('HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: SPDY/3.1\r\n\r\n');
     const [, socket] = (await once(upgrade(path), 'upgrade')) as [IncomingMessage, Duplex];
@@ -339,7 +339,7 @@ describe('upgrades', () => {
     expect(asked[0]?.url).toBe(expected);
   });
 
-  test('port-forward names no container', async () => {
+  test("for port-forward have no container in the agent's path", async () => {
     upgraded = (socket) =>
       socket.end('HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: SPDY/3.1\r\n\r\n');
     const [, socket] = (await once(upgrade('portforward'), 'upgrade')) as [IncomingMessage, Duplex];
@@ -348,7 +348,7 @@ describe('upgrades', () => {
     expect(asked[0]?.url).toBe('/portForward/default/web?');
   });
 
-  test('a refusal of the agent is thrown before anything is written', async () => {
+  test("fail with the agent's error before anything is written to the client", async () => {
     upgraded = (socket) => {
       const body = JSON.stringify(new ApiError('NotFound', 'container not found ("main")').toStatus());
       socket.end(`HTTP/1.1 404 Not Found\r\nContent-Length: ${body.length}\r\nConnection: close\r\n\r\n${body}`);
@@ -358,7 +358,7 @@ describe('upgrades', () => {
     expect(await frontFailure).toMatchObject({ reason: 'NotFound', message: 'container not found ("main")' });
   });
 
-  test('a pod without a node is a BadRequest', async () => {
+  test('fail with BadRequest for a pod without a node', async () => {
     pod = { ...pod, spec: { containers: [{ name: 'main' }] } };
     await once(upgrade('exec?command=ls'), 'error');
     expect(await frontFailure).toMatchObject({

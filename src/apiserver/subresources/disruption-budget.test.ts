@@ -44,7 +44,7 @@ test.each([
   expect(judgeEviction(subject, budgets).type).toBe(expected);
 });
 
-test('judgeEviction refuses a pod of two budgets', () => {
+test('judgeEviction rejects a pod that two budgets select', () => {
   expect(() => judgeEviction(pod('Running', true), [budget(), budget()])).toThrow('more than one PodDisruptionBudget');
 });
 

@@ -17,17 +17,20 @@ async function setUp(terminationGracePeriodSeconds: number, finalizers?: string[
 test.each([
   ['a grace period', 30, undefined],
   ['a finalizer', 0, ['example.com/keep']],
-])('a pod with %s gets its deletion mark and the condition in one write', async (_, seconds, finalizers) => {
-  const { client, pod, get } = await setUp(seconds, finalizers);
-  await client.disrupt!({ ...key, uid: pod.metadata!.uid }, why);
-  const { metadata, status } = await get();
-  expect(metadata!.deletionGracePeriodSeconds).toBe(seconds);
-  expect(status!.conditions).toEqual([why]);
-  expect(Number(metadata!.resourceVersion)).toBe(Number(pod.metadata!.resourceVersion) + 1);
-  expect(pod.status?.conditions).toBeUndefined();
-});
+])(
+  'a pod with %s gets its deletionTimestamp and the disruption condition in one write',
+  async (_, seconds, finalizers) => {
+    const { client, pod, get } = await setUp(seconds, finalizers);
+    await client.disrupt!({ ...key, uid: pod.metadata!.uid }, why);
+    const { metadata, status } = await get();
+    expect(metadata!.deletionGracePeriodSeconds).toBe(seconds);
+    expect(status!.conditions).toEqual([why]);
+    expect(Number(metadata!.resourceVersion)).toBe(Number(pod.metadata!.resourceVersion) + 1);
+    expect(pod.status?.conditions).toBeUndefined();
+  },
+);
 
-test('a pod that is already terminating also gets the condition, only once', async () => {
+test('a pod that is already terminating also gets the disruption condition, but only once', async () => {
   const { client, get } = await setUp(30);
   await client.delete(resources.pods, key);
   await client.disrupt!(key, why);

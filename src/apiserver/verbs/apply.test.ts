@@ -146,7 +146,7 @@ describe('field ownership of writes other than apply', () => {
     });
   });
 
-  test("a headless Service's derived fields have no owner, but a DaemonSet's always-serialized counts do", async () => {
+  test("a headless Service's derived fields have no owner, but a DaemonSet's template generation annotation does", async () => {
     const service = { apiVersion: 'v1', kind: 'Service', metadata: { name: 's' }, spec: { clusterIP: 'None' } };
     const headless = await create(resources.services, service, { fieldManager: 'one' });
     expect(headless.spec).toMatchObject({ clusterIP: 'None', clusterIPs: ['None'] });
@@ -222,7 +222,7 @@ describe('field ownership of writes other than apply', () => {
     });
   });
 
-  test('a JSON patch may empty the list, too', async () => {
+  test('a JSON patch can reset the managers by emptying managedFields', async () => {
     await create(configMaps, map({ a: '1' }), { fieldManager: 'one' });
     const patch = [{ op: 'replace', path: '/metadata/managedFields', value: [] }];
     const record = await api.patch(context, target(configMaps, 'm'), { type: 'json', patch });
@@ -244,7 +244,7 @@ describe('field ownership of writes other than apply', () => {
     expect(object).toEqual(before);
   });
 
-  test('more than ten updaters share the entry ancient-changes', async () => {
+  test('beyond ten update entries, the oldest are merged into the entry ancient-changes', async () => {
     await create(configMaps, map({ a: '1' }), { fieldManager: 'm0' });
     for (let i = 1; i <= 12; i++) {
       nowMs += 1000;
@@ -260,7 +260,7 @@ describe('field ownership of writes other than apply', () => {
 });
 
 describe('apply', () => {
-  test('a bare object has no managers', async () => {
+  test('records no manager for an object that has only a name', async () => {
     const object = await apply(configMaps, { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'm' } }, 'one');
     expect(object.metadata).not.toHaveProperty('managedFields');
   });
@@ -431,7 +431,7 @@ describe('apply', () => {
     expect(JSON.parse(object.metadata!.annotations![annotation]!)).toEqual(map({ a: '2' }));
   });
 
-  test('an applier that switches API versions keeps one entry', async () => {
+  test('keeps one entry for an applier that switches API versions', async () => {
     const hpa = (version: string, spec: object): KubernetesObject => ({
       apiVersion: `autoscaling/${version}`,
       kind: 'HorizontalPodAutoscaler',
@@ -449,7 +449,7 @@ describe('apply', () => {
     });
   });
 
-  test('a dry run leaves nothing behind', async () => {
+  test('writes nothing in a dry run', async () => {
     await apply(configMaps, map({ a: '1' }), 'one', { dryRun: true });
     await expect(get(configMaps, 'm')).rejects.toMatchObject({ code: 404 });
     const before = await apply(configMaps, map({ a: '1' }), 'one');
@@ -458,7 +458,7 @@ describe('apply', () => {
     expect(await get(configMaps, 'm')).toEqual(before);
   });
 
-  test('a stale resourceVersion is refused', async () => {
+  test('rejects a stale resourceVersion', async () => {
     const before = await apply(configMaps, map({ a: '1' }), 'one');
     await apply(configMaps, map({ a: '2' }), 'one');
     const { resourceVersion } = before.metadata!;
@@ -525,7 +525,7 @@ describe('apply', () => {
     });
   });
 
-  test('force is for applies only', async () => {
+  test('is the only patch type that accepts force', async () => {
     await create(configMaps, configMap('m'), {});
     const patch = { type: 'merge', patch: {} } as const;
     await expect(api.patch(context, target(configMaps, 'm'), patch, { force: true })).rejects.toMatchObject({

@@ -59,7 +59,7 @@ it('retries with another name if one is taken', async () => {
   expect(made.filter(({ metadata }) => metadata!.name === 'web-bbbbb')).toHaveLength(1);
 });
 
-it('lets admission see each pod that it may treat differently', async () => {
+it('runs admission for each pod if a plugin may treat the copies differently', async () => {
   const seen: string[] = [];
   const judge = { name: 'Judge', handles: () => true, validate: ({ name }: { name: string }) => void seen.push(name) };
   const { client, api } = await createTestApi({ admission: [defaultTolerations, judge] });

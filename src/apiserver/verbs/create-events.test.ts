@@ -48,7 +48,7 @@ it('stores the same bytes as separate creates', async () => {
   expect(stored(bulk)).toEqual(stored(single));
 });
 
-it('lets admission see each event that it may treat differently', async () => {
+it('runs admission for each event if a plugin may treat the events differently', async () => {
   const seen: string[] = [];
   const judge = { name: 'Judge', handles: () => true, validate: ({ name }: { name: string }) => void seen.push(name) };
   const { client } = await createTestApi({ admission: [judge] });

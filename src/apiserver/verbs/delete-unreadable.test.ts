@@ -16,7 +16,7 @@ afterAll(() => http.stop());
 const remove = async (name: string, body: object, as = 'admin') =>
   (await http.call('DELETE', `${path}${name}`, { body, as })).status;
 
-test('an object that cannot be decoded is deleted only with the option and its permission', async () => {
+test('an object that cannot be decoded is deleted only with the unsafe delete option and the permission for it', async () => {
   const key = objectKey(resources.configMaps, 'default', 'broken');
   await http.store.transact({ compare: [], success: [{ type: 'put', key, value: Buffer.from('{"metadata":{"na') }] });
   const rule = { apiGroups: [''], resources: ['configmaps'] };
@@ -29,7 +29,7 @@ test('an object that cannot be decoded is deleted only with the option and its p
   expect([await remove('/broken', unsafe, 'eve'), await remove('/broken', unsafe, 'eve')]).toEqual([200, 404]);
 });
 
-test('the option does not delete a readable object', async () => {
+test('the unsafe delete option does not delete a readable object', async () => {
   await http.client.create(resources.configMaps, configMap('sound'));
   expect([await remove('/sound', unsafe), await remove('', unsafe)]).toEqual([409, 422]);
   expect((await http.call('GET', `${path}/sound`)).status).toBe(200);

@@ -45,7 +45,7 @@ test('sends a bookmark every minute, with the revision up to which all events we
   expect(await take(stream, 2)).toEqual([`BOOKMARK ${store.revision - 1}`, 'ADDED a']);
 });
 
-test('a bookmark does not run ahead of a watch that begins in the past', async () => {
+test('a watch from an older revision gets no bookmark beyond the events that it has received', async () => {
   const clock = new ManualClock(1_700_000_000_000);
   const { api, client, store } = await createTestApi({ clock });
   const past = store.revision;
@@ -95,7 +95,7 @@ test('aborting the context ends the stream', async () => {
   expect(await rest).toEqual([]);
 });
 
-test('the local client sees the same events, from where its list ended', async () => {
+test("the in-process client's watch continues from the resourceVersion of its list", async () => {
   const { client } = await createTestApi();
   await client.create(resources.configMaps, configMap('a'));
   const { resourceVersion } = await client.list<ConfigMap>(resources.configMaps, { namespace: 'default' });

@@ -128,7 +128,7 @@ describe('KV', () => {
     expect(deleted.header).toMatchObject({ memberId: 1n, raftTerm: 1n });
   });
 
-  test('ranges: limits, order, keys only, count only, older revisions', async () => {
+  test('ranges support limits, sort order, keys only, count only and older revisions', async () => {
     const kv = client(KV);
     for (const key of ['a', 'c', 'b']) await put(key);
     const all = { key: bytes('\0'), rangeEnd: bytes('\0') };
@@ -143,7 +143,7 @@ describe('KV', () => {
     expect([counted.kvs.length, counted.count]).toEqual([0, 3n]);
   });
 
-  test('a transaction takes one branch or the other', async () => {
+  test('a transaction runs its success branch if the comparison holds, and its failure branch otherwise', async () => {
     const kv = client(KV);
     await put('a', '1');
     const swap = () =>
@@ -338,7 +338,7 @@ describe('Watch', () => {
     ],
     ['an empty range', { key: bytes('b'), rangeEnd: bytes('a') }, 'mvcc: watcher range is empty'],
     ['an id that is taken', { key: bytes('b'), watchId: 5n }, 'mvcc: duplicate watch ID provided on the WatchStream'],
-  ])('%s is refused, and the stream goes on', async (_what, request, cancelReason) => {
+  ])("%s is rejected, and the stream's other watch continues", async (_what, request, cancelReason) => {
     const stream = open();
     const next = reader(stream);
     create(stream, { key: bytes('z'), watchId: 5n });
@@ -383,7 +383,7 @@ describe('Watch', () => {
   });
 });
 
-test('a list of more than 64 MiB arrives, and other calls of the connection go on meanwhile', async () => {
+test('a range response of more than 64 MiB is delivered, and other calls on the connection succeed meanwhile', async () => {
   const value = Buffer.alloc(1 << 20, 7);
   for (let index = 0; index < 66; index++)
     await memory.store.transact({ compare: [], success: [{ type: 'put', key: `large/${index}`, value }] });
@@ -426,7 +426,7 @@ describe('plain HTTP', () => {
   };
   const base64 = (value: string) => Buffer.from(value).toString('base64');
 
-  test('health, version and metrics', async () => {
+  test('serves /health, /version and /metrics, and /health fails without a leader', async () => {
     expect(await (await get('/health')).json()).toEqual({ health: 'true', reason: '' });
     expect(await (await get('/version')).json()).toMatchObject({ etcdserver: expect.stringMatching(/^3\.6/) });
     const metrics = await get('/metrics');
@@ -582,7 +582,7 @@ describe('Lock and Election', () => {
     expect(memory.store.get(text(key))).toBeDefined();
   });
 
-  test('campaign, leader, proclaim, observe, resign', async () => {
+  test('an election supports Campaign, Leader, Proclaim, Observe and Resign', async () => {
     const elections = client(Election);
     const name = bytes('e');
     await expect(elections.unary(Election.method.leader, { name })).rejects.toMatchObject({
@@ -611,7 +611,7 @@ describe('Lock and Election', () => {
 });
 
 describe('Cluster, Maintenance, Auth', () => {
-  test('members: list, add, update, promote, remove', async () => {
+  test('lists, adds, updates, promotes and removes members', async () => {
     const cluster = client(Cluster);
     const list = async () => (await cluster.unary(Cluster.method.memberList, { linearizable: true })).members;
     expect((await list()).map(({ ID, name, peerURLs, clientURLs }) => [ID, name, peerURLs, clientURLs])).toEqual([
@@ -637,7 +637,7 @@ describe('Cluster, Maintenance, Auth', () => {
     expect((await cluster.unary(Cluster.method.memberRemove, { ID: 77n })).members.length).toBe(2);
   });
 
-  test('status, hashes, alarms and leadership transfer', async () => {
+  test('serves status, hashes, alarms and leadership transfer', async () => {
     const maintenance = client(Maintenance);
     await put('a');
     expect(await maintenance.unary(Maintenance.method.status, {})).toMatchObject({
