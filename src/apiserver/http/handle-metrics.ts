@@ -23,7 +23,8 @@ export async function handleMetrics(
   if (!definition || subresource !== undefined) throw resourceNotServed();
   if (verb !== 'get' && verb !== 'list') throw methodNotAllowed(definition, verb);
   await api.authorize(exchange.context, target, verb);
-  if (!source) throw new ApiError('ServiceUnavailable', 'this server reads no usage from nodes');
+  if (!source)
+    throw new ApiError('ServiceUnavailable', 'this server is not configured to read resource usage from nodes');
   const { labelSelector, fieldSelector } = listOptions(exchange.query);
   const selection = name === undefined ? { namespace, labelSelector, fieldSelector } : { namespace, name };
   const found = await (resource.resource === 'nodes' ? source.nodes(selection) : source.pods(selection));

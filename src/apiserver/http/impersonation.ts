@@ -65,7 +65,7 @@ function wantedBy(rawHeaders: readonly string[]): Wanted | undefined {
     throw new ApiError('BadRequest', 'requested impersonation of groups, uid or extra without impersonating a user');
   }
   if (groups.length + Object.values(extra).flat().length > maxValues) {
-    throw new ApiError('BadRequest', `more than ${maxValues} groups and values of extra to impersonate`);
+    throw new ApiError('BadRequest', `a request may impersonate at most ${maxValues} groups and extra values`);
   }
   return { name, groups, ...(uid !== undefined && { uid }), ...(Object.keys(extra).length > 0 && { extra }) };
 }

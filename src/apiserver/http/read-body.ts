@@ -11,7 +11,7 @@ const maxDiscardedBytes = 32 * 1024 * 1024;
 const bodyTimeoutMs = 300_000;
 
 export async function readBody(request: HttpRequest): Promise<Buffer> {
-  const timer = setTimeout(() => request.destroy(new Error('the body took too long')), bodyTimeoutMs);
+  const timer = setTimeout(() => request.destroy(new Error('timed out reading the request body')), bodyTimeoutMs);
   try {
     return await read(request);
   } finally {

@@ -68,7 +68,7 @@ export class WatchSeats {
 }
 
 function refused(reason: string): ApiError {
-  return new ApiError('TooManyRequests', `${reason}, which is the limit: end some, or try again later`, {
+  return new ApiError('TooManyRequests', `${reason}, which is the limit: close some of them, or try again later`, {
     retryAfterSeconds: retrySeconds,
   });
 }

@@ -4,7 +4,7 @@ import type { RemoteServices } from '../aggregation/remote-services.ts';
 
 const losses = metrics.counter({
   name: 'aggregator_unavailable_apiservice_total',
-  help: 'Times that an APIService became unavailable, or that its reason changed.',
+  help: 'Times that an APIService became unavailable, or that the reason for its unavailability changed.',
   labels: ['name', 'reason'],
 });
 

@@ -11,7 +11,11 @@ const durations = metrics.histogram({
   buckets: [0.005, 0.025, 0.05, 0.1, 0.2, 0.4, 0.6, 0.8, 1, 1.25, 1.5, 2, 3, 4, 5, 6, 8, 10, 15, 20, 30, 45, 60],
 });
 const requests = metrics.counter({ name: 'etcd_requests_total', help: 'Writes proposed.', labels });
-const errors = metrics.counter({ name: 'etcd_request_errors_total', help: 'Writes without a result.', labels });
+const errors = metrics.counter({
+  name: 'etcd_request_errors_total',
+  help: 'Proposed writes that failed with an error or an unknown outcome.',
+  labels,
+});
 
 type Operation = 'create' | 'update' | 'delete';
 

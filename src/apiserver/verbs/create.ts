@@ -226,7 +226,11 @@ function allocate(core: ApiCore, definition: ResourceDefinition, object: Kuberne
 
 /** The error for a create whose every attempt conflicted with concurrent quota charges or allocations. */
 function race(definition: ResourceDefinition, name: string): ApiError {
-  return conflict(definition, name, 'quotas or addresses that it needs are being taken by others; please try again');
+  return conflict(
+    definition,
+    name,
+    'concurrent requests are using the quota or addresses that it needs; please try again',
+  );
 }
 
 /**

@@ -149,7 +149,7 @@ export function maintenanceMethods(
         if (action === DowngradeAction.CANCEL) return { header: header.message(), version: clusterVersion };
         throw new GrpcError(
           grpcStatus.unimplemented,
-          'etcdserver: there is no downgrade mode: install the other version on one member after the other',
+          'etcdserver: there is no downgrade mode: install the other version on one member at a time',
         );
       }),
     ],
@@ -214,7 +214,7 @@ function authMethods(header: HeaderSource): [string, Method][] {
       unary(AuthEnableRequestSchema, AuthEnableResponseSchema, () => {
         throw new GrpcError(
           grpcStatus.unimplemented,
-          "etcdserver: there are no users and roles: who may call is decided by the client's certificate",
+          "etcdserver: there are no users or roles: the client's certificate determines its access",
         );
       }),
     ],
