@@ -80,7 +80,9 @@ export interface ControllerOptions {
   readonly caPem: string;
   /** If absent, CertificateSigningRequests are not signed. */
   readonly certificateSigner?: CertificateSigner | undefined;
-  /** Absent: Secrets of type `kubernetes.io/service-account-token` stay empty. */
+  /**
+   * Issues the tokens for Secrets of type `kubernetes.io/service-account-token`. If absent, those Secrets stay empty.
+   */
   readonly issueSecretToken?: IssueSecretToken | undefined;
   /** The metrics source for autoscalers. If absent, they report that metrics are unavailable. */
   readonly metrics?: MetricsApi | undefined;
@@ -232,7 +234,7 @@ function together(...parts: readonly Runnable[]): Runnable {
   return { run: async () => void (await Promise.all(parts.map((part) => part.run()))) };
 }
 
-/** An older API server lacks the newer kinds. */
+/** Creates the controller only if the resource `needed` is served. An older API server lacks the newer kinds. */
 function ifServed({ served }: Environment, needed: GroupVersionResource, create: () => Runnable): Runnable {
   const isServed = served.some(
     ({ group, version, resource }) =>

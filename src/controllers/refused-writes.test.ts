@@ -100,7 +100,8 @@ test.each<[string, (write: Write) => boolean]>([
         if (!writeVerbs.includes(verb)) return call;
         return async (target: GroupVersionResource, ...rest: unknown[]) => {
           const write = { verb, resource: target.resource ?? 'pods', isStatus: rest.includes('status') };
-          // Reporting a failure is not retried, and is no evidence that the controller had work.
+          // Do not count or reject the recording of Events: it is not retried, and does not show that the controller
+          // had work.
           if (write.resource !== 'events' || verb === 'delete')
             await attempt(write, (text) => new ApiError('Forbidden', text));
           return call(target, ...rest);
@@ -133,7 +134,8 @@ test.each<[string, (write: Write) => boolean]>([
     [...writtenAtMs].filter(([, { length }]) => holds(length)).map(([name, { length }]) => `${name}: ${length}`);
 
   await pass(10);
-  // A new controller needs work in unfinished-work.yaml. The expander only records events.
+  // Every controller must attempt a write, so add objects for a new one to unfinished-work.yaml. The volume expander
+  // only records events.
   if (what === 'all writes') expect.soft(controllersWith((writes) => writes === 0)).toEqual(['volume-expander: 0']);
   for (const times of writtenAtMs.values()) times.length = 0;
   await pass(5);

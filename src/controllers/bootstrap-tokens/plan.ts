@@ -28,7 +28,10 @@ export function endMs(token: Secret): number {
   return text === '' ? Number.POSITIVE_INFINITY : Date.parse(text) || 0;
 }
 
-/** The ConfigMap with one signature for each token that may sign, or undefined when it has these already. */
+/**
+ * Returns the ConfigMap with one signature for each token that may sign. Returns undefined if it already has exactly
+ * these signatures, or has no kubeconfig.
+ */
 export function planSignatures(
   info: ConfigMap,
   tokens: readonly Secret[],

@@ -15,7 +15,7 @@ const requests = { group: 'certificates.k8s.io', version: 'v1', resource: 'certi
 export interface CertificateSigner {
   /** @throws Error if `pem` is not a PKCS #10 request */
   parse(pem: string): Promise<RequestedCertificate>;
-  /** The certificate as PEM. */
+  /** Signs the request and returns the certificate as PEM. */
   sign(pem: string, options: { usages: readonly string[]; durationMs: number; nowMs: number }): Promise<string>;
   /** Whether the requestor may create `certificatesigningrequests/SUBRESOURCE`. */
   mayRequest(request: CertificateSigningRequest['spec'], subresource: string): Promise<boolean>;

@@ -14,7 +14,7 @@ const workers = 2;
 export function clusterRoleAggregationController(context: ControllerContext): Runnable {
   const loop = new ControlLoop<ClusterRole>(context, { resource: clusterRoles, kind: 'ClusterRole' });
   const isAggregated = ({ aggregationRule }: ClusterRole) => aggregationRule !== undefined;
-  // Any role change may affect any aggregated role. There are few of those, so requeue them all.
+  // A change to any role may affect any aggregated role. Aggregated roles are few, so requeue them all.
   loop.watches<ClusterRole>(clusterRoles, () => loop.objects.list().filter(isAggregated));
 
   return loop.runs(

@@ -5,7 +5,7 @@
 import type { ClusterRole, PolicyRule } from '../../api/generated/types/rbac-v1.ts';
 import { selectorMatches } from '../../api/meta/label-selector.ts';
 
-/** Returns undefined if the role is not aggregated or already has these rules. */
+/** Returns the aggregated rules, or undefined if the role is not aggregated, is terminating or already has them. */
 export function planAggregation(role: ClusterRole, roles: readonly ClusterRole[]): PolicyRule[] | undefined {
   const selectors = role.aggregationRule?.clusterRoleSelectors;
   if (!selectors || role.metadata?.deletionTimestamp) return undefined;

@@ -42,7 +42,7 @@ export function cronJobController(context: ControllerContext): Runnable {
     loop.recorder.record(cronJob, 'Normal', 'SuccessfulDelete', `Deleted job ${job.metadata?.name}`);
   }
 
-  /** Creates the Job. Returns undefined if the namespace is terminating. */
+  /** Creates the Job for the start at `startMs`. Returns undefined if the namespace is terminating. */
   async function start(cronJob: CronJob, startMs: number): Promise<Job | undefined> {
     const wanted = jobFor(cronJob, startMs);
     const { namespace, name = '' } = wanted.metadata!;

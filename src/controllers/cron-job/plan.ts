@@ -48,8 +48,8 @@ function isScheduled({ metadata }: Job): boolean {
 }
 
 /**
- * Considers the Jobs as well as the status. If a leader dies between creating a Job and writing the status, its
- * successor must not start or replace that Job again.
+ * Returns the latest scheduled time in the status or on any Job. If a leader dies between creating a Job and writing
+ * the status, its successor must not start or replace that Job again.
  */
 function lastStartMs({ status }: CronJob, jobs: readonly Job[]): number | undefined {
   const starts = [status?.lastScheduleTime, ...jobs.map((job) => job.metadata?.annotations?.[scheduledAnnotation])];
@@ -143,7 +143,10 @@ function expired({ spec }: CronJob, jobs: readonly Job[]): Job[] {
   ];
 }
 
-/** The name derives from the scheduled minute, so a start that is retried after a crash finds the existing Job. */
+/**
+ * Builds the Job for a scheduled time. Its name derives from the scheduled minute, so a retry after a crash finds the
+ * existing Job.
+ */
 export function jobFor({ metadata, spec }: CronJob, startMs: number): Job {
   const template = spec!.jobTemplate;
   const { annotations, labels } = template.metadata ?? {};

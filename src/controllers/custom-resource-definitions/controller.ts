@@ -55,7 +55,8 @@ export function customResourceDefinitionController(context: ControllerContext): 
   async function empty(definition: Definition): Promise<ReconcileResult | undefined> {
     const finalizers = definition.metadata?.finalizers ?? [];
     if (!finalizers.includes(cleanupFinalizer)) return undefined;
-    // Its finalizer may have been removed by hand, and a new definition may serve the same resource.
+    // Confirm that the definition still exists. Its finalizer may have been removed by hand, and a new definition may
+    // serve the same resource.
     if (!(await confirm(client, customResourceDefinitions, definition, isDeleting))) return undefined;
     const resource = resourceOfDefinition(definition);
     // No version is served, but the objects are still stored and would reappear under a later definition of the same
@@ -74,7 +75,10 @@ export function customResourceDefinitionController(context: ControllerContext): 
     return undefined;
   }
 
-  /** Returns the number of remaining objects, which have finalizers or were created meanwhile. */
+  /**
+   * Deletes all objects of the resource. Returns how many remain (at most `pageSize`), because they have finalizers or
+   * were created meanwhile.
+   */
   async function deleteAll(resource: DeletableResource): Promise<number> {
     const namespaces = new Set<string | undefined>();
     let next: string | undefined;

@@ -44,7 +44,7 @@ export function daemonSetController(context: ControllerContext): Runnable {
     const planNow = () => planDaemonSet({ daemonSet, nodes: nodes.list(), pods: own, hash, nowMs, retryInMs });
     let plan = planNow();
     if (plan.delete.length > 0) {
-      // Nodes may have been labeled just before the selector changed.
+      // Wait for the node cache before deleting pods: nodes may have been labeled just before the selector changed.
       const { revision } = nodes;
       await awaitCaches([nodes], daemonSet);
       if (nodes.revision !== revision) plan = planNow();
@@ -69,7 +69,7 @@ export function daemonSetController(context: ControllerContext): Runnable {
   }
 }
 
-/** Whether a node change can affect pod placement. A heartbeat cannot. */
+/** Whether a node change can affect pod placement. A heartbeat, for example, cannot. */
 function mayMatter({ object, old, isGone }: Change<Node>): boolean {
   if (isGone || !old) return true;
   return (

@@ -6,7 +6,7 @@ export const revisionAnnotation = 'deployment.kubernetes.io/revision';
 const historyAnnotation = 'deployment.kubernetes.io/revision-history';
 export const desiredAnnotation = 'deployment.kubernetes.io/desired-replicas';
 export const maxAnnotation = 'deployment.kubernetes.io/max-replicas';
-/** Earlier revisions kept in the history annotation. */
+/** The maximum number of earlier revisions in the history annotation. */
 const maxHistory = 200;
 
 /** Annotations that are not copied from a Deployment to its ReplicaSets. */
@@ -27,7 +27,7 @@ export function revisionOf(set: ReplicaSet): bigint {
   return /^\d{1,19}$/.test(text) ? BigInt(text) : 0n;
 }
 
-/** One more than any other ReplicaSet has: the current template is always the newest revision. */
+/** Returns the highest revision of `oldSets` plus one, because the current template is always the newest revision. */
 export function nextRevision(oldSets: readonly ReplicaSet[]): bigint {
   let newest = 0n;
   for (const set of oldSets) if (revisionOf(set) > newest) newest = revisionOf(set);
@@ -60,7 +60,10 @@ export function annotatedSize(set: ReplicaSet, annotation: string): number | und
   return Number.isNaN(value) ? undefined : value;
 }
 
-/** Whether the Deployment was scaled after its ReplicaSets. If so, they are resized before the rollout continues. */
+/**
+ * Whether `spec.replicas` has changed since an active ReplicaSet was last scaled. If so, the ReplicaSets are resized
+ * before the rollout continues.
+ */
 export function isScalingEvent(deployment: Deployment, sets: readonly ReplicaSet[]): boolean {
   return sets.some((set) => {
     const desired = annotatedSize(set, desiredAnnotation);

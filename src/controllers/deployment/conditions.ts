@@ -83,7 +83,7 @@ export function setPaused(deployment: Deployment, conditions: Conditions, nowMs:
   return setCondition(conditions, { type: 'Progressing', status: 'Unknown', ...change }, nowMs);
 }
 
-/** Everything is updated, nothing old is left, all are available. */
+/** Whether the rollout is complete: all desired replicas are updated and available, and no old replica remains. */
 export function isComplete(deployment: Deployment, status: DeploymentStatus): boolean {
   const replicas = replicasOf(deployment);
   return [status.updatedReplicas, status.replicas, status.availableReplicas].every(
@@ -101,7 +101,7 @@ function hasProgressed(before: DeploymentStatus, after: DeploymentStatus): boole
   );
 }
 
-/** `counts` is the new status without conditions. */
+/** Updates the Progressing condition. `counts` is the new status without conditions. */
 export function setProgressing(
   deployment: Deployment,
   conditions: Conditions,

@@ -22,7 +22,8 @@ export function deploymentController(context: ControllerContext): Runnable {
   const loop = new ControlLoop<Deployment>(context, { resource: resources.deployments, kind: 'Deployment' });
   const isSelected = ({ spec }: Deployment, { metadata }: ReplicaSet) => selects(spec?.selector, metadata?.labels);
   const sets = loop.owns<ReplicaSet>(resources.replicaSets, isSelected);
-  // Only Recreate waits for pods to be gone.
+  // Requeue a Deployment when one of its pods finishes or is deleted, but only with the Recreate strategy, which waits
+  // for old pods to be gone.
   const pods = loop.watches<Pod>(resources.pods, ({ object: pod, old, isGone }) => {
     const ends = isGone || (old !== undefined && isFinished(pod) && !isFinished(old));
     const deployment = ends ? deploymentOf(pod) : undefined;

@@ -38,7 +38,7 @@ export interface DeploymentObservation {
 
 export type DeploymentAction =
   | { readonly type: 'create'; readonly replicaSet: ReplicaSet }
-  /** `was` is the state the change is based on. */
+  /** `was` is the ReplicaSet before the update. */
   | { readonly type: 'update'; readonly was: ReplicaSet; readonly replicaSet: ReplicaSet }
   | { readonly type: 'delete'; readonly replicaSet: ReplicaSet };
 

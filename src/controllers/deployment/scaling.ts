@@ -1,4 +1,4 @@
-/** Scaling a Deployment between or in the middle of rollouts. Pure. */
+/** Computes the sizes of the ReplicaSets when a Deployment is scaled, between rollouts or during one. Pure. */
 import type { Deployment, ReplicaSet } from '../../api/generated/types/apps-v1.ts';
 import { annotatedSize, desiredAnnotation, maxAnnotation } from './annotations.ts';
 import type { Sizes } from './rolling.ts';

@@ -10,7 +10,10 @@ export function sizeOf(set: ReplicaSet): number {
   return set.spec?.replicas ?? 1;
 }
 
-/** Capped at the desired size, because the status may still count pods that are about to be deleted. */
+/**
+ * Returns the available replicas, capped at the desired size, because the status may still count pods that are about to
+ * be deleted.
+ */
 export function availableOf(set: ReplicaSet): number {
   return Math.min(set.status?.availableReplicas ?? 0, sizeOf(set));
 }

@@ -64,9 +64,9 @@ class DeviceTaintEviction implements Runnable {
   readonly #nodes: Informer<Node>;
   /** The timers of each claim, by claim key. */
   readonly #timers = new Map<string, { readonly uid: string | undefined; readonly timers: TaintTimers }>();
-  /** The stock Kubernetes role for this controller does not allow patching claims. */
+  /** Set once saving timers is denied: the stock Kubernetes role for this controller does not allow patching claims. */
   #isSavingForbidden = false;
-  /** Reset to undefined when a rule changes, and rebuilt on demand. */
+  /** The index of rules by device. It is reset to undefined when a rule changes, and rebuilt on demand. */
   #index: TaintRules | undefined;
   /** UIDs of pods that are being evicted, or were evicted and are still cached. Several claims may name one pod. */
   readonly #evicting = new Set<string>();
@@ -141,7 +141,10 @@ class DeviceTaintEviction implements Runnable {
     return isCounting ? { requeueAfterMs: stepMs } : undefined;
   }
 
-  /** Undefined for a claim without a NoExecute taint and without saved timers. */
+  /**
+   * Advances and returns the claim's timers. Returns undefined for a claim with neither a NoExecute taint nor saved
+   * timers.
+   */
   #advanceTimers({ metadata }: ResourceClaim, sources: readonly TaintSource[]): TaintTimers | undefined {
     const key = keyOf({ metadata });
     if (sources.length === 0 && metadata?.annotations?.[timersAnnotation] === undefined) {
@@ -169,7 +172,10 @@ class DeviceTaintEviction implements Runnable {
     });
   }
 
-  /** The caches may still show a taint that was removed, or devices that the claim has given up. */
+  /**
+   * Confirms with the API server that a due taint and the claim's status are unchanged. The caches may still show a
+   * taint that was removed, or devices that the claim has released.
+   */
   async #isConfirmed(claim: ResourceClaim, due: readonly TaintSource[]): Promise<boolean> {
     const { client } = this.#context;
     for (const { rule, slice } of due) {

@@ -17,7 +17,10 @@ import { isFinished } from '../shared/pods.ts';
 
 export const conditionType = 'EvictionInProgress';
 
-/** A finished pod holds no device, and deleting it would lose its logs. */
+/**
+ * Whether the pod is bound, not terminating and not finished. A finished pod holds no device, and deleting it would
+ * lose its logs.
+ */
 export function isEvictable(pod: Pod): boolean {
   return Boolean(pod.spec?.nodeName) && !isDeleting(pod) && !isFinished(pod);
 }
@@ -32,7 +35,10 @@ export function evictionTimeMs(claim: ResourceClaim, taintsOf: (device: DeviceNa
   return times.reduce((earliest, time) => Math.min(earliest, time), Infinity);
 }
 
-/** A toleration without a limit wins. Otherwise the shortest one does. */
+/**
+ * Returns how long the taint is tolerated: forever if a matching toleration has no limit, otherwise the shortest limit,
+ * or 0 if none matches.
+ */
 function toleratedMs(taint: DeviceTaint, tolerations: readonly DeviceToleration[]): number {
   const seconds = tolerations
     .filter((toleration) => toleratesDeviceTaint(toleration, taint))
@@ -41,7 +47,10 @@ function toleratedMs(taint: DeviceTaint, tolerations: readonly DeviceToleration[
   return seconds.length === 0 ? 0 : Math.max(0, Math.min(...seconds)) * 1_000;
 }
 
-/** A scheduler that ignores taints does not copy the request's tolerations into the allocation. */
+/**
+ * Returns the allocation's tolerations, or else the request's: a scheduler that ignores taints does not copy them into
+ * the allocation.
+ */
 function tolerationsOf({ spec }: ResourceClaim, { request, tolerations }: DeviceRequestAllocationResult) {
   if (tolerations) return tolerations;
   const alternatives = (spec.devices?.requests ?? []).flatMap(alternativesOf);

@@ -38,7 +38,8 @@ export function disruptionController(context: ControllerContext, custom?: Custom
       .filter((budget) => isSelected(budget, object) || (old !== undefined && isSelected(budget, old))),
   );
   const candidatesOf = indexByLabels(pods);
-  // Scaling does not always cause a pod event, because a quota may reject the new pods.
+  // Watch the replica counts of controllers. Scaling does not always cause a pod event, because a quota may reject the
+  // new pods.
   const watchSize = <T extends Owner>(resource: GroupVersionResource) =>
     loop.watches<T>(resource, ({ object, old }) =>
       old && old.spec?.replicas !== object.spec?.replicas

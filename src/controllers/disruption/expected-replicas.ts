@@ -22,8 +22,9 @@ export interface Scalable {
 export type Expected = { readonly replicas: number } | { readonly problem: string };
 
 /**
- * Ignores pods that have no controller. An active pod of a deleted controller is a problem: it would count as healthy
- * but not as expected, and so allow the eviction of other pods just before it is collected.
+ * Sums the desired replicas of the pods' controllers, ignoring pods without a controller. Returns a problem for an
+ * active pod of a deleted controller: the pod would count as healthy but not as expected, and so allow other evictions
+ * just before it is garbage-collected.
  */
 export function expectedReplicas(pods: readonly Pod[], scalable: Scalable): Expected {
   const replicas = new Map<string, number>();
@@ -64,7 +65,10 @@ function find(reference: OwnerReference, key: string, scalable: Scalable): Owner
   }
 }
 
-/** During a rollout, only the Deployment has the desired size; its ReplicaSets each have a part. */
+/**
+ * Returns the Deployment that controls `owner`, if any. During a rollout, only the Deployment has the desired size; its
+ * ReplicaSets each have a part.
+ */
 function deploymentOf(owner: Owner, scalable: Scalable): Owner | undefined {
   const reference = controllerOf(owner);
   if (reference?.kind !== 'Deployment') return undefined;

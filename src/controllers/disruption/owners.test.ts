@@ -1,4 +1,4 @@
-/** Budgets over pods of different controllers, against the real API server. */
+/** Tests budgets that select pods of different kinds of controllers, against the real API server. */
 import { expect, it, onTestFinished } from 'vitest';
 import { definitionOf, specOf } from '../../api/custom-resources/testing.ts';
 import type { Event } from '../../api/generated/types/core-v1.ts';

@@ -50,7 +50,7 @@ export function planBudget(view: BudgetView): BudgetPlan {
   return { status, recheckAfterMs, notDeleted };
 }
 
-/** Whether the budget depends on how many pods their controllers want. */
+/** Whether the budget depends on the desired replicas of its pods' controllers. */
 export function needsScale({ spec }: PodDisruptionBudget): boolean {
   return spec?.maxUnavailable !== undefined || typeof spec?.minAvailable === 'string';
 }

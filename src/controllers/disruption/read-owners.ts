@@ -27,7 +27,7 @@ export interface Owners {
   readonly hasUnwatched: boolean;
 }
 
-/** One read per controller that is not cached. The pods are all in `namespace`. */
+/** Makes one read request per controller that is not cached. All pods must be in `namespace`. */
 export async function readOwners(
   client: ApiClient,
   namespace: string,

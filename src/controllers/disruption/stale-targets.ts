@@ -36,7 +36,10 @@ export function staleTargetsController(context: ControllerContext): Runnable {
   );
 }
 
-/** Ignores terminations by the kubelet, which stops pods without deleting them and may take arbitrarily long. */
+/**
+ * Returns the DisruptionTarget condition of an active pod, if it is true. Ignores terminations by the kubelet, which
+ * stops pods without deleting them and may take arbitrarily long.
+ */
 function pendingTarget(pod: Pod): PodCondition | undefined {
   const target = podCondition(pod, 'DisruptionTarget');
   return target?.status === 'True' && target.reason !== 'TerminationByKubelet' && isActive(pod) ? target : undefined;

@@ -25,7 +25,8 @@ export function endpointsController(context: ControllerContext): Runnable {
   const { client } = context;
   const ofEndpoints = context.clientOf('endpoint-controller');
   const loop = new ControlLoop<Service>(context, { resource: resources.services, kind: 'Service' });
-  // A selected pod has every label of the selector, so any one of them finds the Service.
+  // Index each Service by one label of its selector. That suffices, because a selected pod has every label of the
+  // selector.
   loop.objects.addIndexer('selector', (service) => labelKeys(service, service.spec?.selector ?? {}).slice(0, 1));
   const servicesOf = (pod: Pod) =>
     labelKeys(pod)

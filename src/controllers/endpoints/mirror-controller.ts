@@ -1,4 +1,4 @@
-/** Keeps the slices that mirror Endpoints of Services without a selector. */
+/** Maintains the EndpointSlices that mirror the Endpoints of Services without a selector. */
 import type { Endpoints, Service } from '../../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
 import { resources } from '../../api/types.ts';

@@ -7,7 +7,7 @@ import type { Endpoint, EndpointPort, EndpointSlice } from '../../api/generated/
 import type { OwnerReference } from '../../api/generated/types/meta-v1.ts';
 import { isDeleting } from '../shared/owners.ts';
 
-/** The Kubernetes limit on endpoints in one slice. */
+/** The maximum number of endpoints in one slice, which is the Kubernetes default. */
 export const maxEndpointsPerSlice = 100;
 export const serviceLabel = 'kubernetes.io/service-name';
 export const managedByLabel = 'endpointslice.kubernetes.io/managed-by';
@@ -108,7 +108,10 @@ function layOut(slices: readonly EndpointSlice[], wanted: readonly Endpoint[]): 
   return all;
 }
 
-/** Includes the pod's UID, so an address reused by another pod is a different endpoint. */
+/**
+ * Returns an endpoint's identity. It includes the pod's UID, so an address reused by another pod is a different
+ * endpoint.
+ */
 function identity({ addresses, targetRef }: Endpoint): string {
   return `${addresses?.[0]} ${targetRef?.uid ?? ''}`;
 }
@@ -117,7 +120,7 @@ function belongs(slice: EndpointSlice, group: SliceGroup): boolean {
   return slice.addressType === group.addressType && portsId(slice.ports ?? []) === portsId(group.ports);
 }
 
-/** Applies the API defaults first: an empty name and TCP. */
+/** Returns a key for comparing port lists, after applying the API defaults: an empty name and TCP. */
 function portsId(ports: readonly EndpointPort[]): string {
   return canonicalJson(ports.map(({ name = '', protocol = 'TCP', ...port }) => ({ ...port, name, protocol })));
 }

@@ -10,7 +10,7 @@ function node(name: string, zone: string | undefined, cpu: string, more: Partial
   return { ...made, metadata: { ...made.metadata, labels }, status: { ...made.status, allocatable: { cpu } } };
 }
 
-/** `aab`: two endpoints in zone a, one in b. */
+/** Builds one ready endpoint per letter: `aab` gives two in zone a and one in zone b. */
 const endpoints = (zones: string): Endpoint[] =>
   [...zones].map((zone, i) => ({ addresses: [`10.0.0.${i}`], conditions: { ready: true }, zone }));
 

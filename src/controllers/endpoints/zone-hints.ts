@@ -21,7 +21,7 @@ export function zoneOf(node: Node | undefined): string | undefined {
   return node?.metadata?.labels?.[zoneLabel];
 }
 
-/** Returns the node's zone and CPUs, or undefined for an unready or control plane node. */
+/** Returns the node's zone and allocatable millicores, or undefined for an unready or control plane node. */
 export function capacityOf(node: Node): { readonly zone: string | undefined; readonly cpus: number } | undefined {
   const { labels = {} } = node.metadata ?? {};
   const isReady = node.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True');
@@ -44,7 +44,7 @@ export function zoneShares(nodes: Iterable<Node>): ReadonlyMap<string, number> |
   return new Map([...cpus].sort(([a], [b]) => (a < b ? -1 : 1)).map(([zone, own]) => [zone, own / total]));
 }
 
-/** Returns the endpoints with a zone hint on each ready one. */
+/** Returns the endpoints with a zone hint on each ready one, or without hints if no balanced assignment exists. */
 export function withZoneHints(
   endpoints: readonly Endpoint[],
   shares: ReadonlyMap<string, number> | undefined,

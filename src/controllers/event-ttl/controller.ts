@@ -20,7 +20,7 @@ const maxEvents = 50_000;
 const batchSize = 500;
 
 export function eventTtlController({ client, clock, logger, signal }: ControllerContext, most = maxEvents): Runnable {
-  /** The digests from the last sweep, by revision. */
+  /** The Events of the last sweep, reduced by `digestOf` and keyed by resourceVersion. */
   let digests = new Map<number, Event>();
   return { run };
 

@@ -1,4 +1,4 @@
-/** Deletions across several owners, scopes and custom resources. */
+/** Tests cascading deletions across several owners, scopes and custom resources. */
 import { expect, it } from 'vitest';
 import { definitionOf, specOf } from '../../api/custom-resources/testing.ts';
 import { resources } from '../../api/types.ts';

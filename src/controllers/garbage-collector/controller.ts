@@ -64,7 +64,7 @@ export class GarbageCollector {
 
   async run(): Promise<void> {
     const { signal, logger, informers } = this.#context;
-    // Before the caches are filled, every owner would have to be read from the API server.
+    // Wait for the caches to fill. Until then, every owner would have to be read from the API server.
     await this.#graph.settled();
     for (const [resource, informer] of this.#graph.informers) this.#follow(resource, informer);
     if (this.#custom) await informers.of(customResourceDefinitions).reach(0);
@@ -75,7 +75,8 @@ export class GarbageCollector {
         this.#ofUnknownKinds.clear();
       },
       remove: (resource, deleted) => {
-        // A definition is deleted only after its objects, which can no longer be queried, so record them as absent.
+        // If the definition was deleted, record its objects as absent: they were deleted before it, and can no longer
+        // be queried.
         const known = this.#graph.remove(resource);
         if (!deleted) return;
         for (const object of known) this.#noteAbsent(resource, object.metadata as Identity);
@@ -199,7 +200,8 @@ export class GarbageCollector {
     const { name, uid, kind, apiVersion } = reference;
     const resource = this.#graph.resourceOf(reference);
     const namespace = dependent.metadata?.namespace;
-    // The kind of an owner whose definition was deleted is no longer known.
+    // Check the absent owners first, because the kind of an owner whose definition was deleted no longer resolves to a
+    // resource.
     const isAbsent = (scope: string | undefined) =>
       this.#absent.has(absenceKey({ group: groupOf(apiVersion), kind }, { namespace: scope, name, uid }));
     if (isAbsent(namespace) || isAbsent(undefined)) return 'absent';

@@ -19,7 +19,8 @@ export interface Dependents {
 
 export async function findDependents(client: ApiClient, graph: ObjectGraph, owner: TypedObject): Promise<Dependents> {
   const { namespace, uid = '', finalizers } = owner.metadata!;
-  // A missed dependent of a foreground deletion is only deleted later, which is not worth a list of every resource.
+  // Only an orphaning deletion needs proof that all dependents were found. A dependent that a foreground deletion
+  // misses is merely deleted later, which does not justify listing every resource.
   const needsProof = finalizers?.includes(orphanFinalizer) === true;
   const found: GraphNode[] = [];
   const unreadable: string[] = [];

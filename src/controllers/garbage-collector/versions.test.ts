@@ -1,4 +1,4 @@
-/** Owner references that name another version than the watched one, against the real API server. */
+/** Tests owner references that name an API version other than the watched one, against the real API server. */
 import { expect, it, onTestFinished } from 'vitest';
 import { createKindRegistry } from '../../api/registry.ts';
 import { type KubernetesObject, resources } from '../../api/types.ts';

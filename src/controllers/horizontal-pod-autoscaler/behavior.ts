@@ -21,7 +21,7 @@ export interface Step {
   readonly nowMs: number;
 }
 
-/** The allowed replica count. `stabilized` and `limited` give the reason if it was held back. */
+/** The allowed replica count. If it differs from the recommendation, `stabilized` and `limited` give the reason. */
 export interface Restrained {
   readonly replicas: number;
   readonly stabilized: Restraint | undefined;
@@ -96,7 +96,7 @@ function fastestUp(rules: HPAScalingRules | undefined, step: Step): number {
   if (selectPolicy === 'Disabled') return step.current;
   const sizes = policies.map(({ type, value, periodSeconds }) => {
     const before = sizeBefore(periodSeconds, step);
-    // A percentage of zero is zero, so use at least 1 to allow scaling up from zero.
+    // Any percentage of zero replicas is zero, so use a base of at least 1 to allow scaling up from zero.
     return type === 'Pods' ? before + value : Math.ceil((Math.max(1, before) * (100 + value)) / 100);
   });
   return selectPolicy === 'Min' ? Math.min(...sizes) : Math.max(...sizes);
@@ -112,7 +112,7 @@ function fastestDown(rules: HPAScalingRules | undefined, step: Step): number {
   return selectPolicy === 'Min' ? Math.max(...sizes) : Math.min(...sizes);
 }
 
-/** Replicas at the start of the period that ends now. */
+/** Returns the replica count as it was `periodSeconds` ago. */
 function sizeBefore(periodSeconds: number, { current, past, nowMs }: Step): number {
   const since = past.changes.filter(({ atMs }) => atMs > nowMs - periodSeconds * 1_000);
   return since.reduce((size, { by }) => size - by, current);

@@ -21,8 +21,8 @@ afterEach(() => {
 });
 
 /**
- * Starts a controller on the in-memory API and waits for its first pass. `usage` holds the CPU usage by pod name, and
- * the external metric `queue`.
+ * Starts a controller on the in-memory API and waits for its first evaluation. `usage` holds the CPU usage by pod name,
+ * and the external metric `queue`.
  */
 async function start(usage: Record<string, string>) {
   const clock = new ManualClock(nowMs);

@@ -36,9 +36,12 @@ export const horizontalPodAutoscalers = {
 } as const;
 
 const periodMs = 15_000;
-/** New and edited autoscalers are collected for this long, because a pass reads every scale in their namespaces. */
+/**
+ * New and edited autoscalers are batched for this long, because evaluating them reads the scale of every autoscaler in
+ * their namespaces.
+ */
 const collectMs = 1_000;
-/** An unchanged warning is repeated after this time instead of on every pass. */
+/** An unchanged warning is repeated after this time instead of on every evaluation. */
 const repeatMs = 5 * 60_000;
 /** The maximum number of attempts for a scale write that meets conflicts. */
 const maxAttempts = 5;
@@ -65,15 +68,15 @@ export class HorizontalPodAutoscalerController implements Runnable {
   readonly #loopGuard: LoopGuard;
   readonly #recorder: EventRecorder;
   /**
-   * The history of each autoscaler, by UID. A new leader restarts a window unless it was holding the autoscaler back:
-   * see `saved-window.ts`.
+   * The history of each autoscaler, by UID. A new leader starts with an empty history, unless a stabilization window
+   * was delaying a rescale: see `saved-window.ts`.
    */
   #pasts = new Map<string, Past>();
   /** The last reported warnings, by UID. */
   #reported = new Map<string, { readonly warnings: string; readonly atMs: number }>();
   /** Avoids rewriting a status from which an older API server drops the conditions' `observedGeneration`. */
   readonly #kept = new KeptStatuses();
-  /** Keys of autoscalers that were created or edited since the last pass. */
+  /** Keys of autoscalers that were created or edited since the last evaluation. */
   #edited = new Set<string>();
   /** Ends the wait for the next period. */
   #wake = new AbortController();
@@ -83,7 +86,7 @@ export class HorizontalPodAutoscalerController implements Runnable {
     this.#options = options;
     this.#autoscalers = context.informers.of<HorizontalPodAutoscaler>(horizontalPodAutoscalers);
     this.#pods = context.informers.of<Pod>(resources.pods);
-    // No callback is needed: the next pass picks up autoscalers that the guard releases.
+    // The callback does nothing, because an autoscaler that leaves quarantine is evaluated in the next period anyway.
     this.#loopGuard = context.informers.guardFor(
       'horizontal-pod-autoscaler',
       horizontalPodAutoscalers,
@@ -146,7 +149,10 @@ export class HorizontalPodAutoscalerController implements Runnable {
     );
   }
 
-  /** Isolates the failure of one autoscaler from the others. The next pass retries it. */
+  /**
+   * Runs `work` and logs its errors, so that one autoscaler's failure does not affect the others. It is retried in the
+   * next period.
+   */
   async #guard<R>(autoscaler: HorizontalPodAutoscaler, work: () => Promise<R>): Promise<R | undefined> {
     const { signal, logger } = this.#context;
     try {
@@ -261,7 +267,10 @@ export class HorizontalPodAutoscalerController implements Runnable {
     }
   }
 
-  /** Resolves with the autoscaler as it is stored; undefined if the status was not written. */
+  /**
+   * Writes the status and the saved stabilization window if they changed. Returns the stored autoscaler, or undefined
+   * if it was deleted or changed meanwhile.
+   */
   async #writeStatus(
     autoscaler: HorizontalPodAutoscaler,
     status: Status,
@@ -281,7 +290,7 @@ export class HorizontalPodAutoscalerController implements Runnable {
       this.#kept.written(key, status, written.status);
       return written;
     } catch (error) {
-      // The autoscaler was deleted or changed meanwhile. The next pass uses its new state.
+      // The autoscaler was deleted or changed meanwhile. The next evaluation uses its new state.
       if (isReason(error, 'NotFound') || isReason(error, 'Conflict')) return undefined;
       this.#recorder.record(autoscaler, 'Warning', 'FailedUpdateStatus', messageOf(error));
       throw error;

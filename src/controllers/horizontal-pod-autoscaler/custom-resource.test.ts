@@ -99,7 +99,7 @@ it('scales custom resources to zero and back', async () => {
   const rest = async () => {
     for (let turn = 0; turn < 50; turn++) await new Promise((resolve) => setImmediate(resolve));
   };
-  /** Runs the next pass and returns the kinds that it wrote. */
+  /** Runs the next evaluation and returns the kinds of the objects that it wrote. */
   const pass = async () => {
     const asked = paths.length;
     written.length = 0;

@@ -8,7 +8,9 @@ export interface MetricsApi {
    */
   podMetrics(namespace: string): Promise<readonly PodMetrics[]>;
   /**
-   * GET of `/apis/GROUP/VERSION/PATH` from an aggregated API, in the version that the cluster prefers. @throws ApiError
+   * Gets `/apis/GROUP/VERSION/PATH` from an aggregated API, in the version that the cluster prefers.
+   *
+   * @throws ApiError
    */
   get(group: string, path: string): Promise<unknown>;
 }
@@ -16,7 +18,7 @@ export interface MetricsApi {
 export interface PodMetrics {
   readonly metadata?: { readonly name?: string | undefined } | undefined;
   readonly timestamp?: string | undefined;
-  /** Such as `15s`. */
+  /** The duration over which usage was measured, such as `15s`. */
   readonly window?: string | undefined;
   readonly containers?:
     | readonly { readonly name: string; readonly usage?: Readonly<Record<string, string>> | undefined }[]

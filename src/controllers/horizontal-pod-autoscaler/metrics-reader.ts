@@ -1,6 +1,6 @@
 /**
- * Reads metrics for one pass over all autoscalers. Identical queries share one request, and resource usage is queried
- * once per namespace.
+ * Reads metrics for one evaluation of all autoscalers. Identical queries share one request, and resource usage is
+ * queried once per namespace.
  */
 
 import type { HorizontalPodAutoscaler, MetricSpec } from '../../api/generated/types/autoscaling-v2.ts';
@@ -62,7 +62,11 @@ export class MetricsReader {
     });
   }
 
-  /** @throws Error */
+  /**
+   * Returns the object's path in the custom metrics API.
+   *
+   * @throws Error if its kind is not served
+   */
   #pathOf({
     apiVersion,
     kind,
@@ -123,7 +127,7 @@ async function problemOf(api: 'resource' | 'custom' | 'external', read: () => Pr
   }
 }
 
-/** Returns undefined unless every requested container has a measurement. */
+/** Returns the summed usage in thousandths, or undefined unless every requested container has a measurement. */
 function usageOf({ containers = [] }: PodMetrics, resource: string, container: string | undefined): number | undefined {
   const counted = container === undefined ? containers : containers.filter(({ name }) => name === container);
   let sum = 0;

@@ -359,7 +359,7 @@ it('planning is deterministic and respects limits and policies for random inputs
       if (readings.includes(problem)) expect(next, where).toBeGreaterThanOrEqual(size);
       past = next === size ? plan.past : rescaled(view, plan, next).past;
       sizes.push({ atMs, size: next });
-      // The size just before the last 60 seconds.
+      // The replica count 60 seconds ago, at the start of the policy period.
       const before = sizes.findLast((one) => one.atMs <= atMs - 60_000)!.size;
       if (next > size) expect(next - before, where).toBeLessThanOrEqual(pods.up);
       if (next < size) expect(before - next, where).toBeLessThanOrEqual(pods.down);

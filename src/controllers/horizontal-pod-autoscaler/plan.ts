@@ -55,8 +55,8 @@ const gotScale: Judgement = {
 };
 
 /**
- * Whether metrics decide the size. They do not if it is outside the limits, or a user has paused scaling by setting it
- * to zero.
+ * Whether metrics decide the replica count. They do not if the count is outside the limits, or a user has paused
+ * scaling by setting it to zero.
  */
 export function followsMetrics(autoscaler: HorizontalPodAutoscaler, scale: Scale): boolean {
   const { spec } = autoscaler;

@@ -121,7 +121,11 @@ interface ByResource {
   readonly current: MetricValueStatus;
 }
 
-/** @throws MetricError */
+/**
+ * Computes the recommendation for a resource metric, such as CPU or memory.
+ *
+ * @throws MetricError
+ */
 function byResource(
   resource: string,
   container: string | undefined,
@@ -164,7 +168,11 @@ function byResource(
   });
 }
 
-/** @throws MetricError */
+/**
+ * Returns the usage as a percentage of the requests, its ratio to `target`, and the average usage per pod.
+ *
+ * @throws MetricError
+ */
 function utilization(amounts: Amounts, requests: Amounts, target: number) {
   let used = 0;
   let requested = 0;
@@ -177,7 +185,11 @@ function utilization(amounts: Amounts, requests: Amounts, target: number) {
   return { ratio: percent / target, percent, average: Math.trunc(used / amounts.size) };
 }
 
-/** @throws MetricError */
+/**
+ * Computes the recommendation from the average value per pod.
+ *
+ * @throws MetricError
+ */
 function byAverage(samples: Samples, target: number, isCpu: boolean, view: TargetView) {
   const { replicas, measured } = replicasByPods(
     podsView(view, samples, isCpu),
@@ -219,13 +231,21 @@ function toleranceOf({ spec }: HorizontalPodAutoscaler): Tolerance {
   return { scaleUp: of(scaleUp?.tolerance), scaleDown: of(scaleDown?.tolerance) };
 }
 
-/** @throws MetricError */
+/**
+ * Returns the reading's per-pod samples.
+ *
+ * @throws MetricError if it has none
+ */
 function samplesOf(reading: Reading, attempted: string): Samples {
   if ('samples' in reading) return reading.samples;
   throw new MetricError(`${attempted}: ${'problem' in reading ? reading.problem : 'the metric has no per-pod values'}`);
 }
 
-/** @throws MetricError */
+/**
+ * Returns the reading's total.
+ *
+ * @throws MetricError if it has none
+ */
 function totalOf(reading: Reading, attempted: string, where = ''): number {
   if ('total' in reading) return reading.total;
   throw new MetricError(
@@ -233,7 +253,7 @@ function totalOf(reading: Reading, attempted: string, where = ''): number {
   );
 }
 
-/** @throws MetricError */
+/** Calls `run`, and prefixes the message of any MetricError that it throws with `attempted`. */
 function explained<R>(attempted: string, run: () => R): R {
   try {
     return run();

@@ -6,7 +6,7 @@ import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { podCondition } from '../shared/pods.ts';
 import type { Sample, Samples } from './readings.ts';
 
-/** For this long after a pod starts, its CPU usage counts only while it is ready. */
+/** For this long after a pod starts, its CPU usage counts only if it has been ready for a whole metric window. */
 const cpuInitializationMs = 5 * 60_000;
 /** An unready pod whose readiness last changed within this time of its start has never been ready. */
 const initialReadinessMs = 30_000;
@@ -34,15 +34,15 @@ export interface PodsView {
   readonly nowMs: number;
 }
 
-/** Amounts by name of the pod. */
+/** Amounts in thousandths, by pod name. */
 export type Amounts = ReadonlyMap<string, number>;
 
 /** `ratio` is usage divided by target. */
 export type Measure<M extends { readonly ratio: number }> = (amounts: Amounts) => M;
 
 /**
- * `missing` returns the assumed usage of a pod without a sample when the others are below the target. Above the target,
- * zero is assumed.
+ * Computes the replica count from per-pod samples. For a pod without a sample, `missing` gives the assumed usage when
+ * the other pods are below the target; when they are above it, zero is assumed.
  *
  * @throws MetricError
  */

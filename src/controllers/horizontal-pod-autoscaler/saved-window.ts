@@ -1,6 +1,6 @@
 /**
- * Saves the recommendations that hold an autoscaler back, so that a stabilization window ends even if leaders change
- * more often than it lasts. Ages are saved instead of times, so time without a leader does not count. Pure.
+ * Saves the past recommendations that are delaying a rescale, so that a stabilization window ends even if leaders
+ * change more often than it lasts. Ages are saved instead of times, so time without a leader does not count. Pure.
  *
  *     {"replicas":4,"recommendations":[[AGE_SECONDS,REPLICAS],[0,1]]}
  */
@@ -10,24 +10,31 @@ import type { Status } from './status.ts';
 
 export const windowAnnotation = 'trimast.io/stabilization-window';
 
-/** Returns undefined unless a window holds the autoscaler back. `replicas` is the target's current size. */
+/**
+ * Returns the annotation's value, or undefined unless a stabilization window is delaying a rescale. `replicas` is the
+ * target's current size.
+ */
 export function windowToSave(status: Status, past: Past, replicas: number, nowMs: number): string | undefined {
   if (!isHeldBack(status)) return undefined;
-  // Of a run of equal recommendations, the last one stays in the window longest.
+  // Keep only the last of consecutive equal recommendations, because it stays in the window longest.
   const recommendations = past.recommendations
     .filter((one, index, all) => one.replicas !== all[index + 1]?.replicas)
     .map((one) => [Math.max(0, Math.floor((nowMs - one.atMs) / 1_000)), one.replicas]);
   return JSON.stringify({ replicas, recommendations });
 }
 
-/** Returns undefined if no valid window was saved for this size. The window then restarts. */
+/**
+ * Restores the history from the annotation. Returns undefined if no valid one was saved for this replica count; the
+ * stabilization window then restarts.
+ */
 export function savedPast(
   { metadata, status }: HorizontalPodAutoscaler,
   replicas: number,
   nowMs: number,
 ): Past | undefined {
   const text = metadata?.annotations?.[windowAnnotation];
-  // A leader of an older release leaves the annotation in place after the window.
+  // Check the status too, because a leader of an older release leaves the annotation in place after the window has
+  // ended.
   if (text === undefined || !isHeldBack(status)) return undefined;
   try {
     const saved: { replicas: unknown; recommendations: [number, number][] } = JSON.parse(text);

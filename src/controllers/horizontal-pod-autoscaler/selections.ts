@@ -55,7 +55,7 @@ export class Selections {
 /** Indexes pods by label. Most selectors require a label value, so only pods with that value need checking. */
 class PodsByLabel {
   readonly #all: readonly Pod[];
-  /** By key of the label, then by its value. */
+  /** The pods by label key, then by label value. */
   readonly #indexes = new Map<string, Map<string | undefined, Pod[]>>();
 
   constructor(all: readonly Pod[]) {

@@ -33,7 +33,8 @@ export function jobController(context: ControllerContext): Runnable {
   const isSelected = ({ spec }: Job, { metadata }: Pod) => selects(spec?.selector, metadata?.labels);
   const pods = loop.owns<Pod>(resources.pods, isSelected);
   pods.informer.addIndexer('trackedFor', trackedFor);
-  // Orphaned pods keep the tracking finalizer. They enqueue the key `NAMESPACE/`, which names no Job.
+  // An orphaned pod that still has the tracking finalizer enqueues the key `NAMESPACE/`, which names no Job and
+  // triggers `releaseOwnerless`.
   loop.watches<Pod>(resources.pods, ({ object }) => (controllerOf(object) ? [] : trackedFor(object)));
   // Recheck orphaned pods when a Job stops adopting, because they may have kept their finalizer for that Job.
   loop.watches<Job>(resources.jobs, ({ object, isGone }) =>
@@ -58,7 +59,10 @@ export function jobController(context: ControllerContext): Runnable {
     await untrack(left.filter((pod) => isDeleting(pod) || !jobs.some((job) => isSelected(job, pod))));
   }
 
-  /** Releases the pods of earlier Jobs of this name. The API server must confirm that such a Job is gone. */
+  /**
+   * Removes the tracking finalizer from the pods of earlier Jobs with this name, once the API server confirms that
+   * their Job is gone.
+   */
   async function releaseOfGoneJobs(key: string, present?: Job): Promise<void> {
     const uidOf = (pod: Pod) => controllerOf(pod)!.uid;
     const others = pods.informer.byIndex('trackedFor', key).filter((pod) => uidOf(pod) !== present?.metadata?.uid);

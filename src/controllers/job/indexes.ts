@@ -56,7 +56,7 @@ export class IndexSet {
     return new IndexSet(starts.map((first, at) => [first, Math.min(this.ranges[at]?.[0] ?? end, end) - 1]));
   }
 
-  /** There may be billions: the caller has to stop early. */
+  /** Yields the indexes in ascending order. There may be billions, so the caller must stop early. */
   *ascending(): Generator<number> {
     for (const [first, last] of this.ranges) for (let index = first; index <= last; index++) yield index;
   }

@@ -1,4 +1,4 @@
-/** Changes to a running Job, against the real API server, which validates each status. */
+/** Tests changes to a running Job against the real API server, which validates each status. */
 import { expect, it, onTestFinished } from 'vitest';
 import type { Job, JobSpec } from '../../api/generated/types/batch-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';

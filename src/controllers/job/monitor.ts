@@ -85,7 +85,7 @@ export function observeUntracked({ spec }: Job, untracked: readonly Pod[]): void
   }
 }
 
-/** Once a pod of the Job has failed, new ones count as replacements. */
+/** Records pod creations. Once any pod of the Job has failed, new pods count as replacements. */
 export function observeCreation({ spec }: Job, plan: JobPlan, status: 'succeeded' | 'failed'): void {
   const count = plan.create.length;
   const isReplacing = (plan.status.failed ?? 0) + (plan.status.uncountedTerminatedPods?.failed?.length ?? 0) > 0;

@@ -33,8 +33,8 @@ export function earlierFailures({ metadata }: Pod): { readonly counted: number; 
 }
 
 /**
- * A deleted pod may never reach the Failed phase, so it counts as failed immediately. With `podReplacementPolicy:
- * Failed`, it counts only once it has stopped.
+ * Whether the pod counts as failed. A deleted pod may never reach the Failed phase, so it counts immediately, or with
+ * `podReplacementPolicy: Failed` once it has stopped.
  */
 export function hasFailed(pod: Pod, { podReplacementPolicy }: JobSpec): boolean {
   if (pod.status?.phase === 'Failed') return true;

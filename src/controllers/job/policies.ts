@@ -8,7 +8,7 @@ export interface Failure {
   readonly message: string;
 }
 
-/** The action is Count if there is no policy or no rule matches. */
+/** Returns the failure policy's action for the pod. It is Count if there is no policy or no rule matches. */
 export function failureOf(pod: Pod, { podFailurePolicy }: JobSpec): Failure {
   for (const [index, rule] of (podFailurePolicy?.rules ?? []).entries()) {
     const what = matchExitCode(pod, rule) ?? matchCondition(pod, rule);

@@ -11,7 +11,10 @@ import { endedAtMs, indexOf, isIndexed, isTerminating, type NewPod } from './pod
 import { failureOf } from './policies.ts';
 import { failuresAfter, type Tally } from './tally.ts';
 
-/** Returns at most the remaining completions. If `completions` is unset, no new pod starts after the first success. */
+/**
+ * Returns the desired number of active pods: `parallelism`, capped at the remaining completions. If `completions` is
+ * unset, no new pod starts after the first success.
+ */
 function wantedSize({ parallelism = 1, completions }: JobSpec, active: number, { total }: Tally): number {
   if (completions === undefined) return total.succeeded > 0 ? Math.min(active, parallelism) : parallelism;
   return Math.max(0, Math.min(parallelism, completions - total.succeeded));
@@ -37,7 +40,7 @@ export function surplusPods(spec: JobSpec, active: readonly Pod[], tally: Tally)
 
 export interface NewPods {
   readonly pods: readonly NewPod[];
-  /** The time until the next index leaves its backoff, or 0 if none is backing off. */
+  /** The time until the backoff of the next index expires, or 0 if no index is backing off. */
   readonly waitMs: number;
 }
 

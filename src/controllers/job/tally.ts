@@ -24,7 +24,7 @@ export interface Tally {
    * The last failed pod of each index. It keeps its finalizer until its replacement carries the index's failure count.
    */
   readonly held: ReadonlyMap<number, Pod>;
-  /** The totals, including pods that are not settled yet. */
+  /** The totals, including finished pods that still have their finalizer. */
   readonly total: { readonly succeeded: number; readonly failed: number };
 }
 
@@ -74,7 +74,10 @@ export function tallyPods({ spec, status }: Job, pods: readonly Pod[]): Tally {
   return { settled, waiting, succeeded, failed, succeededIndexes, failedIndexes, held, total };
 }
 
-/** Returns the uncounted pods that still have their finalizer. The others are settled. */
+/**
+ * Returns the UIDs in `uncountedTerminatedPods` whose pods still have their finalizer. The others can be added to the
+ * counters.
+ */
 function waitingOf(status: JobStatus | undefined, tracked: ReadonlySet<string>): Tally['waiting'] {
   const { succeeded = [], failed = [] } = status?.uncountedTerminatedPods ?? {};
   const isThere = (uid: string) => tracked.has(uid);

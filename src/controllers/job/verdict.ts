@@ -64,7 +64,10 @@ function restartsExceed({ spec }: Job, pods: readonly Pod[], limit: number): boo
   return restarts > 0 && restarts >= limit;
 }
 
-/** Undefined without a deadline, and while the Job is suspended. */
+/**
+ * Returns the milliseconds until `activeDeadlineSeconds` expires. Returns undefined if the Job has no deadline, has not
+ * started or is suspended.
+ */
 export function deadlineInMs({ spec, status }: Job, nowMs: number): number | undefined {
   if (spec?.activeDeadlineSeconds === undefined || !status?.startTime || spec.suspend) return undefined;
   return Math.max(0, Date.parse(status.startTime) + spec.activeDeadlineSeconds * 1000 - nowMs);

@@ -44,7 +44,7 @@ export function namespaceController(context: ControllerContext, options: Namespa
   const loop = new ControlLoop<Namespace>(context, { resource: resources.namespaces, kind: 'Namespace' });
   /** UIDs of finalized namespaces by name, kept until the cache shows their removal. */
   const finalized = new Map<string, string>();
-  // All custom resources must be known before a namespace is declared empty.
+  // Watch the definitions, because all custom resources must be known before a namespace is declared empty.
   const definitions = loop.watches(customResourceDefinitions);
   for (const resource of options.watched)
     context.informers.of<TypedObject>(resource).addHandler({
@@ -66,7 +66,8 @@ export function namespaceController(context: ControllerContext, options: Namespa
     // deletion").
     const pods = await findIn(name, options.contents.filter(isPods));
     const found = pods.length > 0 ? pods : await findIn(name, contents(), failures);
-    // Its finalizer may have been removed by hand, and the contents may belong to a new namespace of that name.
+    // Confirm that the namespace still exists. Its finalizer may have been removed by hand, and the contents may belong
+    // to a new namespace of that name.
     if (found.length > 0 && !(await confirm(client, resources.namespaces, namespace, isDeleting))) return undefined;
     await Promise.all(
       found.map(({ resource }) =>
@@ -93,7 +94,10 @@ export function namespaceController(context: ControllerContext, options: Namespa
     return [...options.contents, ...custom.filter(({ namespaced }) => namespaced)];
   }
 
-  /** With `failures`, a resource that cannot be listed is noted there and does not hold up the others. */
+  /**
+   * Returns the resources that have objects in the namespace. If `failures` is given, list errors are appended to it
+   * instead of thrown.
+   */
   async function findIn(namespace: string, some: readonly DeletableResource[], failures?: string[]): Promise<Found[]> {
     const results = await Promise.allSettled(some.map((resource) => count(namespace, resource)));
     return results.flatMap((result, index) => {

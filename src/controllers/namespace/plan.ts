@@ -24,7 +24,7 @@ export interface NamespaceObservation {
 export interface NamespacePlan {
   /** Undefined when no condition changes. */
   readonly conditions: NamespaceCondition[] | undefined;
-  /** The namespace without our finalizer; undefined while contents remain. */
+  /** The namespace without the `kubernetes` finalizer, or undefined while contents or failures remain. */
   readonly finalized: Namespace | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** Which pod ranges each node gets, one per family. Pure. */
+/** Computes the pod CIDRs that are free to assign to nodes. Pure. */
 import { addressToBigint, bigintToAddress } from '../../api/meta/address-range.ts';
 import { parseCidr as parseBlock } from '../../api/meta/ip.ts';
 

@@ -108,7 +108,7 @@ it('does not mark a node lost again when it returned after the last heartbeat ro
   await pass(7_000, 'n2');
   expect(ready('n1')).toBe('Unknown');
   const before = h.client.calls.length;
-  // No time passes: the next regular round is not due yet.
+  // The clock does not advance, so the next regular heartbeat poll is not due yet.
   lastHeardMs.set('n1', clock.nowMs());
   h.client.change<Node>(resources.nodes, { name: 'n1' }, (node) => {
     node.status = nodeOf('n1').status;

@@ -39,7 +39,7 @@ export interface NodeLifecycleOptions {
 
 export const defaultGraceMs = 10_000;
 const workers = 16;
-/** The backoff after a failed write, during which heartbeat rounds do not requeue the node. */
+/** The backoff after a failed write, during which heartbeat polls do not requeue the node. */
 const refusedBaseMs = 5;
 const refusedMaxMs = 15_000;
 /** The time that a returning node gets to report the state of its pods. */
@@ -78,7 +78,10 @@ export function nodeLifecycleController(
   /** The last reported pace of each node whose evictions are paused or slowed. */
   const reportedPaces = new Map<string, EvictionPace>();
   const refusals = new FailureBackoff(refusedBaseMs, refusedMaxMs);
-  /** Sets of names, so that a heartbeat round need not read the Node objects of healthy nodes. */
+  /**
+   * The names of all nodes and of those that are not Ready, so that a heartbeat poll need not read the Node objects of
+   * healthy nodes.
+   */
   const names = new Set<string>();
   const notReady = new Set<string>();
   const isChanging = (name: string) => {
@@ -188,7 +191,8 @@ export function nodeLifecycleController(
     const isAwaited = evictsPods(node) && isAnyPodAwaited(observed);
     const timers = gate.toSave(node, { isAwaited, isCounting: requeueAfterMs !== undefined });
     reportPace(node, isAwaited ? gate.paceOf(node) : 'normal');
-    // The cache may still show a taint that was removed, or a node that is back.
+    // Confirm with the API server before evicting. The cache may still show a taint that was removed, or a node as lost
+    // that has returned.
     const isConfirmed =
       evict.length > 0 && (await confirm(client, resources.nodes, node, (present) => isSameVerdict(present, node)));
     const results = await Promise.allSettled([
@@ -227,7 +231,7 @@ export function nodeLifecycleController(
 
   async function remove(pod: Pod): Promise<void> {
     const { namespace, name = '', uid } = pod.metadata!;
-    // The cache of pods may lack a toleration that was added just before the taint.
+    // Confirm the pod's tolerations with the API server. The cache may lack one that was added just before the taint.
     const isSame = ({ spec }: Pod) => isDeepStrictEqual(spec?.tolerations, pod.spec?.tolerations);
     if (!(await confirm(client, resources.pods, pod, isSame))) return;
     await noteDisruption(client, clock, pod, evictedByTaint);

@@ -46,7 +46,7 @@ export class Disruption {
   #readyInZones = 0;
   #unknown = 0;
 
-  /** `node` is undefined when it was deleted. */
+  /** Updates the counts for a node. `node` is undefined if it was deleted. */
   update(name: string, node: Node | undefined): void {
     const old = this.#nodes.get(name);
     if (old) this.#count(old, -1);

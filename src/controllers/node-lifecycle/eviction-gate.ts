@@ -1,8 +1,8 @@
 /**
  * Decides which NoExecute taints may currently evict pods, and keeps their timers. Pure.
  *
- * User taints apply unless every node is lost. The taints for unhealthy nodes also obey `disruption.ts`, and are held
- * until the leader has its own evidence that a Ready node exists.
+ * User-defined taints apply unless every node is lost. The not-ready and unreachable taints also obey the limits in
+ * `disruption.ts`, and their timers pause until this leader has seen a heartbeat of a Ready node.
  */
 import type { Node, Taint } from '../../api/generated/types/core-v1.ts';
 import { keyOf } from '../../client/object-cache.ts';
@@ -24,7 +24,7 @@ interface Tainted {
   isAwaited: boolean;
   /** Whether any pod on the node has time left on a running timer. */
   isCounting: boolean;
-  /** The inputs that controlled the timers in the last round, joined into a string to detect changes. */
+  /** The inputs that controlled the timers at the last heartbeat poll, joined into a string to detect changes. */
   verdict: string;
 }
 
@@ -40,7 +40,7 @@ export class EvictionGate {
     this.#liveness = liveness;
   }
 
-  /** `node` is undefined when it was deleted. */
+  /** Records a node's latest state. `node` is undefined if it was deleted. */
   update(name: string, node: Node | undefined): void {
     this.#disruption.update(name, node);
     const known = this.#tainted.get(name);
@@ -75,7 +75,9 @@ export class EvictionGate {
     return due;
   }
 
-  /** The taints that may evict now; see {@link TaintTimers.inForce}. */
+  /**
+   * Advances the node's timers and returns the taints that may currently evict pods; see {@link TaintTimers.inForce}.
+   */
   inForce(node: Node, monotonicMs: number, nowMs: number): Taint[] {
     const tainted = this.#tainted.get(keyOf(node));
     if (!tainted) return [];

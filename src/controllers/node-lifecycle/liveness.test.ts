@@ -16,7 +16,9 @@ class Leader {
     this.#nodes = Array.from({ length: nodes }, (_, index) => `node-${index}`);
   }
 
-  /** Runs a round every `roundMs`. `heardAtMs` is the last heartbeat that the round learns of. */
+  /**
+   * Polls heartbeats every `roundMs`. `heardAtMs` returns the time of the node's last heartbeat, as that poll sees it.
+   */
   run(untilMs: number, heardAtMs: (node: number, nowMs: number) => number, roundMs = 1_000): this {
     while (this.#nowMs + roundMs <= untilMs) {
       this.#nowMs += roundMs;
@@ -86,7 +88,7 @@ it('finds a dead node after five minutes however many others flap', () => {
 it('detects mass silence in time when heartbeats are a whole grace period apart', () => {
   const liveness = new Liveness(10_000);
   const nodes = Array.from({ length: 1_000 }, (_, index) => `node-${index}`);
-  // Their heartbeats are due one after the other, and none arrives.
+  // The nodes' heartbeats are due one after the other, and none arrives.
   for (let nowMs = 0; nowMs < 30_000; nowMs += 250) {
     const agesMs = nodes.map((_, index) => Math.max(0, nowMs - 10 * index));
     liveness.observe(nodes, agesMs, nowMs);

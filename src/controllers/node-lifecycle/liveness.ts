@@ -1,5 +1,6 @@
 /**
- * Tracks how long each node has been silent, as observed by this leader. Pure.
+ * Tracks how long each node has been silent, as observed by this leader. A round is one poll of all masters for
+ * heartbeats. Pure.
  *
  * Silence counts only while the leader is observing: not before its first round, and not while it stalls, because
  * heartbeats then wait unread. A round without news of a node never makes its silence jump, so a slow follower does no
@@ -9,13 +10,17 @@
  * grace period is extended.
  */
 
-/** One round adds at most this much silence. A round that waits for a frozen master still counts in full. */
+/**
+ * The most silence that one heartbeat poll can add. It is long enough that a poll that waits for a frozen master counts
+ * in full.
+ */
 const maxStepMs = 2_500;
 /** A node is late after half the grace period, but not before it has missed two heartbeats. */
 const minLateMs = 5_000;
 /**
- * Mass silence needs a lower threshold than "late". In a large cluster heartbeats are up to a grace period apart, so
- * only half of the nodes are late when the first one's grace period expires.
+ * A node is overdue after this share of the grace period. Mass silence counts overdue nodes instead of late ones: in a
+ * large cluster heartbeats are up to a grace period apart, so only half of the nodes are late when the first one's
+ * grace period expires.
  */
 const overdueShare = 0.3;
 const minOverdueMs = 3_000;
@@ -34,7 +39,7 @@ interface Watched {
   isOverdue: boolean;
   /** Whether any master heard from the node within the grace period. */
   isHeard: boolean;
-  /** The last round that included the node. */
+  /** The number of the last heartbeat poll that included the node. */
   round: number;
 }
 
@@ -45,7 +50,7 @@ export class Liveness {
   #lastRoundMs: number | undefined;
   /** The total observed time, which excludes the leader's stalls. */
   #watchedMs = 0;
-  /** When the latest {@link minDisruptedNodes} late nodes were heard again, in watched time. */
+  /** The times, on the `#watchedMs` scale, of the last {@link minDisruptedNodes} returns of late nodes. */
   #returnsMs: number[] = [];
   #extendedGraceMs = 0;
   #isEveryNodeLost = false;
@@ -92,20 +97,22 @@ export class Liveness {
   }
 
   /**
-   * Returns 0 for an unknown node. The result is capped at the grace period until an extended grace period has passed.
+   * Returns how long the node has been silent, or 0 for an unknown node. While the grace period is extended, the result
+   * is capped at the normal grace period until the silence exceeds the extended one.
    */
   silentMs(node: string): number {
     const silentMs = this.#nodes.get(node)?.silentMs ?? 0;
     return silentMs > this.#extendedGraceMs ? silentMs : Math.min(silentMs, this.#graceMs);
   }
 
-  /** False while no node has been observed. */
+  /** Whether every node has been silent for longer than the grace period. False while no node has been observed. */
   isEveryNodeLost(): boolean {
     return this.#isEveryNodeLost;
   }
 
   /**
-   * Whether the last round showed that the node is alive. A low {@link silentMs} may only mean that the leader is new.
+   * Whether the last heartbeat poll showed that the node is alive. A low {@link silentMs} may only mean that the leader
+   * is new.
    */
   isHeard(node: string): boolean {
     return this.#nodes.get(node)?.isHeard ?? false;
@@ -121,7 +128,7 @@ export class Liveness {
   }
 }
 
-/** Nodes that have long been dead do not count. */
+/** Whether most nodes are overdue at once. Nodes that have long been dead do not count. */
 function isMassSilence(nodes: readonly Watched[]): boolean {
   const recent = nodes.filter(({ silentMs }) => silentMs <= massSilenceGraceMs);
   const overdue = recent.filter(({ isOverdue }) => isOverdue).length;

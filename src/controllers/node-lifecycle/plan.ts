@@ -68,7 +68,8 @@ export interface PodsObservation {
   readonly node: Node;
   readonly pods: readonly Pod[];
   /**
-   * No node is reachable. The control plane is then more likely at fault, and evicted pods would have nowhere to run.
+   * Whether no node is reachable. The control plane is then more likely at fault, and evicted pods would have nowhere
+   * to run.
    */
   readonly isEveryNodeLost: boolean;
   readonly evictionMs: number | undefined;

@@ -6,11 +6,14 @@ import type { Liveness } from './liveness.ts';
 /** Returns the milliseconds since any master last heard from each node, in the order of `nodes`, or -1 for never. */
 export type LastSeen = (nodes: string[]) => Promise<number[]>;
 
-/** The number of rounds per grace period. A dead node is detected at most one round late. */
+/**
+ * The number of heartbeat polls per grace period, within the interval limits below. A dead node is detected at most one
+ * poll late.
+ */
 const perGrace = 10;
 const minRoundMs = 100;
 const maxRoundMs = 1_000;
-/** Before a node is declared lost, a response older than this is refreshed. */
+/** Before a node is declared lost, heartbeats are polled again if the last poll is older than this. */
 const maxAnswerAgeMs = 250;
 
 export interface RoundsOptions {
@@ -26,9 +29,9 @@ export class Rounds {
   readonly #options: RoundsOptions;
   #begun = 0;
   #current: Promise<void> | undefined;
-  /** The last completed round. */
+  /** The last completed heartbeat poll. */
   #answered = { number: 0, begunMs: Number.NEGATIVE_INFINITY };
-  /** For each node, the number of rounds that had started when it last changed. */
+  /** For each node, the number of heartbeat polls that had started when the Node object last changed. */
   readonly #begunAtChange = new Map<string, number>();
 
   constructor(context: ControllerContext, options: RoundsOptions) {
@@ -58,8 +61,8 @@ export class Rounds {
   }
 
   /**
-   * Waits for a recent round that started after the node's last change. That change is often the node's return, and an
-   * older round would declare it lost again.
+   * Waits for a recent heartbeat poll that started after the node's last change. That change is often the node's
+   * return, and an older poll would declare it lost again.
    */
   async younger(node: string): Promise<void> {
     const sinceMs = this.#context.clock.monotonicMs() - maxAnswerAgeMs;

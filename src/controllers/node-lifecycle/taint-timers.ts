@@ -13,7 +13,7 @@ import { notReadyTaint, unreachableTaint } from './taints.ts';
 
 export const timersAnnotation = 'trimast.io/eviction-timers';
 
-/** One step adds at most this much, so that a frozen leader does not count its pause. */
+/** One call of `advance` adds at most this much time, so that a frozen leader does not count its pause. */
 const maxStepMs = 2_500;
 /** A timer is saved when it has advanced by this long, or by this share of its time if that is more. */
 const minUnsavedMs = 10_000;
@@ -46,7 +46,10 @@ export class TaintTimers {
     this.isAdmitted = saved.isAdmitted;
   }
 
-  /** `nowMs` is monotonic. A step counts only if the timer ran at its start and at its end. */
+  /**
+   * Advances the timers to the monotonic time `nowMs`. A timer counts the interval only if it was running at both its
+   * start and its end.
+   */
   advance(node: Node, modeOf: (taint: Taint) => TimerMode, nowMs: number): void {
     const stepMs = Math.min(maxStepMs, nowMs - (this.#lastStepMs ?? nowMs));
     this.#lastStepMs = nowMs;
@@ -101,7 +104,10 @@ function idOf({ key, value = '', timeAdded = '' }: Taint): string {
   return `${key}=${value}@${timeAdded}`;
 }
 
-/** Ten years. This controller never writes larger values, and they could produce an invalid date. */
+/**
+ * Ten years. Larger saved values are ignored: this controller never writes them, and they could produce an invalid
+ * date.
+ */
 const maxSavedSeconds = 10 * 365 * 86_400;
 
 function parse({ metadata }: Node): { elapsedMs: Map<string, number>; isAdmitted: boolean } {

@@ -66,7 +66,8 @@ export function podGcController(context: ControllerContext, options: PodGcOption
         await gone(noteDisruption(client, clock, pod, nodeIsGone, { phase: 'Failed' }));
       }
       if (!isOrphan && !(await isSurelyLeftBehind(pod))) return undefined;
-      // A finalizer keeps the pod, and its owner may be waiting for a final phase that no node will report.
+      // Mark the pod Failed, because a finalizer keeps it and its owner may be waiting for a final phase that no node
+      // will report.
       if (!isOrphan && !isFinished(pod) && pod.metadata?.finalizers?.length) await markFailed(pod);
       await remove(pod);
       return undefined;
@@ -82,8 +83,9 @@ export function podGcController(context: ControllerContext, options: PodGcOption
   }
 
   /**
-   * Deletes a pod gracefully if its deleted node may still run it, so that no replacement takes its name meanwhile. It
-   * is not kept, because the node may register again with another pod range. Returns the time that the agent has left.
+   * Deletes a pod gracefully if its deleted node may still run it, so that no replacement takes its name meanwhile. The
+   * pod is deleted even if the node may register again, because the node could then get another pod CIDR. Returns the
+   * milliseconds that the agent has left to stop it.
    */
   async function letAgentStop(pod: Pod): Promise<number> {
     const requestedMs = stopRequestedMs(pod);
@@ -105,13 +107,19 @@ export function podGcController(context: ControllerContext, options: PodGcOption
       remove(pod).catch((error: unknown) => logger.debug({ pod: keyOf(pod), err: error }, 'pod not removed'));
   }
 
-  /** Confirms with the API server, because the node cache may be behind the pod cache. */
+  /**
+   * Whether the pod's Node no longer exists. The API server must confirm it, because the node cache may be behind the
+   * pod cache.
+   */
   async function hasLostNode({ spec }: Pod): Promise<boolean> {
     const name = spec?.nodeName;
     return name !== undefined && !nodes.get(name) && (await gone(client.get(resources.nodes, { name }))) === undefined;
   }
 
-  /** Removing a pod that still runs would let a second one take its name and volumes. */
+  /**
+   * Like `isLeftBehind`, but confirms an out-of-service node with the API server. Removing a pod that still runs would
+   * let a second one take its name and volumes.
+   */
   async function isSurelyLeftBehind(pod: Pod): Promise<boolean> {
     const node = nodes.get(pod.spec?.nodeName ?? '');
     return isLeftBehind(pod) && (!node || (await confirm(client, resources.nodes, node, isOutOfService)));

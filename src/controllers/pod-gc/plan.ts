@@ -11,7 +11,10 @@ export function wasReporting({ status }: Node): boolean {
   return status?.conditions?.some((one) => one.type === 'Ready' && one.status !== 'Unknown') ?? false;
 }
 
-/** When this controller asked the pod's agent to stop it. The time is in the pod, so that the next leader knows it. */
+/**
+ * Returns when this controller requested that the agent stop the pod. The time is stored in the pod's DisruptionTarget
+ * condition, so that the next leader knows it.
+ */
 export function stopRequestedMs(pod: Pod): number | undefined {
   const target = podCondition(pod, 'DisruptionTarget');
   if (target?.status !== 'True' || target.reason !== 'DeletionByPodGC') return undefined;

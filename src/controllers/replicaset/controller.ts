@@ -15,7 +15,7 @@ import { observeAges } from './monitor.ts';
 import { planReplicaSet, restMsOf, withFailure } from './plan.ts';
 
 const workers = 32;
-/** Only a fallback: the create window requeues a waiting ReplicaSet when its turn comes. */
+/** Only a fallback: `CreateWindow` requeues a waiting ReplicaSet as soon as it may create pods. */
 const windowRetryMs = 10_000;
 
 export function replicaSetController(context: ControllerContext, kind: ReplicaKind): Runnable {

@@ -120,7 +120,7 @@ export function withFailure(
   const others = conditions.filter(({ type }) => type !== 'ReplicaFailure');
   const present = conditions.find(({ type }) => type === 'ReplicaFailure');
   if (!failure) return others.length > 0 ? { ...rest, conditions: others } : rest;
-  // The first message stays, as in Kubernetes: each refusal names another generated pod.
+  // Keep the first message, as Kubernetes does, because each rejection names a different generated pod.
   const unchanged = present?.reason === failure.reason;
   const condition: ReplicaSetCondition = unchanged
     ? present

@@ -39,7 +39,8 @@ export function claimTemplateController(context: ControllerContext): Runnable {
   const loop = new ControlLoop<Pod>(context, { resource: resources.pods, kind: 'Pod', component });
   const claims = loop.owns<ResourceClaim>(resources.resourceClaims);
   const concerns = (pod: Pod) => named(pod, 'template').length > 0 && !isDeleting(pod) && !isDone(pod);
-  // This scan rarely finds anything, because a template usually exists before its pods.
+  // A new template requeues the pods that name it. This scan rarely finds any, because a template usually exists before
+  // its pods.
   const templates = loop.watches<ResourceClaimTemplate>(resources.resourceClaimTemplates, ({ object, old, isGone }) =>
     old || isGone
       ? []

@@ -50,7 +50,8 @@ export function resourceQuotaController(context: ControllerContext, all: readonl
       if (!isDeepStrictEqual(quota.status?.hard, old.status?.hard)) loop.wake([quota], lateMs);
     },
   });
-  // Most changes to a quota affect only its status and need no reconcile.
+  // By default, reconcile only quotas without a status. Most changes to the others affect only their status, and the
+  // handler above covers the rest.
   return loop.runs(workers, reconcile, { concerns: ({ status }) => status?.hard === undefined, whenSynced: follow });
 
   function follow(): void {

@@ -59,13 +59,15 @@ export interface RunOptions<T> {
   /** Cleans up after an object that no longer exists. */
   readonly bury?: (key: string) => Promise<void>;
   /**
-   * Runs instead of a pass for a quarantined object that is being deleted, and removes whatever blocks the deletion.
+   * Runs instead of a reconcile for a quarantined object that is being deleted, and removes whatever blocks the
+   * deletion.
    */
   readonly abandon?: (key: string) => Promise<void>;
-  /** Called once all caches have synced, before the first pass. */
+  /** Called once all caches have synced, before the first reconcile. */
   readonly whenSynced?: () => void;
   /**
-   * The minimum milliseconds between two passes over one object, for expensive passes and frequent changes. Default 0.
+   * The minimum milliseconds between two reconciles of one object, for objects that are expensive to reconcile and
+   * change often. Default 0.
    */
   readonly restMs?: (object: T) => number;
 }
@@ -85,11 +87,11 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
   readonly #synced: Promise<boolean>[];
   readonly #statuses: PendingWrites<T>;
   readonly #kept = new KeptStatuses();
-  /** The writers whose writes must be visible in the caches before the next pass. */
+  /** The writers whose writes must be visible in the caches before the next reconcile. */
   readonly #writers: Writer[];
-  /** The end time of the last pass, for objects with a nonzero `restMs`. */
+  /** The end time of the last reconcile, for objects with a nonzero `restMs`. */
   readonly #endedMs = new Map<string, number>();
-  /** Objects whose last pass failed, each with the earliest time at which its status messages may be rewritten. */
+  /** Objects whose last reconcile failed, each with the earliest time at which its status messages may be rewritten. */
   readonly #failing = new Map<string, number>();
 
   constructor(context: ControllerContext, kind: ControlledKind) {
@@ -148,7 +150,8 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
   }
 
   /**
-   * Makes passes also wait for the writes of `writer`. Use it for writes that bypass the loop and its `Owned` objects.
+   * Makes reconciles also wait for the writes of `writer`. Use it for writes that bypass the loop and its `Owned`
+   * objects.
    */
   awaits(writer: Writer): void {
     this.#writers.push(writer);

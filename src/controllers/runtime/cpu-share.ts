@@ -1,6 +1,6 @@
 /**
- * Keeps a loop's passes from starving the informers. A pass that reads a whole namespace uses up the informers' time
- * slice, so they would deliver one change per pass, and each change would trigger another pass.
+ * Keeps a control loop from starving the informers. A reconcile that reads a whole namespace uses up the informers'
+ * time slice, so they would deliver one change per reconcile, and each change would trigger another reconcile.
  */
 
 import { backlogsDone } from '../../lib/async/time-slices.ts';
@@ -8,7 +8,7 @@ import type { Clock } from '../../lib/clock.ts';
 
 /** A loop yields after it has computed for this long. */
 const quantumMs = 4;
-/** While informers have a backlog, they get this many times as long as the loop took. */
+/** While informers have a backlog, the loop pauses for up to this multiple of the time that it computed. */
 const pauseFactor = 3;
 const maxPauseMs = 250;
 

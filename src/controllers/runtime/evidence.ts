@@ -23,7 +23,10 @@ export interface Identity {
 
 export type Cache = Pick<Informer<TypedObject>, 'resource' | 'reach'>;
 
-/** Waits until the cache has every write that preceded this version of `trigger`, or until it cannot get there. */
+/**
+ * Waits until the cache has every write that preceded this version of `trigger`, or until it is clear that the cache is
+ * failing or cannot be verified.
+ */
 export function reach(cache: Cache, trigger: TypedObject): Promise<CacheState> {
   return cache.reach(Number(trigger.metadata?.resourceVersion ?? 0));
 }
@@ -41,9 +44,10 @@ export async function awaitCaches(caches: readonly Cache[], trigger: TypedObject
 }
 
 /**
- * Reads exactly this object from the API server. Undefined proves that it is gone: its name is free or has another UID.
+ * Reads the object with this name and UID from the API server. A result of undefined proves that it is gone: no object
+ * has the name, or it has another UID.
  *
- * @throws ApiError also `NotFound`, if the resource is not served: the object may then still be stored.
+ * @throws ApiError, including `NotFound` if the resource is not served, because the object may then still be stored.
  */
 export async function readExactly<T extends TypedObject>(
   client: ApiClient,

@@ -1,6 +1,6 @@
 /**
  * Remembers statuses that the server stored differently than they were written, as when an older server drops unknown
- * fields. Otherwise such a status would differ, and be rewritten, on every pass.
+ * fields. Otherwise such a status would differ, and be rewritten, on every reconcile.
  */
 import { isDeepStrictEqual } from 'node:util';
 

@@ -1,10 +1,13 @@
-/** One ServiceCIDR's next step. Pure. */
+/** Computes the next step for a ServiceCIDR: update its finalizer or its Ready condition, or wait. Pure. */
 import type { IPAddress, ServiceCIDR } from '../../api/generated/types/networking-v1.ts';
 import { isInRange, usableRange } from '../../api/meta/address-range.ts';
 import { timestampOf } from '../../api/meta/timestamp.ts';
 
 export const finalizer = 'networking.k8s.io/service-cidr-finalizer';
-/** Masters that have not seen the deletion yet may still allocate addresses from the range. */
+/**
+ * How long a deleted ServiceCIDR keeps its finalizer. Masters that have not seen the deletion yet may still allocate
+ * addresses from it.
+ */
 const graceMs = 10_000;
 const readyMessage = 'Kubernetes Service CIDR is ready';
 const blockedMessage =
@@ -39,7 +42,7 @@ export function planServiceCidr(
   );
 }
 
-/** Whether some address is in this range and in no other range that is staying. */
+/** Whether some address is in this range and in no other range that is not being deleted. */
 function isNeeded(range: ServiceCIDR, all: readonly ServiceCIDR[], addresses: Iterable<IPAddress>): boolean {
   const rangesOf = ({ spec }: ServiceCIDR) => (spec?.cidrs ?? []).map(usableRange).filter((one) => one !== undefined);
   const own = rangesOf(range);

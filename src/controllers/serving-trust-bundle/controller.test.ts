@@ -5,7 +5,7 @@ import { harness, ManualClock } from '../testing/harness.ts';
 import { clusterTrustBundles, servingTrustBundleController } from './controller.ts';
 import { servingSigner } from './plan.ts';
 
-/** The SHA-256 of "abc" begins with these digits. */
+/** The name ends with the first 24 hexadecimal digits of the SHA-256 of "abc". */
 const name = 'kubernetes.io:kube-apiserver-serving:ba7816bf8f01cfea414140de';
 
 async function start() {

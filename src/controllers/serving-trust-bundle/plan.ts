@@ -1,9 +1,9 @@
-/** The ClusterTrustBundle that holds the API server's certificate authorities. Pure. */
+/** Plans the ClusterTrustBundle that holds the API server's CAs. Pure. */
 import { createHash } from 'node:crypto';
 import type { ClusterTrustBundle } from '../../api/generated/types/certificates-v1.ts';
 
 export const servingSigner = 'kubernetes.io/kube-apiserver-serving';
-/** Hexadecimal digits of the content's SHA-256 in the name, as in Kubernetes. */
+/** The number of hexadecimal digits of the content's SHA-256 that the name includes, as in Kubernetes. */
 const hashLength = 24;
 
 /** The fields are listed in the order in which they must be applied, so that pods always find a bundle. */

@@ -4,7 +4,10 @@ import type { DeletableResource } from './deletable-resource.ts';
 
 const neededVerbs = ['list', 'watch', 'delete'];
 
-/** Each stored resource once: in its storage version if that is served, otherwise in another. */
+/**
+ * Returns each resource that supports list, watch and delete once: in its storage version if that is served, otherwise
+ * in another version.
+ */
 export function builtInResources(definitions: readonly ResourceDefinition[]): readonly DeletableResource[] {
   const byStorage = new Map<string, ResourceDefinition>();
   for (const definition of definitions) {

@@ -6,7 +6,10 @@ interface AnyCondition {
   readonly lastTransitionTime?: string | undefined;
 }
 
-/** Replaces the condition of that type in place, or appends it. The transition time moves only with the status. */
+/**
+ * Replaces the condition of the same type in place, or appends `next`. The transition time changes only when the status
+ * does.
+ */
 export function withCondition<C extends AnyCondition>(
   conditions: readonly C[] | undefined,
   next: NoInfer<Omit<C, 'lastTransitionTime'>> & AnyCondition,

@@ -21,7 +21,8 @@ export interface CustomResourceHandler {
 }
 
 /**
- * Returns the definition's resource, preferring the storage version if it is served. Undefined if no version is served.
+ * Returns the definition's resource, preferring the storage version if it is served. Returns undefined if the
+ * definition is not established or serves no version.
  */
 export function resourceOfDefinition({ spec, status }: CustomResourceDefinition): DeletableResource | undefined {
   const isTrue = status?.conditions?.some(({ type, status: state }) => type === 'Established' && state === 'True');

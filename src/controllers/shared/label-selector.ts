@@ -1,7 +1,10 @@
 import type { LabelSelector } from '../../api/generated/types/meta-v1.ts';
 import { fromLabelSelector, type LabelRequirements, matchesLabels } from '../../api/meta/label-selector.ts';
 
-/** Caches parsed selectors, each of which is matched against thousands of pods. Cached objects are never mutated. */
+/**
+ * Caches parsed selectors, each of which is matched against thousands of pods. This is safe because objects from
+ * informers are never mutated.
+ */
 const known = new WeakMap<LabelSelector, LabelRequirements>();
 
 /**

@@ -5,7 +5,10 @@ export function podCondition(pod: Pod, type: string): PodCondition | undefined {
   return pod.status?.conditions?.find((condition) => condition.type === type);
 }
 
-/** Not finished and not being deleted: a terminating pod counts as gone, so that its replacement starts at once. */
+/**
+ * Whether the pod is neither finished nor terminating. A terminating pod counts as gone, so that its replacement starts
+ * at once.
+ */
 export function isActive(pod: Pod): boolean {
   return !isFinished(pod) && pod.metadata?.deletionTimestamp === undefined;
 }

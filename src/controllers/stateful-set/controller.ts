@@ -33,7 +33,8 @@ export function statefulSetController(context: ControllerContext): Runnable {
   const pods = loop.owns<Pod>(resources.pods, isMember);
   const claims = loop.watches<PersistentVolumeClaim>(
     resources.persistentVolumeClaims,
-    // Recheck on owner changes: a pass that saw a stale claim may have left an owner whose deletion would delete it.
+    // Requeue when a claim is deleted or its owners change. A reconcile that saw a stale claim may have left an owner
+    // reference that would get the claim garbage-collected.
     ({ object: { metadata }, old, isGone }) =>
       isGone || (old && !isDeepStrictEqual(old.metadata?.ownerReferences, metadata?.ownerReferences))
         ? loop.objects.byNamespace(metadata!.namespace!).filter((set) => mayClaim(set, metadata!.name!))
@@ -117,7 +118,7 @@ export function statefulSetController(context: ControllerContext): Runnable {
       await client.create(resources.persistentVolumeClaims, wanted);
       loop.recorder.record(set, 'Normal', 'SuccessfulCreate', `Created claim: ${wanted.metadata?.name}`);
     } catch (error) {
-      // An earlier pass created the claim, and the cache does not show it yet.
+      // An earlier reconcile created the claim, and the cache does not show it yet.
       if (isReason(error, 'AlreadyExists')) return;
       const message = `Error creating claim ${wanted.metadata?.name}: ${String((error as Error).message)}`;
       loop.recorder.record(set, 'Warning', 'FailedCreate', message);
@@ -134,7 +135,7 @@ export function statefulSetController(context: ControllerContext): Runnable {
   }
 }
 
-/** Whether the pass gives an existing claim an owner, or deletes a pod whose claims are deleted with it. */
+/** Whether this reconcile leaves an updated claim with an owner, or deletes a pod whose claims are deleted with it. */
 function endangersClaims(set: StatefulSet, deleted: readonly Pod[], plans: readonly ClaimPlan[]): boolean {
   if (plans.some(({ update }) => update.some(({ metadata }) => metadata?.ownerReferences?.length))) return true;
   const { whenScaled } = set.spec?.persistentVolumeClaimRetentionPolicy ?? {};

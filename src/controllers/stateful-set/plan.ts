@@ -45,8 +45,8 @@ interface View {
   readonly set: StatefulSet;
   readonly isOrdered: boolean;
   /**
-   * The pods from the first ordinal on, with undefined for missing ones. Truncated once it includes a full burst of
-   * missing pods.
+   * The pods in ordinal order, with undefined for missing ones. It has at most `burstReplicas` more entries than there
+   * are pods.
    */
   readonly replicas: readonly (Pod | undefined)[];
   /** Pods outside the desired range of ordinals, highest first. */

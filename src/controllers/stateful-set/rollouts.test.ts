@@ -18,8 +18,9 @@ const rolling = (rollingUpdate: object) => ({ updateStrategy: { type: 'RollingUp
 const parallel = { podManagementPolicy: 'Parallel' };
 
 /**
- * `state` has a letter per ordinal: `o` old and Ready, `n` new and Ready, `u` old and not Ready, `v` new and not Ready,
- * `f` old and Failed, `s` old and Succeeded, `t` terminating, `.` missing. Created pods are Ready from now on.
+ * Returns the steps of a rollout. `state` has a letter per ordinal: `o` old and Ready, `n` new and Ready, `u` old and
+ * not Ready, `v` new and not Ready, `f` old and Failed, `s` old and Succeeded, `t` terminating, `.` missing. Pods that
+ * the rollout creates are Ready immediately.
  */
 function stepsFrom(state: string, spec: Partial<StatefulSetSpec>): string {
   const statefulSet: StatefulSet = {

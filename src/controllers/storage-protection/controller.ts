@@ -74,7 +74,10 @@ export function storageProtectionController(context: ControllerContext): Runnabl
   return { run: async () => void (await Promise.all(all.map((one) => one.run()))) };
 }
 
-/** The binder writes the volume's phase last, so its claim may be bound and in use already. */
+/**
+ * Whether the volume's claim already names it. The binder writes the volume's phase last, so the claim may be bound and
+ * in use before the volume is Bound.
+ */
 async function isAboutToBeBound(client: ApiClient, { metadata, spec, status }: PersistentVolume): Promise<boolean> {
   const { namespace, name = '', uid } = spec?.claimRef ?? {};
   if (!uid || status?.phase === 'Released' || status?.phase === 'Failed') return false;
@@ -82,7 +85,10 @@ async function isAboutToBeBound(client: ApiClient, { metadata, spec, status }: P
   return claim !== undefined && claim.spec?.volumeName === metadata?.name;
 }
 
-/** Removes the finalizer from a deleted object as soon as it `isFree`, and restores it on others that have lost it. */
+/**
+ * Returns a loop that removes the finalizer from a terminating object as soon as `isFree` is true, and restores it on
+ * live objects that have lost it.
+ */
 function released<T extends TypedObject>(
   loop: ControlLoop<T>,
   finalizer: string,

@@ -1,4 +1,4 @@
-/** Whether claims, volumes and attribute classes are in use. Pure. */
+/** Decides whether claims, volumes and VolumeAttributesClasses are in use. Pure. */
 import type {
   PersistentVolume,
   PersistentVolumeClaim,

@@ -1,5 +1,6 @@
 /**
- * Keeps the `Unused` condition of bound claims. Its transition time says since when no pod has referred to the claim.
+ * Maintains the `Unused` condition of bound claims. While it is True, its transition time shows when the last pod
+ * stopped using the claim.
  */
 import type { PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
@@ -13,7 +14,10 @@ import { claimsOf, planUnused, tracksUse, unusedCondition } from './plan.ts';
 const workers = 4;
 /** After an upgrade no claim has the condition. This is the interval between the backfill writes. */
 const backfillIntervalMs = 50;
-/** The controller's role in an older Kubernetes does not allow the write. */
+/**
+ * The retry delay after a forbidden status write. The controller's role in older Kubernetes versions does not allow
+ * that write.
+ */
 const forbiddenRetryMs = 30 * 60_000;
 
 export function unusedClaimsController(context: ControllerContext): Runnable {

@@ -1,4 +1,4 @@
-/** Tests against the real API server, and inspects the bytes in its store. */
+/** Tests storage version migrations against the real API server, and inspects the bytes in its store. */
 import { expect, it, onTestFinished } from 'vitest';
 import { definitionOf, specOf, versionOf } from '../../api/custom-resources/testing.ts';
 import type { CustomResourceDefinition } from '../../api/generated/types/apiextensions-v1.ts';
@@ -72,7 +72,7 @@ async function setUp(count: number) {
         metadata: { name },
         spec: { resource },
       }),
-    /** The conditions that are true. */
+    /** Returns the type and message of each of the migration's conditions that is True. */
     state: async (name?: string) =>
       (await conditionsOf(name))
         .filter((one) => one.status === 'True')

@@ -1,9 +1,9 @@
 /**
- * Carries out StorageVersionMigrations, one page of objects per pass.
+ * Carries out StorageVersionMigrations, one page of objects per reconcile.
  *
- * The order of writes makes every step safe to repeat: the CustomResourceDefinition is marked, then the start revision
- * is recorded, then the objects are rewritten, then the definition's `storedVersions` change, and the migration's
- * outcome comes last.
+ * The order of writes makes every step safe to repeat: the CustomResourceDefinition gets the StorageMigrating
+ * condition, then the start revision is recorded, then the objects are rewritten, then the definition's
+ * `storedVersions` change, and the migration's outcome comes last.
  */
 import type {
   CustomResourceDefinition,
@@ -130,7 +130,7 @@ export function storageVersionMigrationController(
     return undefined;
   }
 
-  /** Unmarks the definition of a migration that was deleted while running. */
+  /** Clears the StorageMigrating condition of the definition whose migration was deleted while running. */
   async function bury(name: string): Promise<void> {
     cursors.delete(name);
     const marked = definitions.list().find((definition) => startOf(definition, name));

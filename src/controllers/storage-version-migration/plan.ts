@@ -1,4 +1,4 @@
-/** The conditions of a StorageVersionMigration, and of the CustomResourceDefinition that it migrates. Pure. */
+/** Computes the conditions of a StorageVersionMigration, and of the CustomResourceDefinition that it migrates. Pure. */
 import type {
   CustomResourceDefinition,
   CustomResourceDefinitionStatus,
@@ -16,7 +16,10 @@ export interface Outcome {
   readonly message: string;
 }
 
-/** Error texts come from webhooks, and the API limits a condition's message. */
+/**
+ * Messages are truncated to this length, because they may quote webhook errors and the API limits a condition's
+ * message.
+ */
 const maxMessageLength = 2_048;
 const definitionCondition = 'StorageMigrating';
 
@@ -45,7 +48,7 @@ export function runningStatus(migration: Migration, detail: string, nowMs: numbe
   return statusWith(migration, { type: 'Running', status: 'True', reason: 'MigrationRunning', message }, nowMs);
 }
 
-/** Without an outcome, only `Running` is cleared. */
+/** Returns the final status of a migration. Without an outcome, it only sets `Running` to False. */
 export function endedStatus(migration: Migration, outcome: Outcome | undefined, nowMs: number): Status {
   const stopped = { type: 'Running', status: 'False', reason: 'MigrationCompleted', message: 'Migration completed' };
   const status = statusWith(migration, stopped, nowMs);
@@ -59,7 +62,7 @@ function statusWith({ status }: Migration, condition: Omit<Condition, 'lastTrans
   return { ...status, conditions: withCondition<Condition>(status?.conditions, { ...condition, message }, nowMs) };
 }
 
-/** Why rewriting the definition's objects could lose data; undefined when it cannot. */
+/** Returns the reason why rewriting the definition's objects could lose data, or undefined if it is safe. */
 export function refusalOf({ spec }: CustomResourceDefinition): string | undefined {
   const storage = spec.versions.find((version) => version.storage);
   if (storage?.served || spec.conversion?.strategy === 'Webhook') return undefined;
@@ -89,8 +92,9 @@ export function startOf({ status }: CustomResourceDefinition, migration: string)
 }
 
 /**
- * Old versions leave `storedVersions` only if every object was rewritten and the spec did not change meanwhile:
- * otherwise some objects may still be stored in them. Undefined when the definition is not marked for this migration.
+ * Returns the definition's status at the end of a migration, or undefined if its condition does not name this
+ * migration. Old versions are removed from `storedVersions` only if every object was rewritten and the spec did not
+ * change meanwhile; otherwise some objects may still be stored in them.
  */
 export function definitionAtEnd(
   definition: CustomResourceDefinition,

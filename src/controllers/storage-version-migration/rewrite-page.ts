@@ -8,7 +8,7 @@ import { keyOf } from '../../client/object-cache.ts';
 import type { ApiClient } from '../../client/types.ts';
 
 export const pageSize = 50;
-/** Patches in flight. Objects may have more than a megabyte each. */
+/** The maximum number of concurrent patches. It is small because each object may exceed a megabyte. */
 const batchSize = 10;
 /** Status codes below 500 for which a retry may succeed. */
 const transientCodes: ReadonlySet<number> = new Set([401, 404, 408, 409, 429]);
@@ -64,7 +64,8 @@ async function rewriteObject(client: ApiClient, resource: GroupVersionResource, 
     await client.patch(resource, { namespace, name }, 'merge', {});
   } catch (cause) {
     if (!(cause instanceof ApiError)) throw cause;
-    // Without the name, NotFound means that the version is no longer served, and the object may still exist.
+    // Ignore NotFound only if the error names the object. Otherwise it means that the version is no longer served, and
+    // the object may still exist.
     if (cause.code === 404 && cause.details?.name === name) return;
     const message = `cannot rewrite "${keyOf(object)}": ${cause.message}`;
     const isTransient = cause.code >= 500 || transientCodes.has(cause.code);

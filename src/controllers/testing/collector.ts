@@ -49,7 +49,7 @@ export async function setUp(hasBookmarksOnDemand: boolean) {
       const watched = builtInResources(createKindRegistry().definitions);
       void new GarbageCollector(context, watched, new CustomResources(context)).run();
     },
-    /** Waits until the collector has collected a new piece of garbage. */
+    /** Creates an object with a missing owner, and waits until the collector has deleted it. */
     async collectsGarbage(): Promise<void> {
       const name = `marker-${markers++}`;
       await create(configMaps, `default/${name}`, { apiVersion: 'v1', kind: 'ConfigMap', name: 'none', uid: name });

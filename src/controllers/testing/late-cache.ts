@@ -4,7 +4,7 @@ import type { Harness } from './harness.ts';
 /** Fills the cache with the current state, and withholds all later changes. */
 export async function freezeCache({ client, context }: Harness, resource: GroupVersionResource): Promise<void> {
   await context.informers.of(resource).synced;
-  // A watch that starts on an empty store would first report all that was added meanwhile.
+  // Let the watch start first. A watch that starts on an empty store would report everything that was added meanwhile.
   await client.idle(2);
   client.holdWatches(resource);
 }

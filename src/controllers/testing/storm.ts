@@ -60,7 +60,7 @@ export async function storm(options: StormOptions): Promise<FakeApiClient> {
   let isStormy = true;
   let leader = lead();
 
-  /** Starts a new leader with its own caches. Later writes of the previous leader are rejected. */
+  /** Starts a new leader with its own caches. Once it is deposed, its requests with a verb in `writes` are rejected. */
   function lead(): AbortController {
     const end = new AbortController();
     const fenced = new Proxy(client, {
@@ -117,7 +117,7 @@ export async function storm(options: StormOptions): Promise<FakeApiClient> {
   return client;
 }
 
-/** The pod was gone, or bound, before the event reached it. */
+/** Ignores errors which mean that the pod was deleted or bound before the random event reached it. */
 function ignoreLate(error: unknown): void {
   if (!isReason(error, 'NotFound') && !isReason(error, 'Conflict')) throw error;
 }

@@ -17,7 +17,10 @@ import { ControllerCan, type DriverPlace, Drivers } from '../volumes/drivers/dri
 import { capacityOf, isOurs, isSame } from './plan.ts';
 
 const lookAgainMs = 60_000;
-/** Creating or deleting a volume triggers a refresh. The pause between refreshes is this long per driver location. */
+/**
+ * The pause between refreshes, per node on which the driver is registered. Creating or deleting a volume triggers a
+ * refresh.
+ */
 const restForPlaceMs = 50;
 const minRestMs = 1_000;
 const questionsAtOnce = 16;
@@ -106,7 +109,7 @@ function parametersOf({ parameters = {} }: StorageClass): Record<string, string>
   return Object.fromEntries(Object.entries(parameters).filter(([name]) => !name.startsWith('csi.storage.k8s.io/')));
 }
 
-/** Groups driver locations by their topology segments. */
+/** Groups the driver's nodes by their topology segments. */
 function alike(places: readonly DriverPlace[]): DriverPlace[][] {
   return [...Map.groupBy(places, ({ segments }) => JSON.stringify(segments)).values()];
 }

@@ -1,4 +1,7 @@
-/** An object is deleted, or replaced under its name, while a controller still works with the old one. */
+/**
+ * Tests that controllers cope when an object is deleted, or replaced by one of the same name, while their cache still
+ * shows the old one.
+ */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
 import type { VolumeAttachment } from '../../api/generated/types/storage-v1.ts';

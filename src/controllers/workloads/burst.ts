@@ -1,13 +1,14 @@
 /** Limits on the work that one workload causes at a time. */
 
-/** The maximum number of pods of one workload that one pass creates or deletes. */
+/** The maximum number of pods of one workload that one reconcile creates or deletes. */
 export const burstReplicas = 500;
 
 const podsCountedInMs = 20;
 const maxRestMs = 250;
 
 /**
- * Returns the pause between two passes. Each pass reads all of a workload's pods, and each pod change triggers a pass.
+ * Returns the pause between two reconciles, in milliseconds. Each reconcile reads all of a workload's pods, and each
+ * pod change triggers a reconcile.
  */
 export function restMsFor(pods: number): number {
   return Math.min(Math.floor(pods / podsCountedInMs), maxRestMs);

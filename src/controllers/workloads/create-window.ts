@@ -26,7 +26,7 @@ export class CreateWindow {
   /** The number of pods that are being created or are in {@link #unseen}. */
   #used = 0;
   #unseen: Batch[] = [];
-  /** How many pods each owner wants. */
+  /** The number of pods that each waiting owner wants to create, in order of arrival. */
   readonly #waiting = new Map<string, number>();
 
   /** `wake` is called when a waiting owner may try again. */

@@ -13,9 +13,11 @@ import { controllerOf } from '../shared/owners.ts';
 const heapShare = 1 / 8;
 /** The fixed overhead per object in caches, indexes and the scheduler. */
 const objectBytes = 4 << 10;
-/** A workload may have this much, and at least one pod, even when the budget is used up. */
+/**
+ * A workload may use this many bytes for Pending pods, and have at least one such pod, even when the budget is used up.
+ */
 const guaranteedBytes = 64 << 10;
-/** The maximum total size of the pods created in one pass. */
+/** The maximum total size of the pods created in one reconcile. */
 const burstBytes = 8 << 20;
 
 /** Estimates the pod's memory use, including the claims that are created for it. */
@@ -31,7 +33,7 @@ export class PendingBudget {
   readonly #limitBytes: number;
   /** By owner UID. Each of an owner's pods is charged at the largest size seen. */
   readonly #owners = new Map<string, { count: number; eachBytes: number }>();
-  /** The owner's uid by the uid of each Pending pod. */
+  /** Maps the UID of each Pending pod to the UID of its owner. */
   readonly #charged = new Map<string, string>();
   #usedBytes = 0;
 
@@ -44,7 +46,8 @@ export class PendingBudget {
 
   constructor(pods: Pick<Informer<Pod>, 'attach'>, limitBytes: number) {
     this.#limitBytes = limitBytes;
-    // Initial replays run in order, so the budget is complete before the first pass of any loop that owns pods.
+    // Handlers receive the existing pods in the order of attachment, so the budget is complete before the first
+    // reconcile of any loop that owns pods.
     void pods.attach({
       add: (pod) => this.#charge(pod, chargedOwner(pod)),
       update: (pod) => this.#charge(pod, chargedOwner(pod)),

@@ -1,4 +1,4 @@
-/** Creating and deleting the pods of a workload, with an event for each. */
+/** Creates and deletes the pods of a workload, and records an event for each. */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
 import type { TypedObject } from '../../api/types.ts';
@@ -8,7 +8,7 @@ import { isNamespaceTerminating } from '../shared/errors.ts';
 import type { CreateWindow } from './create-window.ts';
 import { PendingBudget, podBytes } from './pending-budget.ts';
 
-/** How much larger each batch of new pods is than the one before. */
+/** The factor by which each batch of new pods is larger than the previous one. */
 const growth = 8;
 /** The maximum size of `#doomed`. The oldest entry is evicted first. */
 const maxDoomed = 1_000;
@@ -67,7 +67,11 @@ export class PodControl {
     await all(pods.map((pod) => this.#delete(owner, pod)));
   }
 
-  /** @throws Error when not even one pod fits */
+  /**
+   * Calls `create` with as many of the `wanted` pods as the budget for Pending pods allows.
+   *
+   * @throws Error if not even one pod fits
+   */
   #withinBudget<R>(owner: TypedObject, pod: Pod, wanted: number, create: (count: number) => Promise<R>): Promise<R> {
     const uid = owner.metadata!.uid!;
     const bytes = podBytes(pod);

@@ -1,7 +1,7 @@
 /**
  * Backoff for pods that their node rejected, for example for lack of a port or memory. Replacements are likely to be
- * rejected too, so each round waits longer: 1 s, doubling up to 5 minutes. It depends only on the pods, so a new leader
- * computes the same value. Pure.
+ * rejected too, so each new set of them waits longer: 1 s, doubling up to 5 minutes. It depends only on the pods, so a
+ * new leader computes the same value. Pure.
  */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { backoffMs } from '../../client/backoff.ts';
@@ -9,7 +9,7 @@ import { backoffMs } from '../../client/backoff.ts';
 const baseMs = 1_000;
 const maxMs = 5 * 60_000;
 
-/** Returns the remaining backoff, or 0. Every `replicas` rejected pods count as one round. */
+/** Returns the remaining backoff, or 0. It doubles with every `replicas` rejected pods. */
 export function refusedForMs(pods: readonly Pod[], replicas: number, nowMs: number): number {
   let count = 0;
   let lastMs = 0;

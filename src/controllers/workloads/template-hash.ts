@@ -13,7 +13,7 @@ function withoutHash(template: PodTemplateSpec | undefined): PodTemplateSpec {
   return { ...template, metadata };
 }
 
-/** Equal but for the hash label that the controller itself adds. */
+/** Whether the templates are equal, ignoring the hash label that the controller adds. */
 export function isSameTemplate(a: PodTemplateSpec | undefined, b: PodTemplateSpec | undefined): boolean {
   return isEqualTemplate(withoutHash(a), withoutHash(b));
 }
@@ -48,7 +48,7 @@ function withDefaults(template: PodTemplateSpec): PodTemplateSpec {
  */
 export function templateHash(template: PodTemplateSpec, collisionCount: number): string {
   const text = `${canonicalJson(withoutHash(template))}\n${collisionCount}`;
-  // FNV-1a with two offsets: 64 bits out of 32-bit arithmetic.
+  // Combines two 32-bit FNV-1a variants with different offsets into a 64-bit value.
   let low = 0x811c9dc5;
   let high = 0x01234567;
   for (let i = 0; i < text.length; i++) {

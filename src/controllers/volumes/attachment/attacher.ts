@@ -24,7 +24,7 @@ import { Errands } from '../drivers/errands.ts';
 import { capability } from '../provisioner/request.ts';
 
 const workers = 8;
-/** The recheck interval for a driver that this controller does not serve, since its sidecar may be removed. */
+/** The recheck interval for a driver that has its own sidecar, which may be removed later. */
 const lookAgainMs = 60_000;
 /** Records the driver's ID for the node, so that the volume can be detached after the node is deleted. */
 const nodeIdAnnotation = 'csi.alpha.kubernetes.io/node-id';
@@ -84,7 +84,10 @@ class Attacher {
     });
   }
 
-  /** Returns false, without calling the driver, if the cached VolumeAttachment turns out to be stale. */
+  /**
+   * Attaches the volume. Returns false, without calling the driver, if the cached VolumeAttachment turns out to be
+   * stale.
+   */
   async #attach(attachment: VolumeAttachment, volume: PersistentVolume): Promise<boolean> {
     const { attacher: driver, nodeName } = attachment.spec;
     const { csi, accessModes, volumeMode, mountOptions } = volume.spec!;
@@ -121,7 +124,10 @@ class Attacher {
     return true;
   }
 
-  /** Returns false, without calling the driver, if the cached VolumeAttachment turns out to be stale. */
+  /**
+   * Detaches the volume and removes the finalizer. Returns false, without calling the driver, if the cached
+   * VolumeAttachment turns out to be stale.
+   */
   async #detach(attachment: VolumeAttachment, cached: PersistentVolume | undefined): Promise<boolean> {
     const { attacher: driver, nodeName, source } = attachment.spec;
     const name = source.persistentVolumeName;
@@ -134,7 +140,8 @@ class Attacher {
       const secrets = await this.#drivers.secret(ref?.name, ref?.namespace);
       const request = { volumeId: volumeHandle, nodeId, secrets };
       const where = this.#places(driver, nodeName, volume);
-      // The next attachment of this volume to this node has the same name, and may be in use.
+      // Confirm that this VolumeAttachment still exists. A later one for the same volume and node has the same name,
+      // and may be in use.
       if (!(await confirm(this.#client, resources.volumeAttachments, attachment, isDeleting))) return false;
       await this.#drivers.ask(driver, where, Controller.method.controllerUnpublishVolume, request);
     }
@@ -195,7 +202,7 @@ class Attacher {
     await this.#change(attachment, (current) => ({ ...current, status: next(current.status) }), 'status');
   }
 
-  /** Updates the VolumeAttachment. The next pass waits until the cache shows the write. */
+  /** Updates the VolumeAttachment. The next reconcile waits until the cache shows the write. */
   async #change(
     attachment: VolumeAttachment,
     next: (current: VolumeAttachment) => VolumeAttachment | undefined,

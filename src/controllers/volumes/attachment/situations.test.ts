@@ -1,4 +1,4 @@
-/** When volumes are attached and detached, also across changes of the leader. */
+/** Tests when volumes are attached and detached, including across leader changes. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { Node } from '../../../api/generated/types/core-v1.ts';
 import type { VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';

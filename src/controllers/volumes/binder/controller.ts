@@ -1,7 +1,7 @@
 /**
  * Binds each PersistentVolumeClaim to a volume, and applies a volume's reclaim policy once its claim is gone. The
- * volume's `claimRef` is written first, so the next pass can complete an interrupted one, and two claims never get the
- * same volume.
+ * volume's `claimRef` is written first, so the next reconcile can complete an interrupted binding, and two claims never
+ * get the same volume.
  */
 import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../../api/generated/types/core-v1.ts';
 import type { StorageClass } from '../../../api/generated/types/storage-v1.ts';
@@ -126,7 +126,7 @@ class Binder {
       await this.#writeClaim(claim, { ...claim, spec: { ...claim.spec, storageClassName: plan.name } });
       return undefined;
     }
-    // A newly created volume may not be in the cache yet.
+    // Check the API server before marking the claim Lost, because a newly created volume may not be in the cache yet.
     if (plan.do === 'lose' && (await this.#hasItsVolume(claim))) return { requeueAfterMs: 1_000 };
     if (plan.do === 'lose') {
       if (claim.status?.phase !== 'Lost') recordEvent(this.#claimLoop, claim, plan.event);
@@ -196,7 +196,7 @@ class Binder {
   ): Promise<PersistentVolumeClaim> {
     const { annotations = {} } = claim.metadata!;
     const { provisioner: name, betaProvisioner, selectedNode } = volumeAnnotations;
-    // Without a consumer the provisioner chooses the node.
+    // `node` is undefined if no pod determines the node. The provisioner then chooses it, and nothing needs recording.
     const isNodeRecorded = node === undefined || annotations[selectedNode] === node;
     if (annotations[name] === provisioner && isNodeRecorded) return claim;
     const where = node === undefined ? {} : { [selectedNode]: node };

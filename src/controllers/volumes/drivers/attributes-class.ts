@@ -8,7 +8,7 @@ export const attributesClasses = {
 } as const;
 
 /**
- * `found` is the class called `name`, if it exists.
+ * Returns the parameters of the VolumeAttributesClass `name`. `found` is that class, if it exists.
  *
  * @throws Error if the class does not exist or is for another driver
  */

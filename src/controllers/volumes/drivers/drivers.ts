@@ -117,7 +117,7 @@ export class Drivers {
   ): Promise<MessageShape<O>> {
     let failure: unknown = new Error(`driver "${driver}" is not available on any suitable node`);
     for (const { node } of places) {
-      // A deposed leader must not recreate what its successor has cleaned up.
+      // Stop if leadership has ended: a deposed leader must not recreate volumes that its successor has cleaned up.
       this.#context.signal.throwIfAborted();
       try {
         return await this.#call({ node, driver }, method, request);
@@ -202,8 +202,8 @@ export class Drivers {
 }
 
 /**
- * Returns the node if `places` is a single node named by its own topology, which means that the storage is on that
- * node's disk.
+ * Returns the node's name if the list has exactly one node and a topology segment equals that name, which means that
+ * the storage is on that node's disk.
  */
 export function nodeOfDisk([only, ...others]: readonly DriverPlace[]): string | undefined {
   const isAlone = only !== undefined && others.length === 0;

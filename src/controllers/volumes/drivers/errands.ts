@@ -1,7 +1,7 @@
 /**
- * Runs errands: CSI driver calls made in the background for one object. A pass starts the errand, and the object is
- * requeued when it finishes. A hanging driver therefore blocks no other driver, and a driver that hangs on one node is
- * still called on the others.
+ * Runs errands: CSI driver calls made in the background for one object. A reconcile starts the errand, and the object
+ * is requeued when it finishes. A hanging driver therefore blocks no other driver, and a driver that hangs on one node
+ * is still called on the others.
  */
 import type { TypedObject } from '../../../api/types.ts';
 import type { ReconcileResult } from '../../../client/work-queue.ts';
@@ -10,11 +10,14 @@ import type { ControlLoop } from '../../runtime/control-loop.ts';
 import { type DriverPlace, isAway } from './drivers.ts';
 import { Retries } from './retries.ts';
 
-/** The maximum number of concurrent errands per driver and node. */
+/** The maximum number of concurrent background calls per driver and node. */
 const atOnce = 8;
 /** The maximum backoff for an unreachable agent. Nothing signals its return, and retrying is cheap. */
 const awayMs = 10_000;
-/** The pause after a second errand for the same cached version, so that a stale cache does not cause a busy loop. */
+/**
+ * The pause after a repeated driver call for the same cached version of an object, so that a stale cache does not cause
+ * a busy loop.
+ */
 const repeatPauseMs = 1_000;
 
 export interface Errand {
@@ -35,9 +38,11 @@ export interface Errand {
 export class Errands {
   readonly #loop: Pick<ControlLoop<TypedObject>, 'context' | 'wake'>;
   readonly #turns = new KeyedSemaphore(atOnce);
-  /** The running errands by object UID. The value says whether the object has changed since the errand started. */
+  /**
+   * The running background calls, by object UID. The value says whether the object has changed since the call started.
+   */
   readonly #underWay = new Map<string, boolean>();
-  /** The cached object versions for which an errand has finished. */
+  /** The cached object versions for which a background call has finished. */
   readonly #worked = new WeakSet<TypedObject>();
   readonly #retries: Retries;
 
@@ -47,7 +52,8 @@ export class Errands {
   }
 
   /**
-   * Starts the errand, unless one is running for the object or the object is backing off. Call it at the end of a pass.
+   * Starts the background call, unless one is running for the object or the object is backing off. Call this at the end
+   * of a reconcile.
    */
   begin(object: TypedObject, errand: Errand): ReconcileResult | undefined {
     const { uid = '' } = object.metadata!;
@@ -68,7 +74,7 @@ export class Errands {
     return undefined;
   }
 
-  /** Never rejects. */
+  /** Runs the work and records its outcome for the backoff. Never rejects. */
   async #run(uid: string, { driver, node = '', work, failed }: Errand): Promise<ReconcileResult | undefined> {
     const { logger, signal } = this.#loop.context;
     try {

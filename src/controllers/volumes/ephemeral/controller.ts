@@ -41,7 +41,7 @@ export function ephemeralVolumeController(context: ControllerContext): Runnable 
     try {
       await client.create(resources.persistentVolumeClaims, claim);
     } catch (error) {
-      // An earlier pass probably created the claim. If not, the next pass reports the conflict.
+      // An earlier reconcile probably created the claim. If not, the next one reports the conflict.
       if (isReason(error, 'AlreadyExists')) return loop.wake([pod], 1_000);
       const why = `create PVC ${claim.metadata?.name}: ${(error as Error).message}`;
       loop.recorder.record(pod, 'Warning', 'FailedBinding', why);

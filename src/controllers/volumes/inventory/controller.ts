@@ -71,7 +71,8 @@ class Inventory {
     );
     this.#claims = this.#loop.watches<PersistentVolumeClaim>(resources.persistentVolumeClaims);
     this.#claims.addIndexer('provisioningName', (claim) => {
-      // While a volume is moved or restored, one of its two copies has no PersistentVolume.
+      // Index claims whose volume is being moved or restored too, because one of its two copies then has no
+      // PersistentVolume.
       const isMoving = claim.metadata?.annotations?.[transferAnnotation] !== undefined;
       return [provisioningName(claim) ?? (isMoving ? claim.spec?.volumeName : undefined) ?? []].flat();
     });

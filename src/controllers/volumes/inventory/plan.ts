@@ -34,7 +34,10 @@ export interface InventoryPlan {
   readonly orphans: readonly OrphanedVolume[];
   readonly present: readonly PersistentVolume[];
   readonly absent: readonly PersistentVolume[];
-  /** ControllerModifyVolume requests for volumes whose record names no claim, or another one. */
+  /**
+   * ControllerModifyVolume requests for volumes whose record on the node does not name the claim that they are bound
+   * to.
+   */
   readonly relabel: readonly { readonly volumeId: string; readonly mutableParameters: Record<string, string> }[];
 }
 

@@ -19,7 +19,7 @@ import { Errands, onlyNodeOf } from '../drivers/errands.ts';
 import { isToModify, type ModifyState, modified, modifying } from './plan.ts';
 
 const workers = 4;
-/** The recheck interval for a driver that this controller does not serve, since its sidecar may be removed. */
+/** The recheck interval for a driver that has its own sidecar, which may be removed later. */
 const lookAgainMs = 60_000;
 
 type Status = NonNullable<PersistentVolumeClaim['status']>;

@@ -1,4 +1,4 @@
-/** The status of a claim whose VolumeAttributesClass changes, as external-resizer writes it. Pure. */
+/** Computes the status of a claim whose VolumeAttributesClass changes, as external-resizer writes it. Pure. */
 import type { PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 
 type Status = NonNullable<PersistentVolumeClaim['status']>;

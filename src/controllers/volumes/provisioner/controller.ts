@@ -1,7 +1,7 @@
 /**
  * Provisions volumes for claims whose class names a CSI driver, and deletes them when they are released, in place of
- * the external-provisioner sidecar. A volume is named after its claim's UID, so the next pass can complete an
- * interrupted one without creating a duplicate.
+ * the external-provisioner sidecar. A volume is named after its claim's UID, so the next reconcile can complete
+ * interrupted provisioning without creating a duplicate.
  */
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import type { StorageClass, VolumeAttributesClass } from '../../../api/generated/types/storage-v1.ts';
@@ -51,12 +51,16 @@ interface Order {
   /** The StorageClass with the defaults for its driver applied. */
   readonly storageClass: StorageClass;
   /**
-   * Idempotent: a repeated call returns the same volume.
+   * Calls CreateVolume. It is idempotent: a repeated call returns the same volume.
    *
    * @throws RpcError
    */
   create(): Promise<Volume | undefined>;
-  /** @throws RpcError */
+  /**
+   * Calls DeleteVolume.
+   *
+   * @throws RpcError
+   */
   delete(volume: Volume): Promise<void>;
 }
 
@@ -206,7 +210,7 @@ class Provisioner {
     try {
       this.#writes.created(keyOf(claim), await this.#client.create(resources.persistentVolumes, made));
     } catch (error) {
-      // An earlier pass has created the PersistentVolume.
+      // An earlier reconcile has created the PersistentVolume.
       if (!isReason(error, 'AlreadyExists')) throw error;
     }
     const message = `Successfully provisioned volume ${made.metadata?.name}`;
@@ -258,7 +262,11 @@ class Provisioner {
     return areDisks ? places.map((place) => orderAt([place])) : [orderAt(places)];
   }
 
-  /** @throws Error when the claim's VolumeAttributesClass cannot be applied */
+  /**
+   * Returns the parameters of the claim's VolumeAttributesClass, if it names one.
+   *
+   * @throws Error if the class cannot be applied
+   */
   async #attributesOf({ spec }: PersistentVolumeClaim, driver: string, can: ReadonlySet<ControllerCan>) {
     const name = spec?.volumeAttributesClassName;
     if (!name) return {};
@@ -306,8 +314,8 @@ class Provisioner {
     const hasVolume = claim.spec?.volumeName || (await gone(this.#client.get(resources.persistentVolumes, { name })));
     if (!hasVolume && storageClass) {
       const [order] = await this.#ordersFor(claim, storageClass);
-      // The node is recorded on the claim before its driver is called. If none is recorded, a call would only create a
-      // new volume.
+      // Skip a local disk if the claim has no selected node. The node is recorded before its driver is called, so no
+      // volume can have leaked, and CreateVolume would only create a new one.
       const isSelected = claim.metadata?.annotations?.[volumeAnnotations.selectedNode] !== undefined;
       if (order && (order.node === undefined || isSelected)) await this.#deleteLeftover(claim, storageClass, order);
     }
@@ -407,7 +415,7 @@ function distinct(places: readonly DriverPlace[]): DriverPlace['segments'][] {
   return [...found.values()].filter((segments) => Object.keys(segments).length > 0);
 }
 
-/** gRPC's RESOURCE_EXHAUSTED. */
+/** Whether the error has the gRPC code RESOURCE_EXHAUSTED. */
 function isResourceExhausted(error: unknown): boolean {
   return (error as { readonly code?: unknown }).code === 8;
 }

@@ -19,7 +19,7 @@ import { Errands, onlyNodeOf } from '../drivers/errands.ts';
 import { volumeFinalizer } from './request.ts';
 
 const workers = 8;
-/** The recheck interval for a driver that this controller does not serve, since its sidecar may be removed. */
+/** The recheck interval for a driver that has its own sidecar, which may be removed later. */
 const lookAgainMs = 60_000;
 /** The retry delay after an unconfirmed deletion, which lets the cache or the binder catch up. */
 const unconfirmedRetryMs = 1_000;
@@ -75,14 +75,14 @@ export function volumeDeleter(context: ControllerContext, call: CallDriver): Run
     const { name = '', uid = '', deletionTimestamp } = volume.metadata!;
     if (!deletionTimestamp)
       await gone(client.delete(resources.persistentVolumes, { name }, { preconditions: { uid } }));
-    // Hold further passes until the cache shows the deletion, so that the driver is called only once.
+    // Delay further reconciles until the cache shows the deletion, so that the driver is called only once.
     deletions.deleted(name, name, uid);
     return true;
   }
 
   /**
-   * Confirms the deletion with the API server. The cache may be stale, or a user may have rescued the volume while the
-   * errand waited for a slow driver.
+   * Confirms the deletion with the API server. The cache may be stale, or a user may have rescued the volume while this
+   * call was queued behind a slow driver.
    */
   async function isSurelyUnwanted(volume: PersistentVolume): Promise<boolean> {
     await awaitCaches([attachments], volume);

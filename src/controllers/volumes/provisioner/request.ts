@@ -49,7 +49,8 @@ export function createRequest(
     volumeCapabilities: modes.map((mode) =>
       capability(mode, claim.spec?.volumeMode, fsTypeOf(parameters), mountOptions),
     ),
-    // As with --extra-create-metadata. Drivers build directory names from these.
+    // Add the claim and volume names, as external-provisioner does with --extra-create-metadata. Drivers build
+    // directory names from them.
     parameters: {
       ...driverParameters(parameters),
       [`${ownPrefix}pvc/name`]: claim.metadata?.name ?? '',

@@ -177,7 +177,7 @@ class SnapshotController {
     if (ref.uid) return this.#follow(prepared, content);
     const bound = await rewriteExactly(this.#client, snapshotResources.contents, content, (current) => {
       const { metadata, spec } = current;
-      // The content was bound to a snapshot after the cached version.
+      // Change nothing if the content's snapshot reference has changed since the cached version.
       if (!isDeepStrictEqual(spec.volumeSnapshotRef, ref)) return undefined;
       const { volumeSnapshotClassName = spec.volumeSnapshotClassName } = snapshot.spec;
       return {
@@ -261,7 +261,7 @@ class SnapshotController {
 
   async #end(snapshot: VolumeSnapshot): Promise<void> {
     const name = contentNameOf(snapshot);
-    // The cache may lack a content that was just created or bound.
+    // Read the content from the API server, because the cache may lack one that was just created or bound.
     const found = await gone(this.#client.get<VolumeSnapshotContent>(snapshotResources.contents, { name }));
     const content = found && isBoundTo(found, snapshot) ? found : undefined;
     if (content && (await this.#isBeingRestored(snapshot))) {
@@ -299,7 +299,10 @@ class SnapshotController {
     });
   }
 
-  /** The cache may lack a claim that was created just before the snapshot was deleted. */
+  /**
+   * Whether a claim is being restored from the snapshot. It also lists claims from the API server, because the cache
+   * may lack one that was created just before the snapshot was deleted.
+   */
   async #isBeingRestored(snapshot: VolumeSnapshot): Promise<boolean> {
     const key = keyOf(snapshot);
     if (this.#claims.countByIndex('restoredSnapshot', key) > 0) return true;

@@ -32,7 +32,7 @@ import { driverParameters, filledSecretRef } from '../provisioner/request.ts';
 import { isReady, withError } from './plan.ts';
 
 const workers = 4;
-/** The recheck interval for a driver that this controller does not serve, since its sidecar may be removed. */
+/** The recheck interval for a driver that has its own sidecar, which may be removed later. */
 const lookAgainMs = 60_000;
 
 export function snapshotterController(context: ControllerContext, call: CallDriver): Runnable {
@@ -189,8 +189,8 @@ class Snapshotter {
       }
       if (snapshotId) {
         const request = { snapshotId, secrets: await this.#secretOf(content) };
-        // Confirm the policy: the cache may be stale, or the policy may have changed while the errand waited for a slow
-        // driver.
+        // Confirm the policy: the cache may be stale, or the policy may have changed while this call was queued behind
+        // a slow driver.
         const isUnwanted = ({ spec }: VolumeSnapshotContent) => spec.deletionPolicy === 'Delete';
         if (!(await confirm(this.#client, snapshotResources.contents, content, isUnwanted))) return false;
         await this.#drivers.ask(driver, this.#placesOf(content), Controller.method.deleteSnapshot, request);

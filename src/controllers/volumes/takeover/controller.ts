@@ -206,7 +206,10 @@ class Takeover {
     await gone(this.#client.delete(resources.volumeAttachments, { name }, { preconditions: { uid } }));
   }
 
-  /** If no node is Ready, the control plane is more likely at fault, and the pods would have nowhere to run. */
+  /**
+   * Whether the node is silent while another node is Ready. If none is Ready, the control plane is more likely at
+   * fault, and the pods would have nowhere to run.
+   */
   #isLost(node: Node): boolean {
     return isSilent(node) && this.#loop.objects.countByIndex('readiness', 'True') > 0;
   }
