@@ -163,7 +163,7 @@ it('assigns pod CIDRs to nodes and creates the default objects of namespaces', a
   );
 });
 
-it('rolls out, updates, undoes, scales, survives a dead worker, and cleans up behind a deletion', async () => {
+it('rolls out, updates, rolls back and scales a Deployment, survives a dead node, and cleans up after its deletion', async () => {
   const ready = () =>
     watched
       .of<Pod>(resources.pods)

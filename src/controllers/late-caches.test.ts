@@ -63,7 +63,7 @@ it('keeps the pod of a DaemonSet on a node that was labeled just before the sele
   expect(h.client.all(resources.pods).map(({ metadata }) => metadata?.deletionTimestamp)).toEqual([undefined]);
 });
 
-it('keeps a deleted ServiceCIDR for an address that the cache lacks', async () => {
+it('keeps a terminating ServiceCIDR that contains an IPAddress that is not cached yet', async () => {
   const ranges = { group: 'networking.k8s.io', version: 'v1', resource: 'servicecidrs' };
   const addresses = { ...ranges, resource: 'ipaddresses' };
   await delayCache(h, addresses);

@@ -55,7 +55,7 @@ describe('planCronJob', () => {
     expect(planCronJob(cronJobOf(), [byHand], nowMs).status.lastSuccessfulTime).toBe(due);
   });
 
-  it('does not repeat a start whose Job exists but is missing from the status', () => {
+  it('does not repeat a scheduled run whose Job exists but is missing from the status', () => {
     const made = job('1', undefined, { [scheduledAnnotation]: due });
     for (const concurrencyPolicy of ['Allow', 'Forbid', 'Replace']) {
       const plan = planCronJob(cronJobOf({ concurrencyPolicy }, { lastScheduleTime: earlier }), [made], nowMs);
@@ -63,7 +63,7 @@ describe('planCronJob', () => {
     }
   });
 
-  it('starts only the latest of many missed starts, and warns', () => {
+  it('runs only the latest of many missed scheduled times, and warns', () => {
     const cronJob = cronJobOf({}, { lastScheduleTime: '2026-01-01T00:00:00Z' });
     expect(planCronJob(cronJob, [], nowMs).startMs).toBe(Date.parse(due));
     expect(reasons(cronJob)).toEqual(['TooManyMissedTimes']);
@@ -78,7 +78,7 @@ describe('planCronJob', () => {
   });
 });
 
-it.each([1, 2, 3, 4, 5, 6])('creates one Job per start under random faults (seed %i)', async (seed) => {
+it.each([1, 2, 3, 4, 5, 6])('creates one Job per scheduled time under random faults (seed %i)', async (seed) => {
   const year = new Date().getUTCFullYear();
   const creationTimestamp = `${year - 2}-06-01T00:00:00Z`;
   const key = { namespace: 'default', name: 'report' };

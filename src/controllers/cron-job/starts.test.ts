@@ -22,7 +22,7 @@ describe('nextStart', () => {
     ['@monthly', 'UTC', '2026-01-31T23:59:00Z', ['2026-02-01T00:00', '2026-03-01T00:00']],
     ['0 9 * * *', 'Asia/Kolkata', '2026-01-01T00:00:00Z', ['2026-01-01T03:30', '2026-01-02T03:30']],
     ['0 0 * * *', 'Europe/Berlin', '2026-03-28T12:00:00Z', ['2026-03-28T23:00', '2026-03-29T22:00']],
-  ])('%s in %s', (text, zone, after, expected) => {
+  ])('computes the start times of the schedule %s in the time zone %s', (text, zone, after, expected) => {
     expect(starts(text, zone, after, expected.length)).toEqual(expected);
   });
 

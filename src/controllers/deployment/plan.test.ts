@@ -294,7 +294,7 @@ describe('planDeployment', () => {
     expect(world.condition('Progressing')).toBe('True NewReplicaSetAvailable');
   });
 
-  it('with Recreate starts nothing new before the last old pod is gone', () => {
+  it('with Recreate, creates no new ReplicaSet until the last old pod is gone', () => {
     const world = rolled(3, { strategy: { type: 'Recreate' } });
     world.image('v2');
     world.plan();

@@ -25,18 +25,18 @@ test.each([
   expect(evictionTimeMs(claimWith(tolerations), () => [taint])).toBe(timeMs);
 });
 
-test('only NoExecute evicts, and the earliest taint counts', () => {
+test('only NoExecute taints evict, and the earliest one determines the time', () => {
   const later = { ...taint, timeAdded: '1970-01-01T00:01:00Z' };
   expect(evictionTimeMs(claimWith([]), () => [{ ...taint, effect: 'NoSchedule' }, later])).toBe(60_000);
   expect(evictionTimeMs(claimWith([]), () => [later, taint])).toBe(10_000);
 });
 
-test("an allocation without a copy of the request's tolerations is still protected by them", () => {
+test("uses the request's tolerations if the allocation has no copy of them", () => {
   const requests = [{ name: 'r', firstAvailable: [{ name: 'first', deviceClassName: 'c', tolerations: [lasting()] }] }];
   expect(evictionTimeMs({ ...claimWith(undefined), spec: { devices: { requests } } }, () => [taint])).toBe(Infinity);
 });
 
-test('outdated slices and finished or unbound pods do not count', () => {
+test('ignores slices of an older pool generation, and does not evict finished or unbound pods', () => {
   const slice = (generation: number) => ({
     spec: { driver: 'd', pool: { name: 'p', generation, resourceSliceCount: 1 } },
   });

@@ -42,7 +42,7 @@ describe('planBudget', () => {
     [{ maxUnavailable: '50%' }, 3, { desiredHealthy: 1, disruptionsAllowed: 1 }],
     [{ maxUnavailable: 10 }, 3, { desiredHealthy: 0, disruptionsAllowed: 2 }],
   ];
-  it.each(cases)('%j with %i desired replicas', (spec, replicas, expected) => {
+  it.each(cases)('computes the status of the budget %j with %i desired replicas', (spec, replicas, expected) => {
     const { status } = planBudget({ budget: budgetOf(spec), pods: three, expected: { replicas }, nowMs });
     expect(status).toMatchObject({ ...expected, currentHealthy: 2, expectedPods: 3, observedGeneration: 3 });
     const [condition] = status.conditions!;
@@ -118,7 +118,7 @@ describe('expectedReplicas', () => {
     expect(expectedReplicas([leaving], scalable)).toEqual({ replicas: 0 });
   });
 
-  it('names the controller that has no scale', () => {
+  it("reports the name of a pod's controller that has no scale subresource", () => {
     const pod = podOf({ name: 'p' });
     pod.metadata!.ownerReferences = [{ apiVersion: 'batch/v1', kind: 'Job', name: 'x', uid: 'u', controller: true }];
     const { problem } = expectedReplicas([pod], scalable) as { problem: string };
@@ -136,7 +136,7 @@ describe('disruptionController', () => {
   afterEach(() => h.stop());
   const budget = () => h.client.find<PodDisruptionBudget>(budgets, { namespace: 'default', name: 'web' });
 
-  it('allows no eviction for pods whose controller the cache does not show yet', async () => {
+  it('counts the replicas of a controller that is not cached yet, and so allows no extra eviction', async () => {
     const [known, late] = [replicaSetOf('known', 2), replicaSetOf('late', 2)];
     h.client.seed(resources.replicaSets, known);
     await h.client.idle();

@@ -68,7 +68,7 @@ describe('planEndpoints', () => {
     ]);
   });
 
-  it('creates a slice per number of a named port and per 100 pods', () => {
+  it('splits endpoints into slices by the resolved number of a named port, with at most 100 per slice', () => {
     const many = Array.from({ length: 101 }, (_, i) => backend(`p${String(i).padStart(3, '0')}`, `10.0.1.${i}`, ready));
     const slices = slicesOf([...many, backend('other', '10.0.2.1', ready, 9090)]);
     expect(slices.map((slice) => [slice.ports?.[0]?.port, slice.endpoints.length])).toEqual([
@@ -154,7 +154,7 @@ describe('planSlices', () => {
 });
 
 describe('endpointSliceMirroringController', () => {
-  it('mirrors Endpoints of Services without a selector, follows them, and stops when there is a selector', async () => {
+  it('mirrors the Endpoints of a Service without a selector, tracks their changes, and stops when a selector is added', async () => {
     const h = harness();
     void endpointSliceMirroringController(h.context).run();
     const slices = { group: 'discovery.k8s.io', version: 'v1', resource: 'endpointslices' };

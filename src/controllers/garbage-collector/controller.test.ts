@@ -39,7 +39,7 @@ describe('GarbageCollector', () => {
     expect(h.client.calls.filter(({ verb }) => verb === 'delete' || verb === 'patch')).toEqual([]);
   });
 
-  it('background deletion removes the dependents after the root, and a bound pod gracefully', async () => {
+  it('with background deletion, deletes the dependents after their owner, and bound pods gracefully', async () => {
     start();
     await h.client.delete(resources.deployments, deployment, { propagationPolicy: 'Background' });
     await h.client.until(
@@ -48,7 +48,7 @@ describe('GarbageCollector', () => {
     );
   });
 
-  it('foreground deletion keeps the root until the last blocking dependent is gone', async () => {
+  it('with foreground deletion, keeps the owner until its last blocking dependent is gone', async () => {
     start();
     await h.client.delete(resources.deployments, deployment, { propagationPolicy: 'Foreground' });
     await h.client.until(() => left().join() === '1,1,1');

@@ -65,7 +65,7 @@ describe.each([
     expect(ownersOf(await t.read(resource, 'default/kept'))).toEqual([]);
   });
 
-  it('waits with an event where a custom resource cannot be read, while other collection goes on', async () => {
+  it('waits and records an event while a custom resource cannot be read, and collects other garbage meanwhile', async () => {
     const t = await setUp(isInMaster);
     t.faults.gate = ({ resource }, { namespace }) =>
       resource === 'things' && namespace !== 'other'
@@ -106,7 +106,7 @@ it('finishes a deletion without list requests in a master with working caches', 
   expect(listed).toEqual([]);
 });
 
-it('collects garbage while more deletions wait for a hanging cache than it has workers', async () => {
+it('keeps collecting garbage when the deletions that wait for a hanging cache outnumber its workers', async () => {
   const t = await setUp(true);
   const late = Promise.withResolvers<void>();
   t.faults.gate = ({ resource }) => (resource === 'things' ? late.promise : undefined);

@@ -97,6 +97,6 @@ it.each([
     { type: 'orphan-dependents', dependents: [dependent(true)] },
   ],
   ['orphaning, none left', deleting('orphan'), owners(), [], { type: 'remove-finalizer', finalizer: 'orphan' }],
-] as const)('an object with %s', (_, it, itsOwners, dependents, expected) => {
+] as const)('plans the action for an object with %s', (_, it, itsOwners, dependents, expected) => {
   expect(planGarbage({ object: it, owners: itsOwners, dependents: [...dependents] })).toEqual(expected);
 });

@@ -138,7 +138,7 @@ describe('other metrics', () => {
     [queue({ averageValue: '10' }), { total: 31_000 }, 4, { external: { current: { averageValue: '15500m' } } }],
     [queue({ averageValue: '10' }), { total: 21_000 }, 2, { external: { current: { averageValue: '10500m' } } }],
   ];
-  it.each(cases)('%j', (spec, reading, replicas, status) => {
+  it.each(cases)('computes the replicas and the status for the metric %j', (spec, reading, replicas, status) => {
     const plan = planAutoscaler(viewOf(2, { autoscaler: autoscalerOf({ metrics: [spec] }), readings: [reading] }));
     expect(sizeOf(plan, 2)).toBe(replicas);
     expect(plan.status.currentMetrics).toMatchObject([{ type: spec.type, ...status }]);
@@ -317,7 +317,7 @@ describe('status', () => {
     });
   });
 
-  it('stays as it is while nothing changes', () => {
+  it('stays the same while the inputs do not change', () => {
     const view = viewOf(2, { readings: [used(500, 500)] });
     const { status } = planAutoscaler(view);
     const later = { ...view, autoscaler: { ...view.autoscaler, status }, nowMs: nowMs + 15_000 };

@@ -17,7 +17,7 @@ test('IndexSet agrees with bit masks for all pairs of subsets of five indexes', 
   }
 });
 
-test('billions of indexes are not expanded', () => {
+test('handles a set of two billion indexes without expanding its ranges', () => {
   const almost = readIndexes('0-6,8-2147483646');
   const spec = { template: {}, successPolicy: { rules: [{ succeededIndexes: '0-2147483646' }] } };
   expect(writeIndexes(almost.complement(2 ** 31 - 1))).toBe('7');

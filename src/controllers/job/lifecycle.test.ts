@@ -62,7 +62,7 @@ it('counts no failure for pods that a suspension stops, and resumes under anothe
   expect([(await t.status())?.failed, await t.conditions()]).toEqual([undefined, []]);
 });
 
-it('follows its parallelism down and up without counting failures', async () => {
+it('scales its pods down and up with parallelism, without counting failures', async () => {
   const t = await setUp({ parallelism: 4, backoffLimit: 0 });
   for (const parallelism of [4, 1, 3]) {
     await t.change({ parallelism });
@@ -106,7 +106,7 @@ it('applies podFailurePolicy to a pod that failed and was deleted while no contr
   expect([(await t.status())?.failed, await t.pods()]).toEqual([1, []]);
 });
 
-it('releases all pods once the backoff limit is exceeded, and fails only when they have stopped', async () => {
+it('removes all tracking finalizers once backoffLimit is exceeded, and sets Failed only after the pods have stopped', async () => {
   const t = await setUp({ completions: 3, parallelism: 3, backoffLimit: 0 });
   await poll(t.active).toBe(3);
   const [first, ...others] = await t.pods();
@@ -117,7 +117,7 @@ it('releases all pods once the backoff limit is exceeded, and fails only when th
   await poll(t.conditions).toContain('Failed');
 });
 
-it('starts a recreated Job immediately, and releases the pods of its predecessor', async () => {
+it('starts a recreated Job immediately, and removes the tracking finalizer from the pods of its predecessor', async () => {
   const t = await setUp({});
   await poll(t.status).toMatchObject({ active: 1 });
   t.stop();

@@ -49,20 +49,20 @@ it.each([
   ['running', {}],
   ['finished', { status: finished }],
   ['externally managed', { spec: { managedBy: 'example.com/queue' } }],
-])('releases the pod of an earlier Job when a %s Job has the same name', async (_, job) => {
+])('removes the finalizer from the pod of an earlier Job when a %s Job has the same name', async (_, job) => {
   addJob(job);
   addPod(earlier, true);
   start();
   expect(await isPodTracked()).toBe(false);
 });
 
-it('releases the pod of a Job that was deleted while no controller ran', async () => {
+it('removes the finalizer from the pod of a Job that was deleted while no controller ran', async () => {
   addPod(earlier);
   start();
   expect(await isPodTracked()).toBe(false);
 });
 
-it('keeps the pod of a Job that the cache does not show yet', async () => {
+it('keeps the finalizer on the pod of a Job that the cache does not show yet', async () => {
   start();
   await h.client.idle();
   h.client.holdWatches(resources.jobs);
@@ -86,7 +86,7 @@ it('leaves the finalizer to the manager of a finished, externally managed Job', 
   expect(await isPodTracked()).toBe(true);
 });
 
-it('releases a pod left by an orphaning deletion, even if the cache shows the deletion late', async () => {
+it('removes the finalizer from a pod left by an orphaning deletion, even if the cache shows the deletion late', async () => {
   addPod(controllerReference(addJob(), 'batch/v1', 'Job'));
   start();
   await h.client.idle();
@@ -102,14 +102,14 @@ it('releases a pod left by an orphaning deletion, even if the cache shows the de
 it.each([
   ['a finished Job', { status: finished }, false],
   ['a running Job, if the pod is being deleted', {}, true],
-])('releases a pod without an owner that is selected by %s', async (_, job, deleting) => {
+])('removes the finalizer from an ownerless pod that is selected by %s', async (_, job, deleting) => {
   addJob(job);
   addPod(undefined, deleting);
   start();
   expect(await isPodTracked()).toBe(false);
 });
 
-it('keeps a pod without an owner that a running Job adopts', async () => {
+it('keeps the finalizer on an ownerless pod that a running Job adopts', async () => {
   addJob();
   addPod(undefined);
   start();

@@ -93,7 +93,7 @@ describe('planJob', () => {
     expect(result.delete).toEqual([running]);
   });
 
-  it('fails at its deadline, unless it is suspended', () => {
+  it('fails a Job at activeDeadlineSeconds, unless it is suspended', () => {
     expect(types(jobOf({ activeDeadlineSeconds: 60 }))).toEqual(['FailureTarget DeadlineExceeded']);
     expect(plan(jobOf({ activeDeadlineSeconds: 90 })).requeueAfterMs).toBe(30_000);
     expect(types(jobOf({ activeDeadlineSeconds: 60, suspend: true }))).toEqual(['Suspended JobSuspended']);
@@ -113,7 +113,7 @@ describe('planJob', () => {
     expect(ignored.create).toHaveLength(2);
   });
 
-  it('tracks adopted pods, and releases all pods once the Job is deleted', () => {
+  it('adds the tracking finalizer to adopted pods, and removes it from all pods once the Job is deleted', () => {
     const [adopted, own] = [pod('Running', { tracked: false }), pod('Running')];
     expect(plan(jobOf(), adopted, own)).toMatchObject({ track: [adopted], untrack: [] });
     const { metadata, ...rest } = jobOf();

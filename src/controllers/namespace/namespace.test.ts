@@ -91,7 +91,7 @@ it('finalizes a namespace only once, even while the cache is stale', async () =>
   expect(finalizations()).toBe(1);
 });
 
-it('deletes the other resources while one cannot be listed, and names that one', async () => {
+it('deletes the other resources while one cannot be listed, and names that resource in a condition', async () => {
   await h.client.create(resources.configMaps, configMap('a'));
   h.client.intercept = ({ verb, resource }) => {
     if (verb === 'list' && resource.resource === 'events') throw new ApiError('InternalError', 'webhook is down');

@@ -20,7 +20,7 @@ it.each([
   ['fd00:7::/48', 64, ['fd00:7::/64', '10.244.0.0/24', 'fd00:7:0:2::/64'], 'fd00:7:0:1::/64'],
   ['fd00::/63', 64, ['fd00::/62'], undefined],
   ['10.244.0.0/24', 16, [], undefined],
-])('takes the lowest free range of %s by /%s', (podCidr, mask, taken, expected) => {
+])('returns the lowest free range within %s that has prefix length /%s', (podCidr, mask, taken, expected) => {
   expect(nextRange(podCidr, mask, taken)).toBe(expected);
 });
 

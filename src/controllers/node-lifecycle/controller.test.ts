@@ -70,7 +70,7 @@ it('replaces the pods of a dead worker, and removes the taints when it returns',
   expect([ready('n1'), taints('n1')]).toEqual(['True', []]);
 });
 
-it('evicts from a node that lacks its address only while another node is Ready', async () => {
+it('evicts pods from a node that has lost its IP address only while another node is Ready', async () => {
   const report = (name: string, status: Node['status']) =>
     h.client.change<Node>(resources.nodes, { name }, (node) => {
       node.status = status;
@@ -103,7 +103,7 @@ it('marks pods ready again when their node returns before they are evicted', asy
   expect(pod('patient')?.metadata?.deletionTimestamp).toBeUndefined();
 });
 
-it('does not mark a node lost again when it returned after the last heartbeat round', async () => {
+it('does not mark a node lost again if it returned after the last heartbeat poll', async () => {
   await pass(1_000, 'n1', 'n2');
   await pass(7_000, 'n2');
   expect(ready('n1')).toBe('Unknown');

@@ -97,7 +97,7 @@ describe('lost nodes', () => {
     expect(evicted()).toEqual(['n1']);
   });
 
-  it('keep their pods while five of them return one by one', async () => {
+  it('keep their pods while all five nodes of a cluster return one by one', async () => {
     const names = addNodes(5, 30);
     lose(...names);
     lead();
@@ -138,7 +138,7 @@ describe('lost nodes', () => {
   it.each([
     ['stopped', true],
     ['frozen', false],
-  ])('keep their pods over a night in which the masters were %s', async (_, isStopped) => {
+  ])('keep their pods across eight hours in which the masters were %s', async (_, isStopped) => {
     addNodes(2, 60);
     lose('n1');
     lead();
@@ -191,7 +191,7 @@ describe('lost nodes', () => {
     expect(evicted()).toEqual([]);
   });
 
-  it('keep their pods while two zones are lost, and lose them in the second when the first is back', async () => {
+  it('keep their pods while both zones are lost, and lose them in the remaining zone once the other returns', async () => {
     const zones = ['a', 'b'].flatMap((zone) => addNodes(1, 5, zone, { 'topology.kubernetes.io/zone': zone }));
     lose(...zones);
     lead();
@@ -202,7 +202,7 @@ describe('lost nodes', () => {
     expect(evicted()).toEqual(['b0']);
   });
 
-  it('get a new toleration when they turn from unreachable to not ready', async () => {
+  it("restart their pods' toleration time when they change from unreachable to not ready", async () => {
     addNodes(2, 30);
     lose('n1');
     lead();
@@ -319,7 +319,7 @@ describe('a NoExecute taint without timeAdded', () => {
     expect(evicted()).toEqual([]);
   });
 
-  it('evicts nothing after its removal, although the cache still shows it', async () => {
+  it('evicts no pods after it is removed, even if the cache still shows it', async () => {
     await pass(5);
     client.holdWatches(resources.nodes);
     setTaints('n0');
@@ -365,7 +365,7 @@ describe('user-defined taints', () => {
       false,
     ],
     ['outlasts its Node', [only('a', 5)], [taint('a')], () => client.remove(resources.nodes, { name: 'n0' }), false],
-  ])('a pod that %s', async (_, tolerations, taints, later, expected) => {
+  ])('decide whether to evict a pod that %s', async (_, tolerations, taints, later, expected) => {
     addNodes(2, 300);
     addPod('guest', 'n0', ...tolerations);
     lead();

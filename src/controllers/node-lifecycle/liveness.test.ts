@@ -43,12 +43,12 @@ it.each([
   [9, 9],
   [1, 1_000],
   [500, 1_000],
-])('finds %i of %i nodes dead in the first round after the grace period', (dead, nodes) => {
+])('declares %i of %i nodes lost at the first poll after the grace period', (dead, nodes) => {
   const { lostAtMs } = new Leader(nodes).run(60_000, dieAt(20_000, dead));
   expect([...lostAtMs.values()]).toEqual(Array(dead).fill(31_000));
 });
 
-it('finds a dead node while every round waits for a frozen master', () => {
+it('detects a dead node even if every heartbeat poll waits for a frozen master', () => {
   expect([...new Leader(3).run(60_000, dieAt(20_000, 1), 2_000).lostAtMs]).toEqual([[0, 32_000]]);
 });
 
@@ -57,7 +57,7 @@ it('does not count the stalls of the leader, during which heartbeats wait unread
   expect(leader.run(60_000, healthy).lostAtMs.size).toBe(0);
 });
 
-it('remembers what a follower had heard when that follower stalls', () => {
+it('declares no node lost while the only master that receives its heartbeats stalls', () => {
   const onlyByFollower = (_node: number, nowMs: number) => (nowMs > 20_000 && nowMs < 29_000 ? never : nowMs);
   expect(new Leader(3).run(60_000, onlyByFollower).lostAtMs.size).toBe(0);
 });
@@ -67,19 +67,19 @@ it('waits while agents keep reconnecting after a restart of all masters, and the
   expect([...new Leader(1_000).run(200_000, reconnecting).lostAtMs]).toEqual([[0, 124_000]]);
 });
 
-it('waits for a minute when most nodes fall silent together', () => {
+it('extends the grace period to a minute when most nodes fall silent together', () => {
   const { lostAtMs } = new Leader(100).run(100_000, dieAt(20_000, 90));
   expect([...lostAtMs.values()]).toEqual(Array(90).fill(81_000));
 });
 
-it('does not wait because of nodes that have long been dead', () => {
+it('does not extend the grace period for nodes that have long been dead', () => {
   const { lostAtMs } = new Leader(100).run(200_000, (node, nowMs) =>
     node < 90 ? never : dieAt(100_000, 91)(node, nowMs),
   );
   expect(lostAtMs.get(90)).toBe(111_000);
 });
 
-it('finds a dead node after five minutes however many others flap', () => {
+it('detects a dead node after five minutes even while other nodes keep flapping', () => {
   const flapping = (node: number, nowMs: number) =>
     node === 0 || node > 20 ? dieAt(20_000, 1)(node, nowMs) : nowMs - (nowMs % 8_000);
   expect([...new Leader(100).run(400_000, flapping).lostAtMs]).toEqual([[0, 321_000]]);

@@ -144,7 +144,7 @@ describe('planPods', () => {
     expect(plan(true).evict).toEqual([]);
   });
 
-  it('restores the readiness only of pods that it marked, once the node has caught up', () => {
+  it('restores readiness only for pods that it marked not ready, once the returned node has had time to report', () => {
     const marked = { ...pods[0]!, status: { ...pods[0]!.status, conditions: plan(false).rewrite[0]!.conditions } };
     const broken = podOf({ name: 'broken', node: 'n' });
     const back = (hasCaughtUp: boolean) =>

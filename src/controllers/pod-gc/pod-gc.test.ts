@@ -137,7 +137,7 @@ it('does not force-delete pods from a node that is back in service, even if the 
 it.each([
   ['on a node that is out of service', 'n1'],
   ['without a node', ''],
-])('marks a deleted pod %s as Failed for the owner of its finalizer', async (_, node) => {
+])('sets the phase Failed on a terminating pod %s, for the controller that owns its finalizer', async (_, node) => {
   h.client.seed(resources.nodes, { ...nodeOf('n1', 'Unknown'), spec: { taints: outOfService } });
   const pod = podOf({ name: 'a', node, deleting: true });
   h.client.seed(resources.pods, { ...pod, metadata: { ...pod.metadata, finalizers: ['example.com/count'] } });

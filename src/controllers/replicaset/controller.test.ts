@@ -53,7 +53,7 @@ describe('replicaSetController', () => {
     expect(creates()).toBe(3);
   });
 
-  it('creates no more than a window of pods ahead of its cache, but serves a small ReplicaSet meanwhile', async () => {
+  it('stops creating pods for large ReplicaSets at 2,000 uncached ones, but still serves a small ReplicaSet', async () => {
     start();
     await h.client.idle();
     h.client.holdWatches(resources.pods);

@@ -44,7 +44,7 @@ describe('planReplicaSet', () => {
     expect(result.create).toBe(1);
   });
 
-  it('leaves alone: pods of another controller, finished or terminating orphans, orphans that do not match', () => {
+  it('ignores pods of another controller, and orphans that are finished, terminating or do not match', () => {
     const result = plan([
       podOf({ owner: replicaSetOf('other', 1) }),
       podOf({ phase: 'Succeeded' }),
@@ -55,7 +55,7 @@ describe('planReplicaSet', () => {
     expect(result.create).toBe(3);
   });
 
-  it('neither creates, deletes, adopts nor releases once it is being deleted', () => {
+  it('does not create, delete, adopt or release pods for a terminating ReplicaSet', () => {
     const deleting = { ...set, metadata: { ...set.metadata, deletionTimestamp: '2026-01-01T00:00:00Z' } };
     const result = plan([podOf(), owned({ labels: {} })], deleting);
     expect(result).toMatchObject({ create: 0, delete: [], adopt: [], release: [] });

@@ -4,7 +4,7 @@ import { harness, ManualClock } from '../testing/harness.ts';
 import { replicaSetOf } from '../testing/objects.ts';
 import { ControlLoop } from './control-loop.ts';
 
-it('backs off from a failing object that also has a pause between passes', async () => {
+it('backs off from a failing object even if restMs also sets a pause between its reconciles', async () => {
   const clock = new ManualClock();
   const { client, context, stop } = harness(clock);
   onTestFinished(stop);

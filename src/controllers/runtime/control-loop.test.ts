@@ -5,7 +5,7 @@ import { ManualClock } from '../../lib/clock.ts';
 import { harness } from '../testing/harness.ts';
 import { ControlLoop } from './control-loop.ts';
 
-it('pauses between two passes over an object, and then sees its latest state', async () => {
+it('pauses for restMs between two reconciles of an object, and then sees its latest state', async () => {
   const clock = new ManualClock();
   const { client, context, stop } = harness(clock);
   const loop = new ControlLoop<ConfigMap>(context, { resource: resources.configMaps, kind: 'ConfigMap' });

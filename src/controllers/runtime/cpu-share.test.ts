@@ -4,7 +4,7 @@ import { Slices } from '../../lib/async/time-slices.ts';
 import { systemClock } from '../../lib/clock.ts';
 import { CpuShare } from './cpu-share.ts';
 
-test('delivers a backlog of changes in bulk between expensive passes, and reconciles every key', async () => {
+test('delivers a backlog of changes in bulk between expensive reconciles, and reconciles every key', async () => {
   let nowMs = 0;
   const now = vi.spyOn(performance, 'now').mockImplementation(() => nowMs);
   onTestFinished(() => now.mockRestore());

@@ -40,7 +40,7 @@ async function setUp() {
   };
 }
 
-it('namespace deletion includes the objects of a definition that the cache shows late', async () => {
+it('namespace deletion includes the custom resources of a definition that is not cached yet', async () => {
   const { client, context, direct, whileLate } = await setUp();
   const things = { group: 'example.com', version: 'v1', resource: 'things' };
   void customResourceDefinitionController(direct).run();
@@ -56,7 +56,7 @@ it('namespace deletion includes the objects of a definition that the cache shows
   expect((await client.list(things)).items).toEqual([]);
 });
 
-it('a VolumeAttributesClass stays for a claim that the cache shows late', async () => {
+it('keeps a deleted VolumeAttributesClass that is used by a claim that is not cached yet', async () => {
   const { client, context, whileLate } = await setUp();
   const classes = { group: 'storage.k8s.io', version: 'v1', resource: 'volumeattributesclasses' };
   const claims = resources.persistentVolumeClaims;

@@ -18,7 +18,7 @@ test('drops the data and managedFields of ConfigMaps and Secrets, except for the
   expect(keptParts['/v1/configmaps']!(rootCa)).toBe(rootCa);
 });
 
-test('the data is needed only for the root CA, cluster-info and tokens', () => {
+test('caches need the data only of the root CA ConfigMap, cluster-info and token Secrets', () => {
   const [configMap, secret] = [headSuffices['/v1/configmaps']!, headSuffices['/v1/secrets']!];
   expect(configMap({ metadata: { name: 'settings' } })).toBe(true);
   expect(configMap({ metadata: { name: 'kube-root-ca.crt' } })).toBe(false);

@@ -4,7 +4,7 @@ import { resources } from '../../api/types.ts';
 import { harness } from '../testing/harness.ts';
 import { indexByLabels } from './label-index.ts';
 
-test("the candidates are those with the rarest label, or the namespace's for no label", async () => {
+test("indexByLabels returns the pods with the selector's rarest label, or all pods in the namespace without a selector", async () => {
   const { client, context, stop } = harness();
   for (const [namespace, name] of ['a/x', 'a/y', 'b/x'].map((key) => key.split('/')))
     client.seed(resources.pods, { metadata: { namespace, name, labels: { team: 't', app: name! } } });

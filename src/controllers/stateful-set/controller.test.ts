@@ -69,7 +69,7 @@ it.each([1, 2, 3, 4, 5, 6, 7, 8])(
   },
 );
 
-it('makes the set own its claims, and on scale-down the pod that is removed', async () => {
+it('with the Delete policies, makes the StatefulSet own its claims, and a scaled-down pod own its claim', async () => {
   const persistentVolumeClaimRetentionPolicy = { whenDeleted: 'Delete', whenScaled: 'Delete' };
   const owners = (client: FakeApiClient) =>
     client

@@ -69,7 +69,7 @@ it.each([
   expect(owners()).toEqual(['', '']);
 });
 
-it('keeps the claim when a scale-down is undone in time, even with a stale claim cache', async () => {
+it('keeps the claim when a scale-down is undone before the pod is gone, even with a stale claim cache', async () => {
   await create(policy('Retain', 'Delete'));
   h.client.holdWatches(claims);
   await change({ replicas: 1 });
@@ -79,7 +79,7 @@ it('keeps the claim when a scale-down is undone in time, even with a stale claim
   expect(owners()).toEqual(['', '']);
 });
 
-it('treats ordinals below a new start as scaled down', async () => {
+it('treats ordinals below a raised ordinals.start as scaled down', async () => {
   await create(policy('Retain', 'Delete'));
   await change({ ordinals: { start: 1 } });
   expect(owners()).toEqual(['db-0', '', '']);
@@ -144,7 +144,7 @@ it('does not take a claim from an unrelated pod with a similar name', async () =
   expect(owners()).toEqual(['db-restore']);
 });
 
-it('does not take back the claims that an orphaning deletion has released', async () => {
+it('does not restore its owner reference on claims after an orphaning deletion has removed it', async () => {
   await create({ replicas: 1, ...policy('Delete', 'Retain') });
   h.client.holdWatches(resources.statefulSets);
   await h.client.delete(resources.statefulSets, key, { propagationPolicy: 'Orphan' });

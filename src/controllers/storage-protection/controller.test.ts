@@ -60,7 +60,7 @@ it.each<[string, Pod, boolean]>([
   expect(h.client.all(claims)).toHaveLength(Number(isKept));
 });
 
-it('releases a claim when a relist shows that its pod was replaced by one without it', async () => {
+it("removes a claim's finalizer when a relist shows that its pod was replaced by one that does not mount it", async () => {
   h.client.seed(pods, user(mounting));
   seedDeletedClaim();
   await run();

@@ -133,7 +133,7 @@ it('a new leader rewrites only what is left, and a second migration waits for th
   expect(storedAs()).toEqual(['example.com/v2']);
 });
 
-it('continues when the list has expired', async () => {
+it("continues when the list's continue token has expired", async () => {
   const { lead, migrate, state, storedAs } = await setUp(pageSize + 1);
   let expiries = 0;
   lead({
@@ -147,7 +147,7 @@ it('continues when the list has expired', async () => {
   expect(storedAs()).toEqual(['example.com/v2']);
 });
 
-it('keeps the stored versions when an object is refused', async () => {
+it('fails and keeps storedVersions when the rewrite of an object is rejected', async () => {
   const { lead, migrate, state, definition } = await setUp(1);
   lead({ rewrite: () => Promise.reject(new ApiError('Forbidden', 'denied by policy')) });
   await migrate();
@@ -155,7 +155,7 @@ it('keeps the stored versions when an object is refused', async () => {
   expect(await definition()).toEqual(['v1,v2', 'MigrationFailed']);
 });
 
-it('keeps the stored versions when the definition changes meanwhile', async () => {
+it('keeps storedVersions when the definition changes during the migration', async () => {
   const { lead, migrate, state, definition, storeAs } = await setUp(pageSize + 1);
   lead({ rewrite: ({ name }) => name === keyAt(pageSize).name && storeAs('v1') });
   await migrate();

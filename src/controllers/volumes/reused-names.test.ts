@@ -73,7 +73,7 @@ describe('the attacher', () => {
     expect([storage.methods, h.client.all(attachments)]).toEqual([[], [next]]);
   });
 
-  it('detaches a volume that the cache lacks before it removes the finalizer', async () => {
+  it("detaches an uncached volume before removing the VolumeAttachment's finalizer", async () => {
     await freezeCache(h, volumes);
     seedVolume();
     seed(attachments, attachment({ ...marked, deletionTimestamp }, true));
@@ -171,7 +171,7 @@ describe('snapshots', () => {
     expect(h.client.all(snapshots)).toEqual([next]);
   });
 
-  it('deleting a snapshot also deletes a content that the cache lacks', async () => {
+  it('deleting a snapshot also deletes its VolumeSnapshotContent, even if that is not cached', async () => {
     await freezeCache(h, contents);
     seed(contents, content({ ...key, uid: 'old' }));
     seed(snapshots, snapshot({ deletionTimestamp }));
@@ -179,14 +179,14 @@ describe('snapshots', () => {
     expect(stored()?.metadata?.deletionTimestamp).toBeDefined();
   });
 
-  it('a snapshot does not take a content that was bound to another one meanwhile', async () => {
+  it('a snapshot does not bind to a VolumeSnapshotContent that was bound to another snapshot meanwhile', async () => {
     const next = await replace(contents, content(key), content({ ...key, name: 'other', uid: 'other' }));
     seed(snapshots, snapshot({}));
     await run(volumeSnapshotController);
     expect(stored()).toEqual(next);
   });
 
-  it('a restored content that has its finalizer does not get it twice', async () => {
+  it('a restored VolumeSnapshotContent that already has its finalizer does not get a second one', async () => {
     seed(contents, content(key));
     seed(snapshots, snapshot({}));
     await run(volumeSnapshotController);
@@ -196,7 +196,7 @@ describe('snapshots', () => {
     ]);
   });
 
-  it('a new content with the same name does not get the handle of the old one', async () => {
+  it('a new VolumeSnapshotContent with the same name does not get the snapshot handle of the old one', async () => {
     storage.answers.ListSnapshots = () => ({ entries: [{ snapshot: { snapshotId: 'first', readyToUse: true } }] });
     const next = await replace(contents, content(key), content(key, 'new', 'second'));
     await run(snapshotterController);

@@ -33,7 +33,7 @@ it('holds large requests back until the cache shows earlier pods, and lets small
   expect([woken, window.admits('large', 50)]).toEqual([['large'], true]);
 });
 
-it('wakes owners in order, and only as many as fit', async () => {
+it('wakes waiting owners in order, until the free capacity is used up', async () => {
   const { window, woken, create, see } = start();
   await create(100, 1);
   for (const owner of ['a', 'b', 'c', 'a']) window.admits(owner, 60);

@@ -72,15 +72,18 @@ it.each<[string, () => void, number, string[]]>([
   ['is silent', () => mountOn('Unknown'), 5, ['a']],
   ['is silent', () => mountOn('Unknown'), 7, ['b']],
   ['is out of service', () => mountOn('Unknown', outOfService), 0, ['b']],
-])('a pod moves away from a node that %s (case %#)', async (_, prepare, minutes, expected) => {
-  seedAttachment();
-  seedPod('a', 'Failed');
-  seedPod('b');
-  prepare();
-  await lead();
-  await pass(minutes);
-  expect(nodes()).toEqual(expected);
-});
+])(
+  'attaches and detaches as expected when a pod moves away from a node that %s (case %#)',
+  async (_, prepare, minutes, expected) => {
+    seedAttachment();
+    seedPod('a', 'Failed');
+    seedPod('b');
+    prepare();
+    await lead();
+    await pass(minutes);
+    expect(nodes()).toEqual(expected);
+  },
+);
 
 it.each([
   ['ReadWriteOnce', ['a']],
@@ -103,7 +106,7 @@ it('detaches from a silent node although the leader changes every three minutes'
   }
 });
 
-it('counts neither time without a leader nor the wait before a pod came back', async () => {
+it('excludes time without a leader from the detach timeout, and restarts it when a pod needs the volume again', async () => {
   seedAttachment();
   mountOn('Unknown');
   await lead();

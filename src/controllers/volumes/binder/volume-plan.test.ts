@@ -16,7 +16,7 @@ function volume(
   return { metadata: { name: 'v', annotations }, spec, status: { phase } };
 }
 
-it('is Available without a bound claim, and Bound while its claim names it', () => {
+it('a volume is Available without a bound claim, and Bound while its claim names it', () => {
   expect(planVolume(volume(), undefined)).toEqual({ phase: 'Available' });
   expect(planVolume(volume({ claimRef: { namespace: 'default', name: 'data' } }), undefined).phase).toBe('Available');
   expect(planVolume(volume({ claimRef }), claimOn('v'))).toEqual({ phase: 'Bound' });
@@ -29,7 +29,7 @@ it.each([
   ['Delete', {}, 'Failed', 'error getting deleter volume plugin for volume "v": no deletable volume plugin matched'],
   ['Delete', { 'pv.kubernetes.io/provisioned-by': 'disks.example.com' }, 'Released', undefined],
 ])(
-  'is reclaimed by policy %s with annotations %o when its claim is gone',
+  'a volume is reclaimed by policy %s with annotations %o when its claim is gone',
   (persistentVolumeReclaimPolicy, annotations, phase, message) => {
     const plan = planVolume(volume({ claimRef, persistentVolumeReclaimPolicy }, annotations), undefined);
     expect(plan.phase).toBe(phase);
@@ -37,17 +37,17 @@ it.each([
   },
 );
 
-it('is not released while a node still mounts it for a deleted pod', () => {
+it('a volume is not released while a node still mounts it for a deleted pod', () => {
   expect(planVolume(volume({ claimRef }), undefined, true)).toEqual({});
   expect(planVolume(volume({ claimRef }), undefined, false)).toEqual({ phase: 'Released' });
 });
 
-it('is not failed twice', () => {
+it('a volume that is already Failed is left unchanged', () => {
   const failed = volume({ claimRef, persistentVolumeReclaimPolicy: 'Recycle' }, {}, 'Failed');
   expect(planVolume(failed, undefined)).toEqual({});
 });
 
-it("is unbound when its claim gets another volume, but keeps a user's reservation", () => {
+it("a volume is unbound when its claim gets another volume, but keeps a user's reservation", () => {
   const given = volume({ claimRef }, { 'pv.kubernetes.io/bound-by-controller': 'yes', mine: 'kept' });
   const { unbound } = planVolume(given, claimOn('other'));
   expect(unbound?.spec?.claimRef).toBeUndefined();

@@ -38,7 +38,7 @@ it('a hanging driver blocks no other driver and no other node', async () => {
   expect(woken).toHaveLength(2);
 });
 
-it('an object that changed during its errand is requeued immediately', async () => {
+it('an object that changed during its background driver call is requeued immediately', async () => {
   const work = async () => ({ requeueAfterMs: 60_000 });
   errands.begin(object('same'), errand('d', work));
   errands.begin(object('changed'), errand('d', work));
@@ -58,7 +58,7 @@ it('an unreachable driver is retried at least every 10 seconds', async () => {
   }
 });
 
-it('runs one errand per object at a time, and backs off after a failure', async () => {
+it('runs one background driver call per object at a time, and backs off after a failure', async () => {
   const work = vi.fn(async () => {
     throw new Error('no');
   });

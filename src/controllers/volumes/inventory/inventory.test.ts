@@ -46,7 +46,7 @@ it('volumes that are being created or deleted are neither orphaned nor missing',
   expect(found).toMatchObject({ orphans: [], absent: [] });
 });
 
-it('a volume that is expected on another node is an orphan here, and the list is bounded', () => {
+it('a volume on disk whose PersistentVolume names another node is an orphan, and the list of orphans is capped', () => {
   const elsewhere = [volumeOf('data', 'b')];
   expect(plan({ onDisk: [onDisk('data')], before: elsewhere, after: elsewhere }).orphans).toHaveLength(1);
   expect(plan({ onDisk: Array.from({ length: 500 }, (_, i) => onDisk(`v${i}`)) }).orphans).toHaveLength(maxOrphans);

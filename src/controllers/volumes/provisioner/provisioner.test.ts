@@ -172,7 +172,7 @@ it('passes the claim and volume names to the driver', async () => {
   expect(storage.calls.find(({ method }) => method === 'CreateVolume')).toMatchObject({ request: { parameters } });
 });
 
-it('leaves a driver to its own sidecars', async () => {
+it('does not provision for a driver that runs its own provisioner sidecar', async () => {
   const renewTime = new Date(Date.now() + 3_600_000).toISOString();
   const spec = { holderIdentity: 'pod', renewTime, leaseDurationSeconds: 15 };
   h.client.seed(resources.leases, { metadata: { namespace: 'storage', name: 'disks-example-com' }, spec } as object);

@@ -111,7 +111,7 @@ it("takes a snapshot on its volume's node with the default class, and deletes it
   ]);
 });
 
-it('with the policy Retain the snapshot and its content outlive the object', async () => {
+it("with the Retain policy, the driver's snapshot and the VolumeSnapshotContent outlive the VolumeSnapshot", async () => {
   h.client.seed(snapshotResources.classes, classOf({ deletionPolicy: 'Retain' }));
   start();
   await ask();
@@ -196,7 +196,7 @@ it('finds a pre-provisioned snapshot on the node that holds it', async () => {
   expect(storage.calls.at(-1)).toMatchObject({ method: 'DeleteSnapshot', node: 'b', request: { snapshotId: 'snap' } });
 });
 
-it('leaves a driver to its own snapshotter sidecar', async () => {
+it('takes no snapshot for a driver that runs its own snapshotter sidecar', async () => {
   const renewTime = new Date(Date.now() + 3_600_000).toISOString();
   const lease = { holderIdentity: 'pod', renewTime, leaseDurationSeconds: 15 };
   const name = 'external-snapshotter-leader-disks-example-com';

@@ -79,7 +79,7 @@ it('takes movable volumes from a lost node after its lease has expired, and reco
   expect(record().epoch).not.toBe('uid-a');
 });
 
-it('a new leader waits the whole time again', async () => {
+it('a new leader restarts the wait for a revoked volume lease to expire', async () => {
   lose('a');
   await h.client.until(() => record().state === 'revoked');
   await h.client.idle();
