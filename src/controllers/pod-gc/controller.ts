@@ -104,7 +104,9 @@ export function podGcController(context: ControllerContext, options: PodGcOption
     cancelCheck = undefined;
     // If a deletion fails, the next check finds the pod again.
     for (const pod of surplusTerminated(loop.objects.list(), terminatedLimit))
-      remove(pod).catch((error: unknown) => logger.debug({ pod: keyOf(pod), err: error }, 'pod not removed'));
+      remove(pod).catch((error: unknown) =>
+        logger.debug({ pod: keyOf(pod), err: error }, 'cannot delete a terminated pod above the limit; will retry'),
+      );
   }
 
   /**
@@ -133,7 +135,10 @@ export function podGcController(context: ControllerContext, options: PodGcOption
 
   async function remove(pod: Pod): Promise<void> {
     const { namespace, name, uid } = pod.metadata!;
-    logger.info({ pod: keyOf(pod) }, 'removing a pod that no node will remove');
+    logger.info(
+      { pod: keyOf(pod) },
+      'force-deleting a pod that is orphaned, stuck terminating or above the limit of terminated pods',
+    );
     const deletion = { gracePeriodSeconds: 0, preconditions: { uid } };
     await gone(client.delete(resources.pods, { namespace, name: name! }, deletion));
   }

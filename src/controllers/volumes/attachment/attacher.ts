@@ -95,7 +95,7 @@ class Attacher {
     let attachmentMetadata: Record<string, string> = {};
     if (controller.has(ControllerCan.PUBLISH_UNPUBLISH_VOLUME)) {
       const nodeId = this.#drivers.nodeId(driver, nodeName);
-      if (nodeId === undefined) throw new Error(`driver "${driver}" is not on node "${nodeName}"`);
+      if (nodeId === undefined) throw new Error(`driver "${driver}" is not registered on node "${nodeName}"`);
       // Add the finalizer before calling the driver, so that a possibly attached volume is always detached later.
       if (!(await this.#mark(attachment, nodeId))) return false;
       const { name, namespace } = csi!.controllerPublishSecretRef ?? {};

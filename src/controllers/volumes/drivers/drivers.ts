@@ -149,7 +149,7 @@ export class Drivers {
     const leases = await this.#sidecarLeases(driver, work);
     if (leases.length === 0 || leases.some((lease) => isHeld(lease, this.#context.clock.nowMs()))) return undefined;
     const { namespace, name } = leases[0]!.metadata!;
-    return `the sidecar of driver "${driver}" does not run: start it, or if it was removed, run "kubectl delete lease -n ${namespace} ${name}"`;
+    return `the sidecar of driver "${driver}" is not running: start it, or if it was removed, run "kubectl delete lease -n ${namespace} ${name}"`;
   }
 
   async #sidecarLeases(driver: string, work: SidecarWork): Promise<readonly Lease[]> {

@@ -172,7 +172,13 @@ class Inventory {
     const subject = claim && claim.metadata?.uid === claimRef?.uid ? claim : volume;
     const message = problem && describeDataProblem(problem, node, subject === claim ? claim : undefined);
     if (message) this.#loop.recorder.record(subject, 'Warning', `Volume${problem}`, message);
-    else this.#loop.recorder.record(subject, 'Normal', 'VolumeDataFound', `Its data is on node ${node} again.`);
+    else
+      this.#loop.recorder.record(
+        subject,
+        'Normal',
+        'VolumeDataFound',
+        `The volume's data is present on node ${node} again.`,
+      );
   }
 }
 

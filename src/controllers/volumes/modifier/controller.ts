@@ -73,7 +73,7 @@ export function volumeModifierController(context: ControllerContext, call: CallD
     const { driver, volumeHandle, controllerExpandSecretRef: secret } = volume.spec!.csi!;
     const parameters = mutableParameters(target, classes.get(target), driver);
     if (!(await drivers.abilities(driver))?.controller.has(ControllerCan.MODIFY_VOLUME))
-      throw new Error(`driver "${driver}" supports no VolumeAttributesClass`);
+      throw new Error(`driver "${driver}" does not support VolumeAttributesClasses`);
     if (claim.status?.modifyVolumeStatus?.targetVolumeAttributesClassName !== target)
       await writeStatus(claim, (status) => modifying(status, target, 'InProgress', clock.nowMs()));
     await drivers.ask(driver, drivers.placesOf(volume), Controller.method.controllerModifyVolume, {

@@ -270,7 +270,8 @@ class Provisioner {
   async #attributesOf({ spec }: PersistentVolumeClaim, driver: string, can: ReadonlySet<ControllerCan>) {
     const name = spec?.volumeAttributesClassName;
     if (!name) return {};
-    if (!can.has(ControllerCan.MODIFY_VOLUME)) throw new Error(`driver "${driver}" supports no VolumeAttributesClass`);
+    if (!can.has(ControllerCan.MODIFY_VOLUME))
+      throw new Error(`driver "${driver}" does not support VolumeAttributesClasses`);
     return mutableParameters(
       name,
       await gone(this.#client.get<VolumeAttributesClass>(attributesClasses, { name })),

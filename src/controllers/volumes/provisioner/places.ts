@@ -17,7 +17,7 @@ export function planPlaces(
   const selected = metadata?.annotations?.[volumeAnnotations.selectedNode];
   if (selected !== undefined) {
     const own = places.find(({ node }) => node === selected);
-    if (!own) throw new Error(`the driver is not on node "${selected}", where the pod is to run`);
+    if (!own) throw new Error(`the driver is not registered on the pod's node "${selected}"`);
     // Other nodes with the same topology can serve the request too.
     const isAlike = ({ segments }: DriverPlace) => JSON.stringify(segments) === JSON.stringify(own.segments);
     return [own, ...places.filter((place) => place !== own && isAlike(place))];
@@ -28,7 +28,8 @@ export function planPlaces(
       matchLabelExpressions.every(({ key, values }) => values.includes(segments[key] ?? '')),
     );
   const allowed = places.filter(isAllowed);
-  if (allowed.length === 0) throw new Error('the driver is in none of the allowed topologies');
+  if (allowed.length === 0)
+    throw new Error("the driver is not registered on any node in the StorageClass's allowedTopologies");
   // Rotate the list by the claim's UID, to spread concurrent claims.
   const first = [...(metadata?.uid ?? '')].reduce((sum, char) => sum + char.charCodeAt(0), 0) % allowed.length;
   return [...allowed.slice(first), ...allowed.slice(0, first)];
