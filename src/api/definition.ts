@@ -87,7 +87,7 @@ export interface Strategy {
   validateStatusUpdate?(object: KubernetesObject, old: KubernetesObject, context?: StrategyContext): FieldError[];
   /** Returns the `Warning:` headers for a valid object. `old` is undefined on create. */
   warnings?(object: KubernetesObject, old: KubernetesObject | undefined): string[];
-  /** The subresources other than `status` that are views of the object. */
+  /** The strategies of subresources, other than `status`, that return the whole object, by name. */
   readonly subresources?: Readonly<Record<string, SubresourceStrategy>>;
   /** Returns why the name is invalid, or undefined. The default rule is DNS-1123 subdomain. */
   validateName?(name: string): string | undefined;
@@ -128,7 +128,7 @@ export interface ResourceDefinition extends GroupVersionResource {
   readonly schema: string;
   readonly verbs: readonly string[];
   readonly subresources: readonly SubresourceDefinition[];
-  /** Name comes first, Age last as upstream prints them. */
+  /** The table columns, in the order in which Kubernetes prints them. */
   readonly columns: readonly Column[];
   /** Lists and objects in `spec` that no column reads. Large tables are built without parsing them. */
   readonly unshown?: readonly string[] | undefined;
@@ -139,7 +139,7 @@ export interface ResourceDefinition extends GroupVersionResource {
   readonly strategy: Strategy;
   /** Absent if objects are stored in the served form. */
   readonly stored?: StoredForm | undefined;
-  /** A PUT to a name that does not exist creates it. */
+  /** Whether a PUT to a name that does not exist creates the object. */
   readonly createOnUpdate?: boolean | undefined;
   /** Whether a PUT must include a resourceVersion. */
   readonly needsResourceVersion?: boolean | undefined;

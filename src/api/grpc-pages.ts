@@ -1,4 +1,4 @@
-/** Keeps the messages of a gRPC list within what stock clients accept. Pure. */
+/** Splits gRPC list responses so that each message stays within the default size limit of clients. */
 
 /** Clients reject messages over 4 MiB by default. The remaining 1 MiB is reserved for the list's metadata. */
 export const maxPageBytes = 3 * 1024 * 1024;

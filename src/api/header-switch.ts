@@ -1,7 +1,10 @@
 /** Boolean options that gRPC calls carry as metadata. A misspelt value is an error, never "off". */
 import { ApiError } from './status.ts';
 
-/** Also accepts `All` for a dry run, as the REST API spells it. @throws ApiError BadRequest */
+/**
+ * Parses a boolean option; absent means false. `dry-run` also accepts `All`, as in the REST API. @throws ApiError
+ * BadRequest
+ */
 export function headerSwitch(name: 'dry-run' | 'force', value: string | undefined): boolean {
   if (value === undefined || /^(false|0)$/i.test(value)) return false;
   if (/^(true|1)$/i.test(value) || (name === 'dry-run' && value === 'All')) return true;

@@ -1,2 +1,5 @@
-/** The reason of a node's Ready condition while its agent reports, but the machine lacks the node's address. */
+/**
+ * The reason in a node's Ready condition when its agent is reporting, but the node's IP address is not configured on
+ * the machine.
+ */
 export const addressMissingReason = 'NodeAddressMissing';

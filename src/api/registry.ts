@@ -147,7 +147,7 @@ export interface OptionalKinds {
   readonly mutatingAdmissionPolicies?: boolean | undefined;
 }
 
-/** The built-in kinds, sorted as discovery lists them: by group, version, resource. */
+/** Returns the registry of the built-in kinds, sorted by group, version and resource. */
 export function createKindRegistry({ mutatingAdmissionPolicies }: OptionalKinds = {}): KindRegistry {
   const served = [...builtIn, ...(mutatingAdmissionPolicies ? mutatingAdmissionPolicyDefinitions : [])];
   const definitions = served.sort((a, b) => compare(resourceKey(a), resourceKey(b)));

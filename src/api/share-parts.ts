@@ -3,12 +3,15 @@ import { evictOldest } from '../lib/cache/evict-oldest.ts';
 import type { KubernetesObject } from './types.ts';
 
 const maxModels = 1_024;
-/** Large pods are skipped, because a pod used as a model stays in memory after it is deleted. */
+/** Larger pods are skipped, because a pod kept in `models` stays in memory after it is deleted. */
 const maxPodBytes = 16 << 10;
 
 type Container = Record<string | number, unknown>;
 
-/** The latest pod by owner and phase, and by phase alone for the first pod of an owner. */
+/**
+ * The pods whose parts are reused. Holds the latest pod per phase and owner (or namespace, if it has no owner), and one
+ * pod per phase for the first pod of a new owner.
+ */
 const models = new Map<string, KubernetesObject>();
 
 /** Mutates `pod`, which must be freshly decoded. Afterwards its parts are shared and must not be mutated. */

@@ -93,7 +93,7 @@ export function isReason(error: unknown, reason: StatusReason): boolean {
   return error instanceof ApiError && error.reason === reason;
 }
 
-/** `deployments.apps`, or `pods` in the core group: how messages name a resource. */
+/** Returns a resource's name as used in messages, such as `deployments.apps`, or `pods` in the core group. */
 export function qualifiedResource(gvr: { readonly group: string; readonly resource: string }): string {
   return gvr.group === '' ? gvr.resource : `${gvr.resource}.${gvr.group}`;
 }

@@ -55,14 +55,14 @@ export function encodeChanged(bytes: Uint8Array, before: KubernetesObject, after
       parts.push(Buffer.from(`,${JSON.stringify(name)}:${canonicalJson(after[name])}`));
       continue;
     }
-    // Both are sorted by name.
+    // Scan forward to the stored member with this name. Both `names` and the stored members are sorted.
     for (let isFound = false; !isFound; ) {
       const nameEnd = endOfString(stored, at + 1);
       const end = endOfValue(stored, nameEnd + 2);
       isFound = stored.toString('utf8', at + 2, nameEnd) === name;
       if (isFound) parts.push(stored.subarray(at, end));
       at = end;
-      // The stored members may be in another order, so fall back to a full encoding.
+      // If the member was not found, the stored members are in another order. Fall back to a full encoding.
       if (!isFound && at >= stored.length - 1) return encodeForStorage(after);
     }
   }
@@ -105,7 +105,7 @@ function managedFieldsText(stored: Buffer): string | undefined {
   return found && stored.toString('utf8', found.begin + managedFieldsName.length + 1, found.end);
 }
 
-/** The object, private to the caller, with `metadata.resourceVersion` set. */
+/** Decodes the object and sets `metadata.resourceVersion`. The result is not shared, so the caller may mutate it. */
 export function decodeStored(bytes: Uint8Array, modRevision: Revision): KubernetesObject {
   const object = JSON.parse(asBuffer(bytes).toString('utf8')) as KubernetesObject;
   object.metadata ??= {};
@@ -171,9 +171,9 @@ function endOfMember(json: Buffer, at: number): number {
 }
 
 /**
- * Finds the end of managedFields by a byte search, which is faster than scanning. They are half of a small object and
- * rarely contain brackets. A bracket before `,"name":"` cannot be inside a string, because quotes in strings are
- * escaped. Returns undefined if this shortcut does not apply.
+ * Finds the end of managedFields by a byte search, which is faster than scanning. Managed fields make up half of a
+ * small object and rarely contain brackets. A bracket before `,"name":"` cannot be inside a string, because quotes in
+ * strings are escaped. Returns undefined if this shortcut does not apply.
  */
 function endOfFlatList(json: Buffer, at: number): number | undefined {
   if (json[at] !== openingBracket) return undefined;

@@ -29,7 +29,7 @@ export interface AuthorizerAnswer {
 
 export type AskAuthorizer = (question: AuthorizerQuestion) => AuthorizerAnswer;
 
-/** Value of `authorizer`, and of each step of `authorizer.group(…).resource(…)`. */
+/** The value of `authorizer`, and of each intermediate result in a chain such as `authorizer.group(…).resource(…)`. */
 export class AuthorizerValue extends OpaqueValue {
   readonly typeName: string;
   readonly ask: AskAuthorizer;
@@ -72,7 +72,9 @@ class DecisionValue extends OpaqueValue {
 export const authorizerType = opaqueType('kubernetes.authorization.Authorizer');
 const prefix = 'kubernetes.authorization';
 const resourceCheck = `${prefix}.ResourceCheck`;
-/** The cost limit of one expression allows two checks. */
+/**
+ * The cost of one authorization check. At this cost, at most two checks fit within the cost limit of one expression.
+ */
 const checkCost = fixedCost(350_000);
 
 const selectorCost: CallCost = {

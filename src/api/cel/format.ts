@@ -33,7 +33,7 @@ export class FormatValue extends OpaqueValue {
   }
 }
 
-/** The prefix of a generated name may end in a dash. */
+/** Adapts a name rule to the prefix of a generated name, which may end in a dash. */
 function prefix(rule: Rule): Rule {
   return (text) => rule(text.endsWith('-') ? `${text.slice(0, -1)}a` : text);
 }

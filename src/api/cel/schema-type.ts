@@ -9,7 +9,7 @@ const { boolType, bytesType, doubleType, dynType, intType, listOf, mapOf, string
 type CelType = celTypes.CelType;
 type StructType = celTypes.StructType;
 
-/** Types that accept both a string and a number. */
+/** The schema types that accept both a string and a number, and are therefore dyn in CEL. */
 const eitherWay = new Set<string>([specialTypes.quantity, specialTypes.intOrString]);
 const times = new Set<string>([specialTypes.time, specialTypes.microTime]);
 

@@ -1,4 +1,6 @@
-/** Request bodies: bytes and Content-Type → parsed value; value → object of an expected kind. */
+/**
+ * Parses request bodies according to their Content-Type, and decodes the result into an object of the expected kind.
+ */
 import { decodeText } from '../../lib/config/decode-text.ts';
 import type { ResourceDefinition } from '../definition.ts';
 import { fieldInvalid, invalid } from '../meta/field-error.ts';
@@ -152,12 +154,12 @@ export function decodeValue(
   return { ...decoded.value, apiVersion, kind: expected.kind };
 }
 
-/** Avoids `String()`, which throws for values such as `{"toString": 1}`. */
+/** Formats a value for an error message. Avoids `String()`, which throws for values such as `{"toString": 1}`. */
 function textOf(value: unknown): string {
   return typeof value === 'string' ? value : JSON.stringify(value);
 }
 
-/** `unknown field "spec.foo"`, `duplicate field "spec.bar"`. */
+/** Returns one message per unknown or duplicate field, such as `unknown field "spec.foo"`. */
 function strictProblems(parsed: ParsedBody, decoded: Decoded): string[] {
   return [
     ...decoded.unknownFields.map((path) => `unknown field ${JSON.stringify(path)}`),
@@ -176,7 +178,10 @@ function checkDepth(value: unknown): void {
   }
 }
 
-/** Avoids allocations, because it runs on every request body. */
+/**
+ * Whether the value is nested more than `levels` deep. Keeps allocations low, because it runs on every JSON and YAML
+ * body.
+ */
 function isDeeper(value: unknown, levels: number): boolean {
   if (levels < 0) return true;
   if (value === null || typeof value !== 'object') return false;

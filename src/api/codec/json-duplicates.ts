@@ -51,7 +51,7 @@ class Scanner {
       }
       seen.add(key);
       this.#skipSpace();
-      this.#at++; // the colon
+      this.#at++; // Skips the colon.
       this.value(inner);
       if (this.#skipSpace() === comma) this.#at++;
     }

@@ -11,7 +11,10 @@ const formats: Readonly<Record<string, BodyFormat>> = {
 /** Listed in the error for an unsupported media type. */
 export const acceptedMediaTypes = Object.keys(formats);
 
-/** Absent or empty means JSON: `kubectl scale --current-replicas` sends no Content-Type. */
+/**
+ * Returns undefined for an unsupported type. An absent or empty type means JSON, because `kubectl scale
+ * --current-replicas` sends no Content-Type.
+ */
 export function bodyFormat(contentType: string | undefined): BodyFormat | undefined {
   const type = (contentType ?? '').split(';', 1)[0]!.trim().toLowerCase();
   if (type === '') return 'json';

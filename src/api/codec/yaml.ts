@@ -1,4 +1,4 @@
-/** YAML bodies: one document, aliases bounded, repeated keys found. */
+/** Parses YAML request bodies. Uses only the first document, limits alias expansion and finds duplicate keys. */
 import { isAlias, isMap, isScalar, isSeq, type Node, type Pair } from 'yaml';
 import { readDocuments, resolveScalar } from '../../lib/yaml/index.ts';
 
@@ -39,7 +39,7 @@ function collect(node: unknown, text: string, lines: string[]): void {
   }
 }
 
-/** Text is quoted, numbers and booleans are not. */
+/** Formats a key for an error message. Strings are quoted; numbers and booleans are not. */
 function keyOf({ key }: Pair): string {
   const text = String(isScalar(key) ? key.value : key);
   const value = isScalar(key) && key.type === 'PLAIN' ? resolveScalar(text) : text;

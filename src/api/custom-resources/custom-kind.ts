@@ -30,7 +30,7 @@ export interface CustomKind {
   readonly scale: ScalePaths | undefined;
   /** Whether the CustomResourceDefinition is being deleted, in which case new objects are rejected. */
   readonly terminating: boolean;
-  /** Aborts when this version is no longer served or its definition changes, to end in-flight requests. */
+  /** Aborts when this version is no longer served or its definition changes, so that in-flight requests are ended. */
   readonly ended: AbortSignal;
   fieldType(): FieldType;
   /** Returns the schema as published in OpenAPI v2 or v3. */

@@ -1,4 +1,4 @@
-/** The built-in schemas and those of custom resources, for documents that show both. */
+/** Combines the built-in schemas with those of custom resources, for OpenAPI documents. */
 import type { ResourceDefinition } from '../definition.ts';
 import { type Schema, SchemaSet } from '../schema/schema.ts';
 import { metadataDescriptions, objectMetaDefinition, openApiListSchema } from './open-api.ts';

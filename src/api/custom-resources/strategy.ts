@@ -62,7 +62,7 @@ export function customStrategy(
       ...validateScale(object, scale),
     ];
     if (!rules) return found;
-    // CEL rules rely on types and size limits, so they are skipped if the object violates those.
+    // Skip the CEL rules after a type, size, enum or required-field error, because the rules rely on those constraints.
     if (found.some(({ reason }) => blocking.has(reason))) return [...found, notChecked];
     return [...found, ...validateRules(value, schema, rules, before)];
   };

@@ -57,7 +57,7 @@ function describeResource(resource: ServedResource): object {
   };
 }
 
-/** Group and version are empty where they are the parent's. */
+/** Returns the kind of a response. Group and version are left empty if both equal those of `parent`. */
 function responseKind(
   kind: { readonly group: string; readonly version: string; readonly kind: string },
   parent: ServedResource,

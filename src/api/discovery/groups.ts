@@ -24,15 +24,15 @@ export type ServedResource = Pick<
 export interface GroupVersion {
   readonly group: string;
   readonly version: string;
-  /** `v1`, `apps/v1`. */
+  /** For example, `v1` or `apps/v1`. */
   readonly apiVersion: string;
   /** Sorted by name. */
   readonly resources: readonly ServedResource[];
 }
 
 /**
- * The order in which Kubernetes prefers its own groups; it decides which of two resources of one name a client means.
- * Others follow by name.
+ * The order in which Kubernetes prefers its own groups. Clients use it to choose between resources with the same name.
+ * Other groups follow, sorted by name.
  */
 const groupOrder = [
   '',
@@ -100,7 +100,7 @@ export function groupVersions(resources: readonly ServedResource[]): GroupVersio
     .sort((a, b) => compareGroups(a.group, b.group) || compareVersions(a.version, b.version));
 }
 
-/** `/api/v1`, `/apis/apps/v1`. */
+/** Returns the URL path of a group-version, such as `/api/v1` or `/apis/apps/v1`. */
 export function groupVersionPath(gv: { readonly group: string; readonly version: string }): string {
   return gv.group === '' ? `/api/${gv.version}` : `/apis/${gv.group}/${gv.version}`;
 }

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { type GroupVersion, groupVersions, type ServedResource } from './groups.ts';
 
-/** At `/api`. `serverAddress` is host and port as clients reach it. */
+/** Returns the document for `/api`. `serverAddress` is the host and port at which clients reach the server. */
 export function apiVersions(serverAddress: string): object {
   return {
     kind: 'APIVersions',
@@ -11,20 +11,20 @@ export function apiVersions(serverAddress: string): object {
   };
 }
 
-/** At `/apis`. */
+/** Returns the document for `/apis`. */
 export function apiGroupList(resources: readonly ServedResource[]): object {
   const names = new Set(groupVersions(resources).map((groupVersion) => groupVersion.group));
   names.delete('');
   return { kind: 'APIGroupList', apiVersion: 'v1', groups: [...names].map((name) => group(resources, name)) };
 }
 
-/** At `/apis/GROUP`; undefined when there is no such group. */
+/** Returns the document for `/apis/GROUP`, or undefined if there is no such group. */
 export function apiGroup(resources: readonly ServedResource[], name: string): object | undefined {
   if (name === '' || !resources.some((resource) => resource.group === name)) return undefined;
   return { kind: 'APIGroup', apiVersion: 'v1', ...group(resources, name) };
 }
 
-/** At `/api/v1` and `/apis/GROUP/VERSION`; undefined when there is no such group-version. */
+/** Returns the document for `/api/v1` or `/apis/GROUP/VERSION`, or undefined if there is no such group-version. */
 export function apiResourceList(
   resources: readonly ServedResource[],
   groupName: string,

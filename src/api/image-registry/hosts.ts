@@ -18,7 +18,8 @@ export function publishedHosts(slice: EndpointSlice | undefined): string[] {
 }
 
 /**
- * Returns the slice with `hosts` published. Former IP addresses stay, because the images of existing pods carry them.
+ * Returns the slice with `hosts` published. Up to `maxFormerAddresses` earlier IP addresses are kept, because the image
+ * names of existing pods contain them.
  */
 export function withHosts(slice: EndpointSlice, hosts: readonly string[]): EndpointSlice {
   const current = new Set(hosts.filter((host) => hostPattern.test(host)));

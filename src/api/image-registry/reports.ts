@@ -30,7 +30,10 @@ export interface UnrecordedLayer {
   readonly hasImage: boolean;
 }
 
-/** `POST adopt`, `prune` and `discard` respond with one of these per line, as the work proceeds. */
+/**
+ * The result for one image or layer. `POST adopt`, `prune` and `discard` stream one result per line as the work
+ * proceeds.
+ */
 export interface Outcome {
   /** An image or a layer. */
   readonly name: string;

@@ -74,13 +74,13 @@ export interface RegistryCache {
 /** A manifest, or an index of manifests, in one repository. */
 export interface Image extends RegistryObject {
   spec: {
-    /** Without the namespace. */
+    /** The repository name, without the namespace. */
     repository: string;
     digest: string;
     mediaType: string;
     /** The size of the manifest itself. */
     sizeBytes: number;
-    /** The manifest, as it was pushed: gzip, base64. */
+    /** The manifest as it was pushed, gzip-compressed and base64-encoded. */
     manifest: string;
     /** Digests of config and layers. */
     blobs?: string[];
@@ -118,6 +118,7 @@ export const cacheNamespace = 'kube-system';
 export const cachePrefix = 'cache/';
 
 /**
- * A Node annotation: the number of layers on its disk that have no record. A node group does not remove such a machine.
+ * A Node annotation with the number of image layers on the node's disk that the registry has no record of. A node group
+ * does not remove a machine that has unrecorded layers.
  */
 export const unrecordedLayersAnnotation = 'trimast.io/unrecorded-layers';

@@ -66,7 +66,7 @@ export function defineKind(options: KindOptions): ResourceDefinition {
   };
 }
 
-/** `status` as its own endpoint: get, patch, update. */
+/** Defines the `status` subresource, with the verbs get, patch and update. */
 export function statusSubresource(kind: GroupVersionKind): SubresourceDefinition {
   return { name: 'status', kind, verbs: ['get', 'patch', 'update'] };
 }
@@ -83,7 +83,10 @@ export const scaleSubresource: SubresourceDefinition = {
   verbs: ['get', 'patch', 'update'],
 };
 
-/** A field selector's getter over a dotted path of strings, numbers or booleans; absent reads as `absent`. */
+/**
+ * Returns a field selector's getter for the string, number or boolean at a dotted path. A missing field yields the
+ * `absent` argument.
+ */
 export function fieldAt(path: string, absent = ''): (object: KubernetesObject) => string {
   const steps = path.split('.');
   return (object) => {

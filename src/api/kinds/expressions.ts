@@ -4,7 +4,7 @@ import { compileAdmission, ExpressionError } from '../cel/admission.ts';
 import type { FieldError } from '../definition.ts';
 import { fieldInvalid } from '../meta/field-error.ts';
 
-/** An empty expression passes. The caller reports it. */
+/** An empty expression passes, because the caller reports it as a missing field. */
 export function validateExpression(
   field: string,
   expression: string | undefined,

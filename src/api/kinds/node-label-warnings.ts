@@ -15,7 +15,10 @@ export function deprecatedNodeLabel(key: string): string | undefined {
   return Object.hasOwn(deprecated, key) ? deprecated[key] : undefined;
 }
 
-/** `preferred` also warns about invalid values, which validation allows in preferred terms. */
+/**
+ * Warns about deprecated labels in a node selector term. If `preferred` is set, also warns about invalid values, which
+ * validation allows in preferred terms.
+ */
 export function nodeTermWarnings(term: NodeSelectorTerm, field: string, preferred = false): string[] {
   return (term.matchExpressions ?? []).flatMap(({ key, values = [] }, index) => {
     const here = `${field}.matchExpressions[${index}]`;

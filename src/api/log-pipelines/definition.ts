@@ -3,7 +3,7 @@ import type { CustomResourceDefinition, JSONSchemaProps } from '../generated/typ
 import { record, rules, text } from '../volume-snapshots/schema.ts';
 import { logFormats, logGroup, logPipelines, logSources, logSystemNamespace, usualNodeFiles } from './types.ts';
 
-/** Limits keep the rules cheap to check. */
+/** These size limits keep the estimated cost of the CEL validation rules low. */
 const maxNames = 100;
 const maxRules = 50;
 

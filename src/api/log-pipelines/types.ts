@@ -17,7 +17,7 @@ export const logSystemNamespace = 'kube-system';
 export const logAnnotation = 'trimast.io/logs';
 export const logsAreOff = 'off';
 
-/** `java`, `python`, `go` and `nodejs` are plain text in which stack traces are one event. */
+/** The formats `java`, `python`, `go` and `nodejs` are plain text in which each stack trace is one event. */
 export const logFormats = ['text', 'json', 'logfmt', 'regex', 'java', 'python', 'go', 'nodejs'] as const;
 export type LogFormat = (typeof logFormats)[number];
 
@@ -29,7 +29,10 @@ export const ownLogSources: readonly LogSourceName[] = ['pods', 'events'];
 /** The node log files that are read if a pipeline names none. */
 export const usualNodeFiles: readonly string[] = ['/var/log/syslog', '/var/log/messages'];
 
-/** Exactly one field is set. Fields of events are named by path: `request.headers.cookie`. */
+/**
+ * A transformation of log events. Exactly one of its members is set. Event fields are named by path, such as
+ * `request.headers.cookie`.
+ */
 export interface LogRule {
   /** The field to remove. */
   readonly drop?: string;

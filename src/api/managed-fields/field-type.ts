@@ -29,7 +29,7 @@ export interface MapType {
 
 export interface StructField {
   readonly name: string;
-  /** `f:NAME`. */
+  /** The field's path element, `f:NAME`. */
   readonly element: string;
   readonly type: FieldType;
   /**
@@ -50,7 +50,7 @@ export interface ListType {
 
 export interface ListKey {
   readonly name: string;
-  /** `"NAME":`. */
+  /** The key's quoted name and colon (`"NAME":`), as it appears in a path element. */
   readonly prefix: string;
   readonly defaultValue: unknown;
 }
@@ -162,7 +162,7 @@ class Compiler {
         return type;
       }
       default:
-        // Quantities: a number or a string.
+        // A schema with `oneOf` and no type is a scalar such as a quantity, which is a number or a string.
         return schema.oneOf ? anyScalar : anyType;
     }
   }
@@ -206,7 +206,7 @@ class Compiler {
   }
 }
 
-/** An item without the key counts as one with its default. */
+/** Returns the scalar default of a list key. An item that omits the key is identified by this default. */
 function keyDefault(property: Schema | undefined): unknown {
   const value = property?.default;
   return typeof value === 'object' ? undefined : value;

@@ -4,7 +4,7 @@ import { type FieldType, type ListType, type MapType, typeOfValue } from './fiel
 import { itemElement } from './path-element.ts';
 import { asList, asMap, hasKeys, type JsonMap, memberOf } from './values.ts';
 
-/** The result shares parts with both; neither is changed. */
+/** The result shares parts with `live` and `applied`. Neither is mutated. */
 export function mergeApplied(type: FieldType, live: unknown, applied: unknown): unknown {
   if (applied === undefined) return live;
   if (live === undefined) return applied;
@@ -65,7 +65,7 @@ function mergeLists(type: ListType, live: readonly unknown[], applied: readonly 
       result.push(mine.item);
       at++;
     } else if (mine && (done.has(mine.element) || (theirs && shared[nextShared] !== mine.element))) {
-      // The item is in both lists, but at another position in the applied one.
+      // Skip the live item. It is in both lists, and is merged at its position in the applied list.
       at++;
     } else if (theirs) {
       take(theirs);

@@ -1,4 +1,7 @@
-/** Adapts sets stored under an older schema: a manager that owned part of a now atomic value owns all of it. */
+/**
+ * Adapts field sets stored under an older schema. If a value has become atomic, a manager that owned part of it owns
+ * all of it.
+ */
 import { emptyFields, type FieldSet, isEmptySet, isMember, type MutableFieldSet, self } from './field-set.ts';
 import type { FieldType } from './field-type.ts';
 import { elementType } from './to-fields.ts';

@@ -46,7 +46,8 @@ export function withoutUnowned(fields: FieldSet): FieldSet {
 export const unknownManager = 'unknown';
 
 /**
- * Returns the managed fields of a new object. Pass it after defaulting, but before admission and other server changes.
+ * Returns the managed fields of a new object. Pass the object after defaulting, but before admission and other server
+ * changes.
  */
 export function managedFieldsOfNew(versions: Versions, object: KubernetesObject, writer: Writer) {
   const view = versions.current(object);

@@ -42,7 +42,10 @@ export function canonicalAddress(address: string): string {
   return bigintToAddress(addressToBigint(address), familyOf(address));
 }
 
-/** The assignable addresses of a CIDR: all but the network address and, for IPv4, the broadcast address. */
+/**
+ * The assignable addresses of a CIDR: all but the network address and, for IPv4, the broadcast address. In a CIDR of
+ * one or two addresses, all are assignable.
+ */
 export interface AddressRange {
   readonly cidr: string;
   readonly family: IpFamily;

@@ -51,13 +51,13 @@ function width({ family }: Address): number {
   return family === 4 ? 32 : 128;
 }
 
-/** The first `length` bits, the others zero. */
+/** Returns the address with its first `length` bits kept and the others set to zero. */
 export function maskAddress(address: Address, length: number): Address {
   const shift = BigInt(width(address) - length);
   return { family: address.family, value: (address.value >> shift) << shift };
 }
 
-/** RFC 5952. */
+/** Formats an address in canonical form, which for IPv6 is that of RFC 5952. */
 export function formatAddress({ family, value }: Address): string {
   if (family === 4) return [24n, 16n, 8n, 0n].map((shift) => (value >> shift) & 0xffn).join('.');
   const groups = Array.from({ length: 8 }, (_, index) => ((value >> BigInt(112 - 16 * index)) & 0xffffn).toString(16));

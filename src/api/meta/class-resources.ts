@@ -11,7 +11,10 @@ export function canBeDeviceResource(name: string): boolean {
   return isExtendedResource(name) || name.startsWith(deviceClassResourcePrefix);
 }
 
-/** Class names by resource name. If several classes have one name, the newest wins, then the first by name. */
+/**
+ * Maps each extended resource name to the name of the DeviceClass that provides it. If several classes declare the same
+ * resource name, the newest wins, then the first by name.
+ */
 export function classesByResource(classes: readonly DeviceClass[]): Map<string, string> {
   const created = ({ metadata }: DeviceClass) => Date.parse(metadata?.creationTimestamp ?? '') || 0;
   const nameOf = ({ metadata }: DeviceClass) => metadata?.name ?? '';
@@ -23,7 +26,7 @@ export function classesByResource(classes: readonly DeviceClass[]): Map<string, 
   return found;
 }
 
-/** The pod whose extended resources the claim was created for, if it is such a claim. */
+/** Returns the owning pod if the claim was created for a pod's extended resources; otherwise undefined. */
 export function extendedClaimOwner({ metadata }: ResourceClaim): { name: string; uid: string } | undefined {
   if (metadata?.annotations?.[extendedClaimAnnotation] !== 'true') return undefined;
   return metadata.ownerReferences?.find(({ controller, kind }) => controller && kind === 'Pod');

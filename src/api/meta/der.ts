@@ -1,4 +1,7 @@
-/** Splits DER (ITU-T X.690) into elements. Validation is synchronous, and node:crypto cannot read PKCS #10. */
+/**
+ * Splits DER (ITU-T X.690) into elements. This parser exists because validation must be synchronous and node:crypto
+ * cannot read PKCS #10.
+ */
 
 export const derTags = { bitString: 0x03, objectIdentifier: 0x06, sequence: 0x30 } as const;
 
@@ -32,7 +35,10 @@ export interface SignedParts {
   readonly signature: Buffer;
 }
 
-/** The outer structure of a PKCS #10 request; undefined if `der` has another. */
+/**
+ * Splits a PKCS #10 request into its signed part, algorithm and signature. Returns undefined if `der` does not have
+ * that structure.
+ */
 export function signedParts(der: Buffer): SignedParts | undefined {
   const [outer, ...trailing] = derElements(der) ?? [];
   if (outer?.tag !== derTags.sequence || trailing.length > 0) return undefined;

@@ -75,7 +75,7 @@ export function allocatedDevices({ status }: ResourceClaim): readonly DeviceRequ
   return status?.allocation?.devices?.results ?? [];
 }
 
-/** Identifies an allocated device and its entry in `status.devices`. Shares of one device differ. */
+/** Identifies an allocated device and its entry in `status.devices`. Each share of a device has its own key. */
 export function shareKey(device: DeviceName & { readonly shareID?: string | undefined }): string {
   return device.shareID ? `${deviceId(device)}/${device.shareID}` : deviceId(device);
 }

@@ -1,7 +1,7 @@
 /** Device taints and tolerations, as the scheduler and the eviction controller both apply them. Pure. */
 import type { DeviceTaint, DeviceTaintRule, DeviceToleration } from '../generated/types/resource-v1.ts';
 
-/** API servers before Kubernetes 1.37 do not serve it. */
+/** The DeviceTaintRule resource. API servers before Kubernetes 1.37 do not serve it in v1. */
 export const deviceTaintRules = { group: 'resource.k8s.io', version: 'v1', resource: 'devicetaintrules' } as const;
 
 export interface DeviceName {
@@ -31,7 +31,7 @@ export function ruleSelects({ spec: { deviceSelector } }: DeviceTaintRule, name:
   return driver === name.driver && pool === name.pool && device === name.device;
 }
 
-/** Rules indexed by pool: health monitors write one for each device, so there may be thousands. */
+/** DeviceTaintRules indexed by pool. Health monitors write one rule per device, so there may be thousands. */
 export class TaintRules {
   readonly #byPool: ReadonlyMap<string | undefined, readonly DeviceTaintRule[]>;
 

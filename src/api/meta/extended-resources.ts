@@ -2,7 +2,7 @@
  * Extended resources: those with a domain outside `kubernetes.io`, which device plugins or administrators advertise.
  */
 
-/** Requests one device of the DeviceClass that follows the prefix. */
+/** A resource name with this prefix requests devices of the DeviceClass whose name follows the prefix. */
 export const deviceClassResourcePrefix = 'deviceclass.resource.kubernetes.io/';
 
 export function isExtendedResource(name: string): boolean {

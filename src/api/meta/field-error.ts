@@ -12,7 +12,7 @@ function make(reason: string, field: string, message: string): FieldError {
   return { reason, field, message };
 }
 
-/** A value that a rule forbids. */
+/** Builds the error for an invalid value. `detail` states the rule that it violates. */
 export function fieldInvalid(field: string, value: unknown, detail: string): FieldError {
   return make('FieldValueInvalid', field, `Invalid value: ${shown(value)}: ${detail}`);
 }
@@ -43,7 +43,7 @@ export function fieldTooMany(field: string, count: number, max: number): FieldEr
   return make('FieldValueTooMany', field, `Too many: ${count}: must have at most ${max} ${items}`);
 }
 
-/** A value outside a closed set. */
+/** Builds the error for a value that is not one of the `supported` values. */
 export function fieldNotSupported(
   field: string,
   value: unknown,

@@ -12,7 +12,10 @@ export interface FieldTerm {
 /** Empty: matches everything. */
 export type FieldTerms = readonly FieldTerm[];
 
-/** Backslash escapes comma, equals sign and itself. @throws ApiError BadRequest */
+/**
+ * Parses a field selector. In values, a backslash escapes a comma, an equals sign or a backslash. @throws ApiError
+ * BadRequest
+ */
 export function parseFieldSelector(text: string): FieldTerms {
   return splitUnescaped(text)
     .filter((part) => part !== '')

@@ -6,7 +6,10 @@ export const nameSuffixLength = 5;
 /** The prefix and the suffix must fit into 63 characters. */
 const maxPrefixLength = 63 - nameSuffixLength;
 
-/** `prefix` cut to fit, and five characters chosen by `randomIndex(n)`, a uniform whole number from 0 to n - 1. */
+/**
+ * Returns `prefix`, truncated to fit, followed by five random characters. `randomIndex(n)` must return a uniform
+ * integer from 0 to n - 1.
+ */
 export function generateName(prefix: string, randomIndex: (count: number) => number): string {
   let suffix = '';
   for (let i = 0; i < nameSuffixLength; i++) suffix += nameSuffixAlphabet[randomIndex(nameSuffixAlphabet.length)];

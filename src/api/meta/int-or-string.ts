@@ -2,7 +2,7 @@
 
 const percentPattern = /^(\d+)%$/;
 
-/** The number before `%`, or undefined when the text is no percentage. */
+/** Returns the number before `%`, or undefined if the text is not a percentage. */
 export function parsePercent(text: string): number | undefined {
   const match = percentPattern.exec(text);
   return match ? Number(match[1]) : undefined;
@@ -34,7 +34,7 @@ export function rollingUpdateBounds(
   return surge === 0 && unavailable === 0 ? { surge, unavailable: 1 } : { surge, unavailable };
 }
 
-/** Absent, 0 or `0%`. */
+/** Whether the value is absent, 0 or `0%`. */
 export function isZeroShare(value: string | number | undefined): boolean {
   return value === undefined || value === 0 || (typeof value === 'string' && parsePercent(value) === 0);
 }

@@ -11,7 +11,7 @@ export function validIp(text: string): string | undefined {
 const ipv4Mapped = new BlockList();
 ipv4Mapped.addSubnet('::ffff:0:0', 96, 'ipv6');
 
-/** IPv4 in IPv6 form, which programs assign to different families. */
+/** Whether the address is an IPv4-mapped IPv6 address, which some programs treat as IPv4 and others as IPv6. */
 export function isIpv4Mapped(address: string): boolean {
   return address.includes(':') && isIP(address) === 6 && ipv4Mapped.check(address, 'ipv6');
 }

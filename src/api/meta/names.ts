@@ -55,7 +55,7 @@ export const dns1123Subdomain = rule(
 
 const wildcard = `\\*\\.${subdomain}`;
 
-/** `*.example.com`. */
+/** Validates a wildcard DNS name, such as `*.example.com`. */
 export const wildcardSubdomain = rule(
   wildcard,
   maxSubdomainLength,
@@ -89,7 +89,7 @@ const qualifiedNamePart = rule(
   ),
 );
 
-/** Label values: empty, or as the name part of a label key. */
+/** Validates a label value, which is empty or follows the rule for the name part of a label key. */
 export const validLabelValue = rule(
   labelValue,
   maxLabelLength,
@@ -136,7 +136,7 @@ export function validConfigMapKey(text = ''): string | undefined {
   return undefined;
 }
 
-/** Environment variables: any printable ASCII but `=`. */
+/** Validates an environment variable name, which may contain any printable ASCII character except `=`. */
 export function validEnvVarName(text: string): string | undefined {
   if (text === '') return 'environment variable name must be non-empty';
   if (/^[\x20-\x3c\x3e-\x7e]+$/.test(text)) return undefined;
@@ -149,7 +149,10 @@ export function validEnvVarName(text: string): string | undefined {
   );
 }
 
-/** Path segments: names of RBAC objects, which may hold `:` and upper case. */
+/**
+ * Validates a name that only has to be a valid URL path segment, such as that of an RBAC object. It may contain `:` and
+ * uppercase letters.
+ */
 export function validPathSegment(text: string): string | undefined {
   if (text === '.' || text === '..') return `may not be '${text}'`;
   if (text.includes('/')) return "may not contain '/'";

@@ -36,7 +36,7 @@ export function validateObjectMeta(definition: ResourceDefinition, object: Kuber
   return [...errors, ...validateMutableMeta(definition, metadata)];
 }
 
-/** For update and patch. */
+/** Validates metadata on update and patch. */
 export function validateObjectMetaUpdate(
   definition: ResourceDefinition,
   object: KubernetesObject,
@@ -61,7 +61,7 @@ export function validateObjectMetaUpdate(
   return errors;
 }
 
-/** Labels as they appear anywhere (`metadata.labels`, `spec.selector.matchLabels`). */
+/** Validates label keys and values in any label map, such as `metadata.labels` or a node selector. */
 export function validateLabels(labels: Readonly<Record<string, string>> | undefined, field: string): FieldError[] {
   const errors: FieldError[] = [];
   for (const [key, value] of Object.entries(labels ?? {})) {

@@ -32,7 +32,7 @@ export function pemBlocks(text: string): PemBlock[] {
 export function parseCertificate(der: Buffer): X509Certificate | undefined {
   try {
     const certificate = new X509Certificate(der);
-    // OpenSSL ignores trailing bytes and also reads PEM. Go's readers do neither.
+    // Require the exact DER bytes. OpenSSL ignores trailing bytes and also accepts PEM, but Go's parser does neither.
     return certificate.raw.equals(der) ? certificate : undefined;
   } catch {
     return undefined;

@@ -1,6 +1,6 @@
 /**
- * The `clusterTrustBundle` and `podCertificate` sources of projected volumes, and what a master sends a node for them.
- * Both kinds of item are assigned in the pod's namespace. Pure.
+ * The `clusterTrustBundle` and `podCertificate` sources of projected volumes, and the two kinds of assignment item that
+ * a master sends to a node for them. Both kinds are assigned in the pod's namespace. Pure.
  */
 
 import type { PodCertificateRequestStatus } from '../generated/types/certificates-v1.ts';
@@ -13,22 +13,31 @@ export const podCertificateRequests: GroupVersionResource = { ...certificates, r
 
 export type TrustQuery = Pick<ClusterTrustBundleProjection, 'name' | 'signerName' | 'labelSelector'>;
 
-/** The item `trustanchors`, named by {@link trustQueryName}. It exists also when nothing matches. */
+/**
+ * The content of a `trustanchors` assignment item, whose name comes from {@link trustQueryName}. The item exists even
+ * if no bundle matches.
+ */
 export interface TrustAnchors {
   /** The number of matching ClusterTrustBundles. */
   readonly bundles: number;
-  /** Their certificates, each once. */
+  /** The certificates of the matching bundles, without duplicates. */
   readonly pem: string;
   /** Why the certificates are not sent. */
   readonly problem?: string;
 }
 
-/** The item `podcertificates`, named like the pod: the status of its PodCertificateRequests by their names. */
+/**
+ * The content of a `podcertificates` assignment item, which has the pod's name: the status of each of the pod's
+ * PodCertificateRequests, by request name.
+ */
 export interface PodCertificateStatuses {
   readonly requests: Readonly<Record<string, PodCertificateRequestStatus>>;
 }
 
-/** Reversible and without slashes, so that equal queries share one item and a master needs no table of them. */
+/**
+ * Encodes a query as an item name without slashes. Equal queries share one item, and a master can decode the name
+ * instead of keeping a table of queries.
+ */
 export function trustQueryName({ name, signerName, labelSelector }: TrustQuery): string {
   return encodeURIComponent(JSON.stringify({ name, signerName, labelSelector }));
 }

@@ -6,7 +6,7 @@ import { apiReferenceOf, referencedNamesOf } from './pod-references.ts';
 const fieldsOf = (definition: string) => builtInSchemas().get(definition).properties ?? {};
 const podWith = (volume: object) => ({ spec: { containers: [], volumes: [{ name: 'v', ...volume }] } }) as Pod;
 
-/** Every source of the schema, with the way to put it into a volume. */
+/** Every volume source in the schema, each with a function that wraps it in a volume. */
 const sources = [
   ...Object.entries(fieldsOf('io.k8s.api.core.v1.Volume'))
     .filter(([type]) => type !== 'name')

@@ -6,7 +6,9 @@ import type { Container, Pod, PodSpec, Volume, VolumeProjection } from '../gener
 
 export const mirrorAnnotation = 'kubernetes.io/config.mirror';
 
-/** A node creates its mirror pods itself, so they entitle it to nothing. */
+/**
+ * Whether the pod is a mirror pod. A node creates its mirror pods itself, so they grant it no access to other objects.
+ */
 export function isMirrorPod({ metadata }: Pick<Pod, 'metadata'>): boolean {
   return metadata?.annotations?.[mirrorAnnotation] !== undefined;
 }
@@ -69,7 +71,7 @@ const projectionRules: SourceRules<VolumeProjection> = {
 
 const unknownRule: SourceRule<unknown> = { needs: 'a volume of an unknown type' };
 
-/** Every volume source and every source of a projected volume. */
+/** Calls `visit` for every volume source and every source of a projected volume. */
 function visitSources(spec: PodSpec, visit: (rule: SourceRule<unknown>, source: unknown) => void): void {
   const visitAll = (sources: object, rules: object) => {
     for (const [type, source] of Object.entries(sources)) {
@@ -88,7 +90,9 @@ export interface ReferencedNames {
   readonly configmaps: ReadonlySet<string>;
 }
 
-/** Secrets and ConfigMaps in the pod's namespace, whether or not they exist. */
+/**
+ * Returns the names of the Secrets and ConfigMaps that the pod references in its namespace, whether or not they exist.
+ */
 export function referencedNamesOf({ spec }: Pick<Pod, 'spec'>): ReferencedNames {
   const found = { secrets: new Set<string>(), configmaps: new Set<string>() };
   if (!spec) return found;

@@ -51,7 +51,8 @@ function podTotal(spec: PodSpec, list: 'requests' | 'limits'): Resources {
   const result = new Map(sidecars);
   for (const container of spec.containers) add(result, toResources(container.resources?.[list]));
   raise(result, largestInit);
-  // A pod-level amount replaces the containers' total. For devices and disk space, the larger of the two counts.
+  // A pod-level amount of CPU, memory or huge pages replaces the containers' total. For any other resource, the larger
+  // of the two counts.
   for (const [name, amount] of toResources(spec.resources?.[list]))
     result.set(name, isPodLevelResource(name) ? amount : Math.max(amount, result.get(name) ?? 0));
   const overhead = toResources(spec.overhead);

@@ -130,7 +130,7 @@ export function formatQuantity(quantity: Quantity): string {
   return `${sign}${units}${decimalSuffixes[thousands]}`;
 }
 
-/** `1000m` → `1`. @throws QuantityError */
+/** Returns the canonical form of a quantity, such as `1` for `1000m`. @throws QuantityError */
 export function canonicalQuantity(text: string): string {
   return formatQuantity(parseQuantity(text));
 }

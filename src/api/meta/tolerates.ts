@@ -1,6 +1,9 @@
 import type { Taint, Toleration } from '../generated/types/core-v1.ts';
 
-/** Kubernetes API, `Toleration`: an empty key with `Exists` tolerates everything, an empty effect every effect. */
+/**
+ * Whether the toleration matches the taint. As in Kubernetes, an empty key with `Exists` matches every key, and an
+ * empty effect matches every effect.
+ */
 export function tolerates(toleration: Toleration, taint: Pick<Taint, 'key' | 'value' | 'effect'>): boolean {
   if (toleration.effect && toleration.effect !== taint.effect) return false;
   const operator = toleration.operator || 'Equal';

@@ -56,7 +56,8 @@ function restore(schema: Schema, referred: string[]): object {
   const result: Record<string, unknown> = { ...rest };
   if (items) result.items = restore(items, referred);
   if (additionalProperties) result.additionalProperties = restore(additionalProperties, referred);
-  // Go clients drop an empty map, so the document would not survive their round trip.
+  // Omit empty `properties`. Go clients drop an empty map, so the document would change when they decode and re-encode
+  // it.
   if (properties && Object.keys(properties).length > 0) {
     result.properties = Object.fromEntries(
       Object.entries(properties).map(([name, property]) => [name, restore(property, referred)]),

@@ -22,7 +22,10 @@ export function packDescriptions(): string {
   return readFileSync(new URL('../generated/descriptions.json', import.meta.url)).toString();
 }
 
-/** Held only for the current event loop turn, in which all documents are built. */
+/**
+ * The parsed descriptions. They are cached only until the current event loop turn ends, which is long enough to build
+ * the documents.
+ */
 let packed: Readonly<Record<string, PackedDescription>> | undefined;
 
 function readPacked(): Readonly<Record<string, PackedDescription>> {

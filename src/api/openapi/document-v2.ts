@@ -10,7 +10,7 @@ const refPrefix3 = '#/components/schemas/';
 const refPrefix2 = '#/definitions/';
 const itemKeys = ['get', 'put', 'post', 'patch', 'delete'] as const;
 
-/** `version`: the Kubernetes version that this server speaks, such as `v1.37.0`. */
+/** `version` is the Kubernetes version that this server implements, such as `v1.37.0`. */
 export function openApiV2Document(schemas: SchemaSet, resources: readonly ServedResource[], version: string): object {
   const schemaOf = ({ group, version, kind }: GroupVersionKind) =>
     schemas.definitionOfKind(group === '' ? version : `${group}/${version}`, kind);

@@ -15,11 +15,14 @@ export interface OpenApiDocument {
 export interface OpenApi {
   /** Returns the response for `/openapi/v3`. */
   index(): { readonly paths: Readonly<Record<string, object>> };
-  /** `path` as in the index: `api/v1`, `apis/apps/v1`; undefined when not served. */
+  /**
+   * Returns the document for a path as listed in the index, such as `api/v1` or `apis/apps/v1`. Returns undefined if
+   * that group-version is not served.
+   */
   document(path: string): OpenApiDocument | undefined;
 }
 
-/** `version`: the Kubernetes version that this server speaks, such as `v1.37.0`. */
+/** `version` is the Kubernetes version that this server implements, such as `v1.37.0`. */
 export function createOpenApi(schemas: SchemaSet, resources: readonly ServedResource[], version: string): OpenApi {
   const byPath = new Map(groupVersions(resources).map((item) => [groupVersionPath(item).slice(1), item]));
   const schemaOf = kindIndex(schemas);
@@ -40,7 +43,10 @@ export function createOpenApi(schemas: SchemaSet, resources: readonly ServedReso
   };
 }
 
-/** `hashes`: path (`apis/apps/v1`) → hash of its document; clients cache by it. */
+/**
+ * Builds the index. `hashes` maps each path, such as `apis/apps/v1`, to the hash of its document, which clients use as
+ * a cache key.
+ */
 export function openApiIndex(hashes: ReadonlyMap<string, string>): {
   readonly paths: Readonly<Record<string, object>>;
 } {

@@ -32,7 +32,10 @@ export interface ResourcePaths {
   readonly schemas: readonly string[];
 }
 
-/** `schemaOf` names the definition of a subresource's kind; undefined when it has none (exec options). */
+/**
+ * `schemaOf` returns the definition name of a subresource's kind, or undefined if the kind has none, as for
+ * PodExecOptions.
+ */
 export function resourcePaths(
   resource: ServedResource,
   schemaOf: (kind: GroupVersionKind) => string | undefined,
@@ -102,7 +105,8 @@ function answers(schema: object, ...codes: string[]): object {
 
 function operation(action: string, kind: GroupVersionKind, parameters: readonly Parameter[], rest: object): object {
   return {
-    // Go clients drop an empty list, so the document would not survive their round trip.
+    // Omit empty `parameters`. Go clients drop an empty list, so the document would change when they decode and
+    // re-encode it.
     ...(parameters.length > 0 && { parameters }),
     ...rest,
     'x-kubernetes-action': action,

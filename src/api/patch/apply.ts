@@ -8,7 +8,10 @@ import { applyJsonPatch } from './json-patch.ts';
 import { applyMergePatch, isRecord } from './merge-patch.ts';
 import { applyStrategicMergePatch } from './strategic-merge-patch.ts';
 
-/** `json` RFC 6902, `merge` RFC 7386, `strategic` Kubernetes' own. */
+/**
+ * `json` is JSON Patch (RFC 6902), `merge` is JSON Merge Patch (RFC 7386), and `strategic` is Kubernetes' strategic
+ * merge patch.
+ */
 export type PatchKind = 'json' | 'merge' | 'strategic';
 
 /** Also includes `apply`, which is handled elsewhere because it depends on field ownership. */

@@ -1,8 +1,8 @@
 /** JSON merge patch, RFC 7386. */
 
 /**
- * `target` with `patch` applied; neither is changed. Objects merge member by member, null removes, everything else
- * replaces. The result may share parts with both.
+ * Returns `target` with `patch` applied, without mutating either. Objects are merged member by member, null removes a
+ * member, and any other value replaces it. The result may share parts with both inputs.
  */
 export function applyMergePatch(target: unknown, patch: unknown): unknown {
   if (!isRecord(patch)) return patch;

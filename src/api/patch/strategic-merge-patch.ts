@@ -17,10 +17,10 @@ import { agreesWithOrder, orderElements } from './strategic-order.ts';
 type Json = Record<string, unknown>;
 
 /**
- * `target` with `patch` applied by the schema named `definition`; neither is changed. The result may share parts with
- * both.
+ * Returns `target` with `patch` applied according to the schema named `definition`, without mutating either. The result
+ * may share parts with both inputs.
  *
- * @throws ApiError BadRequest for a malformed patch, Invalid where it contradicts its own `$retainKeys`.
+ * @throws ApiError BadRequest for a malformed patch, Invalid if the patch contradicts its own `$retainKeys`.
  */
 export function applyStrategicMergePatch(
   schemas: SchemaSet,

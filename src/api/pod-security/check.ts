@@ -43,13 +43,13 @@ export function plural(singular: string, many: string, count: number): string {
   return count === 1 ? singular : many;
 }
 
-/** `"a", "b"` */
+/** Formats items as a quoted list, such as `"a", "b"`. */
 export function quoted(items: Iterable<string>): string {
   const list = [...items];
   return list.length === 0 ? '' : `"${list.join('", "')}"`;
 }
 
-/** `container "a"`, `containers "a", "b"` */
+/** Formats container names for a message, such as `container "a"` or `containers "a", "b"`. */
 export function theContainers(names: readonly string[]): string {
   return `${plural('container', 'containers', names.length)} ${quoted(names)}`;
 }
@@ -59,7 +59,10 @@ export function sorted(items: Iterable<string>): string[] {
   return [...new Set(items)].sort();
 }
 
-/** `pod and container "a"` */
+/**
+ * Names the parts of a pod that set a forbidden value, such as `pod and container "a"`. Returns an empty string if
+ * there are none.
+ */
 export function setters(pod: boolean, names: readonly string[]): string {
   return [...(pod ? ['pod'] : []), ...(names.length > 0 ? [theContainers(names)] : [])].join(' and ');
 }

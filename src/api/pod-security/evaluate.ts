@@ -34,7 +34,10 @@ export function describeReasons(found: readonly Violation[]): string {
   return found.map(({ reason }) => reason).join(', ');
 }
 
-/** With details: `privileged (container "a" must not set securityContext.privileged=true), hostPort (…)` */
+/**
+ * Formats violations with their details, such as `privileged (container "a" must not set
+ * securityContext.privileged=true), hostPort (…)`.
+ */
 export function describeViolations(found: readonly Violation[]): string {
   return found.map(({ reason, detail }) => (detail === '' ? reason : `${reason} (${detail})`)).join(', ');
 }

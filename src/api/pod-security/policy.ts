@@ -26,12 +26,14 @@ export function isFullyPrivileged({ enforce, audit, warn }: PodSecurityPolicy): 
   return [enforce, audit, warn].every(({ level }) => level === 'privileged');
 }
 
-/** Negative: `a` is less strict. */
+/**
+ * Returns a negative number if `a` is less strict than `b`, zero if they are equal, and otherwise a positive number.
+ */
 export function compareLevels(a: Level, b: Level): number {
   return levels.indexOf(a) - levels.indexOf(b);
 }
 
-/** `baseline:latest`, `restricted:v1.30` */
+/** Formats a level with its version, such as `baseline:latest` or `restricted:v1.30`. */
 export function formatLevel({ level, version }: LevelVersion): string {
   return `${level}:${version === Infinity ? 'latest' : `v1.${version}`}`;
 }

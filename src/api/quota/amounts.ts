@@ -1,4 +1,4 @@
-/** Lists of resources by name (`corev1.ResourceList`), exact. */
+/** Exact resource amounts by resource name, the parsed form of `corev1.ResourceList`. */
 import type { Quantity as QuantityText } from '../generated/types/apimachinery.ts';
 import {
   addQuantities,
@@ -64,7 +64,7 @@ export function mask(amounts: Amounts, names: readonly string[]): Amounts {
   return Object.fromEntries(Object.entries(amounts).filter(([name]) => names.includes(name)));
 }
 
-/** `cpu=1,pods=2`, in the order of names. */
+/** Formats amounts sorted by name, such as `cpu=1,pods=2`. */
 export function describeAmounts(amounts: Amounts): string {
   const names = Object.keys(amounts).sort();
   return names.map((name) => `${name}=${formatQuantity(amounts[name]!)}`).join(',');

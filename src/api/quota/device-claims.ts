@@ -60,8 +60,8 @@ function byResourceName(devices: ReadonlyMap<string, number>, context: QuotaCont
 
 /**
  * Returns the usage already charged to the pod, so that its extended resource claim is not charged twice. Any user can
- * write the claim's annotation, so a pod covers only one claim: the one that its status names, or its only one while it
- * is unbound.
+ * write the claim's annotation, so only one claim per pod is exempted: the claim that the pod's status names, or the
+ * pod's only such claim while the pod is not yet bound to a node.
  */
 function chargedToPod(claim: ResourceClaim, nowMs: number, context: QuotaContext): Amounts {
   const owner = extendedClaimOwner(claim);

@@ -24,8 +24,9 @@ export function podAmounts({ spec, status }: Pod, list: 'requests' | 'limits'): 
 }
 
 /**
- * A pod-level limit replaces the containers' sum if they can share it. Otherwise the larger amount counts, because the
- * API only warns of pod-level resources that do not cover the containers. The overhead comes on top.
+ * Applies pod-level resources and the overhead to the containers' `amounts`. A pod-level limit replaces the containers'
+ * sum if `isSharedLimit` holds. Otherwise the larger amount counts, because the API only warns about pod-level
+ * resources that do not cover the containers.
  */
 function withWhole(spec: PodSpec, list: 'requests' | 'limits', amounts: Amounts): Amounts {
   const podLevel = parseAmounts(spec.resources?.[list]);
@@ -37,7 +38,10 @@ function withWhole(spec: PodSpec, list: 'requests' | 'limits', amounts: Amounts)
   return add(whole, Object.fromEntries(limited));
 }
 
-/** A limit of 0 means unlimited. */
+/**
+ * Whether the pod has a pod-level limit for the resource that no regular container's limit exceeds. A limit of 0 means
+ * unlimited, so it does not count.
+ */
 function isSharedLimit({ resources, containers }: PodSpec, name: string): boolean {
   const limit = limitOf(resources, name);
   return isPodLevelResource(name) && limit > 0n && containers.every((one) => limitOf(one.resources, name) <= limit);

@@ -106,7 +106,10 @@ function mayRun({ status, metadata }: Pod, nowMs: number): boolean {
   return nowMs <= Date.parse(deletionTimestamp) + deletionGracePeriodSeconds * 1000;
 }
 
-/** Pod-level amounts of 0 make a pod's class BestEffort, although its containers keep their resources. */
+/**
+ * Requires BestEffort both with and without the pod-level resources, because pod-level amounts of 0 make the QoS class
+ * BestEffort although the containers keep their resources.
+ */
 function isBestEffort(pod: Pod): boolean {
   const { containers = [], initContainers } = pod.spec ?? {};
   return [pod, { spec: { containers, initContainers } }].every((one) => qosClass(one) === 'BestEffort');

@@ -64,7 +64,7 @@ describe('decodeBySchema()', () => {
     const spec = (value: object) => (decodeBySchema(schemas, pod, { spec: value }).value as { spec: object }).spec;
     const absent = { hostNetwork: false, nodeName: '', tolerations: [], nodeSelector: {}, containers: [] };
     expect(spec(absent)).toEqual({ containers: [] });
-    // Pointers in Go: false and 0 are not the default.
+    // These fields are pointers in Go, so their empty values differ from absent ones and are kept.
     const meant = { enableServiceLinks: false, terminationGracePeriodSeconds: 0, securityContext: {}, containers: [] };
     expect(spec(meant)).toEqual(meant);
     const env = [{ name: 'A', value: '', valueFrom: { configMapKeyRef: { name: '', key: '', optional: false } } }];

@@ -84,7 +84,7 @@ class Decoder {
     }
     const schema = this.#schemas.get(name);
     if (schema.properties) return this.#struct(name, schema.properties, value, place);
-    // Free-form: RawExtension, JSON, FieldsV1.
+    // Free-form types (RawExtension, JSON, FieldsV1) are returned unchanged.
     return value;
   }
 
@@ -222,7 +222,7 @@ const rfc3339 = /^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}:\d{2}(?:[.,](\d+))?(?:Z|[+-]\d{2
 const knownTimes = new Map<string, string>();
 const maxKnownTimes = 256;
 
-/** Seconds for `Time`, microseconds for `MicroTime`, both in UTC. */
+/** Returns the time in UTC, with whole seconds for `Time` and microseconds for `MicroTime`. */
 function decodeTime(value: unknown, fractionDigits: 0 | 6): string {
   if (typeof value !== 'string') {
     throw new DecodeError(`json: cannot unmarshal ${jsonKind(value)} into Go value of type string`);

@@ -1,7 +1,7 @@
 /** The Go names of schema types, which appear in kube-apiserver's decoding errors. */
 import type { Schema } from './schema.ts';
 
-/** `int32`, `[]v1.Container`, `map[string]string`, `v1.PodSpec`. */
+/** Returns the Go name of a schema's type, such as `int32`, `[]v1.Container`, `map[string]string` or `v1.PodSpec`. */
 export function goType(schema: Schema): string {
   if (schema.$ref !== undefined) return goDefinition(schema.$ref);
   switch (schema.type) {

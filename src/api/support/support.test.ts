@@ -63,7 +63,7 @@ const notEphemeral: Record<string, unknown> = {
   restartPolicyRules: [{ action: 'Restart' }],
 };
 
-/** The type and status of a claim template say nothing about the claim. */
+/** The apiVersion, kind and status of a claim template have no effect on the claim. */
 const notInput = ['apiVersion', 'kind', 'status'].map((name) => `core.v1.PersistentVolumeClaim.${name}`);
 
 const implemented = new Map(linesOf('implemented-fields.txt').map((line) => line.split(' ') as [string, string]));

@@ -5,7 +5,10 @@
 import type { PersistentVolumeClaimSpec, PodSpec, Volume } from '../generated/types/core-v1.ts';
 import { containersOf } from '../kinds/pod/placed-containers.ts';
 
-/** Sources that Kubernetes still mounts. It has its own warnings for the retired ones. */
+/**
+ * Volume sources that Kubernetes supports, but Trimast's agent cannot mount. Sources that Kubernetes has retired get
+ * its own deprecation warnings instead.
+ */
 const unsupportedSources = [
   'awsElasticBlockStore',
   'azureDisk',

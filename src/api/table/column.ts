@@ -6,7 +6,7 @@ import { ageOf } from './duration.ts';
 export interface ColumnOptions {
   readonly type?: Column['type'];
   readonly format?: string;
-  /** Default 0; more is shown only with `-o wide`. */
+  /** Defaults to 0. A column with a higher priority is shown only with `-o wide`. */
   readonly priority?: number;
 }
 

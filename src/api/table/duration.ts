@@ -7,10 +7,10 @@ const daySeconds = 86_400;
 const yearDays = 365;
 
 /**
- * Up to two minutes in seconds, up to ten in minutes and seconds, up to three hours in minutes, up to eight in hours
- * and minutes, up to two days in hours, up to eight days in days and hours, up to two years in days, up to eight in
- * years and days, then years. A zero second unit is left out. Slightly negative durations (clock skew up to 2 s) count
- * as zero.
+ * Formats a duration below 2 minutes in seconds, below 10 minutes in minutes and seconds, below 3 hours in minutes,
+ * below 8 hours in hours and minutes, below 2 days in hours, below 8 days in days and hours, below 2 years in days,
+ * below 8 years in years and days, and otherwise in years. The smaller unit is omitted if it is zero. A negative
+ * duration of less than 2 s (clock skew) counts as zero.
  */
 export function humanDuration(durationMs: number): string {
   const seconds = Math.trunc(durationMs / secondMs);

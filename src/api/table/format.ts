@@ -12,7 +12,7 @@ export function joined(items: readonly string[] | undefined): string {
   return items && items.length > 0 ? items.join(',') : none;
 }
 
-/** `a=b,c=d`, sorted. */
+/** Formats labels as a sorted list, such as `a=b,c=d`, or as `<none>`. */
 export function formatLabels(labels: Readonly<Record<string, string>> | undefined): string {
   return joined(
     Object.entries(labels ?? {})

@@ -32,7 +32,7 @@ export interface Table {
   readonly rows: readonly TableRow[];
 }
 
-/** All columns, also those that only `-o wide` shows: the client chooses by priority. */
+/** Builds a table with all columns, including those that only `-o wide` shows. The client filters them by priority. */
 export function toTable(
   definition: Pick<ResourceDefinition, 'columns' | 'rowOrder'>,
   objects: readonly KubernetesObject[],

@@ -17,14 +17,20 @@ export const policyName = 'default';
 export const repositorySecret = { namespace: 'kube-system', name: 'volume-backup' } as const;
 /** A claim on which this is "true" is not backed up. */
 export const skipAnnotation = `${backupGroup}/skip`;
-/** Names the transfer that works on a claim. The scheduler holds the claim's pods back meanwhile. */
+/**
+ * A claim annotation that names the VolumeTransfer in progress for the claim. While it is set, the scheduler does not
+ * schedule the claim's pods.
+ */
 export const transferAnnotation = `${backupGroup}/transfer`;
-/** A restore that allows damage lists the files that it could not read here, at the top of the volume. */
+/**
+ * The name of a file at the root of a restored volume. A restore with `allowDamaged` lists in it the files that it
+ * could not read.
+ */
 export const damageListName = 'TRIMAST-DAMAGED-FILES.txt';
 /** The required name prefix of Secrets for restores from other repositories. */
 export const restoreSecretPrefix = 'volume-restore-';
 
-/** How many backups of each claim stay. A backup stays if any rule keeps it. */
+/** How many backups of each claim are kept. A backup is kept if any rule keeps it. */
 export interface Retention {
   readonly last: number;
   readonly daily?: number | undefined;
@@ -39,7 +45,10 @@ export interface VolumeBackupPolicy extends TypedObject {
     readonly s3?: { readonly endpoint: string; readonly region?: string | undefined } | undefined;
     readonly schedule: string;
     readonly keep: Retention;
-    /** A backup that needs more than the default pause fails. Otherwise it is repeated with a longer pause. */
+    /**
+     * If set, a backup fails if it needs to pause writes for longer than the default limit. Otherwise it is retried
+     * with a longer pause.
+     */
     readonly limitPause?: boolean | undefined;
     readonly suspend?: boolean | undefined;
     /**
@@ -53,7 +62,10 @@ export interface VolumeBackupPolicy extends TypedObject {
 }
 
 export interface PolicyStatus {
-  /** The generation that was last tried, and the one whose repository was last opened. */
+  /**
+   * `observedGeneration` is the policy generation that was last tried. `readyGeneration` is the last one whose
+   * repository was opened.
+   */
   readonly observedGeneration?: number | undefined;
   readonly readyGeneration?: number | undefined;
   /** The node that is maintaining the repository now. */
@@ -62,18 +74,24 @@ export interface PolicyStatus {
   readonly failures?: number | undefined;
   readonly finishedAt?: string | undefined;
   readonly prunedAt?: string | undefined;
-  /** Identities of clusters: this one, the one that last opened the repository, and its owner (empty: none). */
+  /**
+   * Cluster identities: `cluster` is this cluster's, `openedBy` is the one that this cluster had when it last opened
+   * the repository, and `owner` is that of the repository's owner, or empty if it has none.
+   */
   readonly cluster?: string | undefined;
   readonly openedBy?: string | undefined;
   readonly owner?: string | undefined;
-  /** The number of the owner's record, and whether the owner has inherited the repository by a recovery. */
+  /**
+   * `term` increases with each change of the repository's owner. `isInherited` is set if the owner got the repository
+   * through a cluster recovery rather than a takeover.
+   */
   readonly term?: number | undefined;
   readonly isInherited?: boolean | undefined;
   readonly observedTakeOver?: string | undefined;
-  /** The place and the repository that were last opened. */
+  /** The destination (`spec.to`) and the repository that were last opened. */
   readonly to?: string | undefined;
   readonly repository?: string | undefined;
-  /** The repository of backups whose status names none. */
+  /** The repository that holds the backups whose status does not name a repository. */
   readonly firstRepository?: string | undefined;
   /** The retention that was last applied. */
   readonly appliedKeep?: string | undefined;
@@ -130,7 +148,7 @@ export interface BackupStatus {
   readonly verifiedAt?: string | undefined;
   readonly verifySummary?: string | undefined;
   readonly verifyProblem?: string | undefined;
-  /** Without another success, the backup is stale from then on. */
+  /** The time at which the backup becomes stale, unless another backup succeeds first. */
   readonly staleAt?: string | undefined;
 }
 
@@ -168,14 +186,14 @@ export type TransferPhase =
 export interface TransferStatus {
   readonly phase?: TransferPhase | undefined;
   readonly message?: string | undefined;
-  /** Why it is being undone. */
+  /** Why the transfer is being undone. */
   readonly cause?: string | undefined;
   readonly claimUid?: string | undefined;
-  /** The volume that the claim had. Absent: it had none. */
+  /** The claim's volume before the transfer. Absent if the claim had none. */
   readonly source?: { readonly node: string; readonly volumeId: string } | undefined;
   readonly bytes?: number | undefined;
   readonly failures?: number | undefined;
-  /** The replacement, recorded before the claim's PersistentVolume is deleted. */
+  /** The new PersistentVolume, recorded before the claim's old one is deleted. */
   readonly volume?: PersistentVolume | undefined;
   readonly finishedAt?: string | undefined;
 }

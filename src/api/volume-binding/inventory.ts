@@ -63,7 +63,10 @@ export function isObjectName(value: unknown): value is string {
   return typeof value === 'string' && /^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/.test(value);
 }
 
-/** The node that a volume of the local driver names. Undefined for other volumes, and for those that name none. */
+/**
+ * Returns the node that a volume of the local driver is tied to. Returns undefined for other drivers, and unless the
+ * node affinity names exactly one node.
+ */
 export function localNodeOf({ spec }: PersistentVolume): string | undefined {
   if (spec?.csi?.driver !== localDriver) return undefined;
   const expressions = spec.nodeAffinity?.required?.nodeSelectorTerms.flatMap((term) => term.matchExpressions ?? []);
@@ -79,7 +82,10 @@ export function refersTo(volume: PersistentVolume, node: string, handle: string)
   return driver === localDriver && volumeHandle === handle && (localNodeOf(volume) ?? node) === node;
 }
 
-/** The name of the volume that may be on a disk for this claim before its PersistentVolume exists. */
+/**
+ * Returns the name under which a volume for this claim may already exist on a disk before its PersistentVolume does, or
+ * undefined if the claim names a volume.
+ */
 export function provisioningName({ metadata, spec }: PersistentVolumeClaim): string | undefined {
   return spec?.volumeName ? undefined : `pvc-${metadata?.uid}`;
 }

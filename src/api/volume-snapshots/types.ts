@@ -77,15 +77,18 @@ export interface VolumeSnapshotClass extends SnapshotObject {
 /** The standard annotation names, which other controllers rely on. */
 export const snapshotAnnotations = {
   isDefaultClass: 'snapshot.storage.kubernetes.io/is-default-class',
-  /** On a content: its VolumeSnapshot is being deleted, so the driver's snapshot may be deleted too. */
+  /** On a VolumeSnapshotContent: its VolumeSnapshot is being deleted, so the driver's snapshot may be deleted too. */
   beingDeleted: 'snapshot.storage.kubernetes.io/volumesnapshot-being-deleted',
-  /** On a content: creation was requested from the driver, and the outcome is not yet known. */
+  /** On a VolumeSnapshotContent: creation was requested from the driver, and the outcome is not yet known. */
   beingCreated: 'snapshot.storage.kubernetes.io/volumesnapshot-being-created',
   deletionSecretName: 'snapshot.storage.kubernetes.io/deletion-secret-name',
   deletionSecretNamespace: 'snapshot.storage.kubernetes.io/deletion-secret-namespace',
 } as const;
 
-/** A label on a content: the node whose disk holds the snapshot. It can be used only on that node. */
+/**
+ * A VolumeSnapshotContent label that names the node whose disk holds the snapshot. The snapshot can be used only on
+ * that node.
+ */
 export const snapshotNodeLabel = 'snapshot.storage.kubernetes.io/managed-by';
 
 export const snapshotFinalizers = {

@@ -12,7 +12,10 @@ const captured = JSON.parse(readFileSync(new URL('testdata/kubectl-1.33.json', i
 
 const decode = (bytes: Uint8Array) => decodeProtobuf(builtInSchemas(), bytes);
 
-/** kubectl's JSON writes the zero time as null, and its dry run fills the namespace in. */
+/**
+ * Drops nulls and `namespace: default`, which only kubectl's JSON has: it writes the zero time as null, and its dry run
+ * fills in the namespace.
+ */
 function withoutNulls(value: unknown): unknown {
   return JSON.parse(
     JSON.stringify(value, (key, inner) =>

@@ -199,7 +199,10 @@ function readFields(reader: BinaryReader): Map<number, string | number> {
   return fields;
 }
 
-/** Clients that are generated from the `.proto` files often set `str_val` alone: that is a string, not the number 0. */
+/**
+ * Treats a value with only `str_val` set as a string, not as the number 0, because clients generated from the `.proto`
+ * files often omit `type`.
+ */
 function readIntOrString(reader: BinaryReader): string | number {
   const fields = readFields(reader);
   const [type = 0, number = 0, text = ''] = [fields.get(1), fields.get(2), fields.get(3)];

@@ -114,10 +114,10 @@ function written(write: () => void): Buffer {
   }
 }
 
-/** Bytes of the two empty strings that end an envelope. */
+/** The size in bytes of the two empty string fields that end an envelope. */
 const emptyStrings = 4;
 
-/** `runtime.Unknown`: 3 contentEncoding and 4 contentType, which are always empty. */
+/** Writes the last fields of `runtime.Unknown`, contentEncoding (3) and contentType (4), which are always empty. */
 function envelopeEnd(): void {
   for (const number of [4, 3]) {
     writer.byte(0);
@@ -125,7 +125,7 @@ function envelopeEnd(): void {
   }
 }
 
-/** The tag of the object's bytes (2), then the type (1), then the magic. */
+/** Writes, backwards, the tag of the object's bytes (field 2), the type metadata (field 1) and the magic prefix. */
 function envelopeStart(apiVersion: string, kind: string): void {
   writer.byte(tagOf(2));
   const start = writer.mark();
@@ -268,7 +268,7 @@ function messageValue(type: string): ValueWriter {
   };
 }
 
-/** A message whose field 1 repeats the list. */
+/** Returns the writer for a list, which is encoded as a message with the items in repeated field 1. */
 function listValue(type: string): ValueWriter {
   const { write, wireType, zero } = valueWriter(type);
   const tag = tagOf(1, wireType);

@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 
 /**
- * A scalar, a type with a JSON form of its own, or a message. `list:T` is a message whose field 1 repeats T and whose
- * JSON form is the bare list. Every other name is that of a message.
+ * A scalar, a type with a JSON form of its own, or the name of a message. `list:T` is a message with a repeated field 1
+ * of type T, whose JSON form is a plain array.
  */
 export type FieldType = string;
 

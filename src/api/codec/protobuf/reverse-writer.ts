@@ -18,7 +18,7 @@ export class ReverseWriter {
     return this.#buffer.length - this.#start;
   }
 
-  /** A copy of everything written since the last `finish`. */
+  /** Returns a copy of everything written so far, and empties the writer. */
   finish(): Buffer {
     const bytes = Buffer.from(this.#buffer.subarray(this.#start));
     if (this.#buffer.length > keptBytes) this.#buffer = Buffer.allocUnsafeSlow(initialBytes);

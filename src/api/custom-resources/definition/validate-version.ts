@@ -48,8 +48,8 @@ const rootFields = new Set([
 type Version = CustomResourceDefinitionVersion;
 
 /**
- * The per-version settings, each with two paths for errors: a shared one for when all versions agree, and one within
- * the version.
+ * The per-version settings. Each entry has the setting's name, the error path used when all versions have the same
+ * value, and the error path within a version, used otherwise.
  */
 const aspects = [
   ['schema', 'spec.validation', 'schema'],

@@ -21,7 +21,10 @@ export interface CompiledRule {
   readonly maxCardinality: number;
 }
 
-/** Undefined where neither a schema nor anything in it has rules. */
+/**
+ * The compiled rules of a schema node and its descendants. There is no tree for a node if neither it nor a descendant
+ * has rules.
+ */
 export interface RuleTree {
   readonly rules: readonly CompiledRule[];
   readonly properties: ReadonlyMap<string, RuleTree>;

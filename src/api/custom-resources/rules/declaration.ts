@@ -23,7 +23,7 @@ import { escapeName } from './escape.ts';
 
 export interface Declaration {
   readonly type: CelType;
-  /** The maximum number of characters, elements or entries. */
+  /** The maximum number of bytes in a string, items in a list or entries in a map. */
   readonly maxElements: number;
   /** The minimum size of the value as JSON. */
   readonly minBytes: number;
@@ -144,7 +144,10 @@ function longest({ maxLength, enum: allowed }: StructuralSchema): number {
   return maxRequestBytes - 2;
 }
 
-/** Sizes for the estimation of costs: paths start with `self` or `oldSelf`. */
+/**
+ * Returns a function that gives the size range of the value at a path, for cost estimation. Paths start with `self` or
+ * `oldSelf`.
+ */
 export function sizesOf(declaration: Declaration): (path: readonly string[]) => Range | undefined {
   return (path) => {
     let current: Declaration | undefined = declaration;

@@ -78,7 +78,7 @@ function validateApiService({ metadata, spec }: APIService): FieldError[] {
   }
   if (version === '') errors.push(fieldRequired('spec.version'));
   errors.push(...matches('spec.version', version, dns1035Label));
-  // The core group has no name, and one version.
+  // Validate the group name, except for the core API (`v1`), whose group name is empty.
   if (group !== '' || version !== 'v1') errors.push(...matches('spec.group', group, dns1123Subdomain));
   if (groupPriority <= 0 || groupPriority > maxGroupPriority) {
     errors.push(

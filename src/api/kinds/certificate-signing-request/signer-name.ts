@@ -1,4 +1,4 @@
-/** Names of signers: `example.com/some-signer`. */
+/** Validation of signer names, such as `example.com/some-signer`. */
 import type { FieldError } from '../../definition.ts';
 import { fieldInvalid, fieldRequired } from '../../meta/field-error.ts';
 import { dns1123Subdomain } from '../../meta/names.ts';

@@ -1,4 +1,7 @@
-/** certificates.k8s.io/v1 ClusterTrustBundle: CA certificates that pods mount. Admission checks `attest`. */
+/**
+ * certificates.k8s.io/v1 ClusterTrustBundle: CA certificates that pods mount. Admission checks that the writer has the
+ * `attest` permission for the bundle's signer.
+ */
 import type { ClusterTrustBundle } from '../../generated/types/certificates-v1.ts';
 import { column, nameColumn } from '../../table/column.ts';
 import { none } from '../../table/format.ts';

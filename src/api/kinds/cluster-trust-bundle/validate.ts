@@ -59,7 +59,10 @@ const extensionsTag = 0xa3;
 const booleanTag = 0x01;
 const basicConstraintsId = '551d13';
 
-/** `X509Certificate.ca` also requires the certificate signing key usage, which Kubernetes does not. */
+/**
+ * Reads the CA flag of the basic constraints directly, because `X509Certificate.ca` also requires the certificate
+ * signing key usage, which Kubernetes does not.
+ */
 function hasCaBit(certificate: Buffer): boolean {
   const inside = (element: { content: Buffer } | undefined) => (element && derElements(element.content)) ?? [];
   const [signed] = inside(derElements(certificate)?.[0]);

@@ -39,7 +39,7 @@ export function validateNewCronJob({ metadata, spec = emptySpec }: CronJob): Fie
   return errors;
 }
 
-/** A CronJob whose stored schedule contains a time zone may keep one there. */
+/** The new schedule may contain a time zone (`TZ=` or `CRON_TZ=`) only if the stored schedule already does. */
 export function validateCronJobUpdate({ spec = emptySpec }: CronJob, old: CronJob): FieldError[] {
   const hadZone = old.spec?.schedule?.includes('TZ') ?? false;
   return [

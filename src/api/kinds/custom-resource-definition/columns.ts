@@ -1,4 +1,4 @@
-/** `kubectl get customresourcedefinitions`. */
+/** The columns of `kubectl get customresourcedefinitions`. */
 import type { CustomResourceDefinition } from '../../generated/types/apiextensions-v1.ts';
 import { column, createdAtColumn, nameColumn } from '../../table/column.ts';
 

@@ -1,4 +1,7 @@
-/** Warnings about the schemas of a CRD: unrecognized formats, and sets whose items cannot be compared. */
+/**
+ * Warnings about the schemas of a CRD: unrecognized string formats, and lists of type `set` whose items are objects or
+ * arrays.
+ */
 import { isKnownFormat } from '../../custom-resources/schema/formats.ts';
 import { type StructuralSchema, subschemas } from '../../custom-resources/schema/schema.ts';
 import type { CustomResourceDefinition } from '../../generated/types/apiextensions-v1.ts';

@@ -64,7 +64,10 @@ function accept(definition: CustomResourceDefinition, others: readonly CustomRes
   return { names, condition };
 }
 
-/** A definition stays established. After a later conflict it is served under its accepted names. */
+/**
+ * Once established, a definition stays established. After a later name conflict, it is served under the names already
+ * accepted.
+ */
 function establishedCondition({ status }: CustomResourceDefinition, names: Condition): Condition {
   const before = status?.conditions?.find(({ type }) => type === 'Established');
   if (before?.status === 'True') return before;

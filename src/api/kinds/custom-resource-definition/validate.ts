@@ -101,7 +101,10 @@ function validateVersionNames(versions: Versions): FieldError[] {
   return errors;
 }
 
-/** Formats versions as kube-apiserver does in errors. Its internal type holds their shared settings elsewhere. */
+/**
+ * Formats versions as kube-apiserver does in errors. Schema, subresources, columns and selectable fields are always
+ * shown as null.
+ */
 function shown(versions: Versions): unknown {
   return versions.map(({ name, served, storage, deprecated, deprecationWarning }) => ({
     Name: name,

@@ -14,7 +14,7 @@ import { validateSelector, validateTemplate } from '../workload/validate-templat
 export function validateDaemonSet({ spec }: DaemonSet): FieldError[] {
   if (!spec) return [fieldRequired('spec.selector'), fieldRequired('spec.template')];
   return [
-    // A missing selector is reported as not matching the template.
+    // Validate the selector only if present. `validateTemplate` handles a missing one.
     ...(spec.selector ? validateSelector(spec.selector, 'daemonset') : []),
     ...validateTemplate(spec.template, spec.selector, 'DaemonSet'),
     ...notNegative('spec.minReadySeconds', spec.minReadySeconds),

@@ -1,4 +1,4 @@
-/** `kubectl get deployments`. */
+/** The columns of `kubectl get deployments`. */
 import type { Deployment } from '../../generated/types/apps-v1.ts';
 import { ageColumn, column, nameColumn } from '../../table/column.ts';
 import { workloadColumns } from '../workload/columns.ts';

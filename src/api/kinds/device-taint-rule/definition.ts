@@ -1,4 +1,7 @@
-/** resource.k8s.io/v1 DeviceTaintRule: taints the devices that it selects, as if their driver had. */
+/**
+ * resource.k8s.io/v1 DeviceTaintRule: taints the devices that it selects, with the same effect as a taint set by their
+ * driver.
+ */
 import type { FieldError } from '../../definition.ts';
 import type { DeviceTaintRule } from '../../generated/types/resource-v1.ts';
 import { validateConditions } from '../../meta/conditions.ts';
@@ -38,7 +41,7 @@ export const deviceTaintRuleDefinition = defineKind({
     prepareForUpdate(rule, old, { nowMs }) {
       keepStatus(rule, old);
       const [taint, before] = [rule.spec?.taint, old.spec?.taint];
-      // Toleration periods count from the change of effect.
+      // Reset timeAdded when the effect changes, because toleration periods count from that change.
       const isRestarted = taint?.effect !== before?.effect && taint?.timeAdded === before?.timeAdded;
       if (taint && (isRestarted || !taint.timeAdded)) taint.timeAdded = timestampOf(nowMs);
       moveGeneration(rule, old);

@@ -7,7 +7,7 @@ import { each, matches, oneOf, required, requiredName } from '../checks.ts';
 
 const maxPrecedence = 10_000;
 const verbs = ['*', 'create', 'delete', 'deletecollection', 'get', 'list', 'patch', 'proxy', 'update', 'watch'];
-/** Field of each kind of subject. */
+/** Maps each kind of subject to the field that holds its details. */
 const members = { User: 'user', Group: 'group', ServiceAccount: 'serviceAccount' } as const;
 
 export function validateFlowSchema({ metadata, spec = {} as never }: FlowSchema): FieldError[] {

@@ -61,7 +61,7 @@ export function toV1(object: V2): V1 {
     if (list && list.length > 0) added[name] = JSON.stringify(list);
   };
   keep(annotations.metrics, metrics.filter((one) => one !== cpu).map(toOldSpec));
-  // v1 has no field for the average value, so the annotation also includes the full CPU status.
+  // Annotate all current metrics, including CPU utilization, because v1 has no field for the average CPU value.
   keep(annotations.current, currentMetrics?.map(toOldStatus));
   keep(annotations.conditions, conditions);
   if (behavior) added[annotations.behavior] = JSON.stringify(behavior);

@@ -1,4 +1,4 @@
-/** Metrics in a cell of `kubectl get hpa`: `cpu: 30%/80%, 100m/1 + 2 more...`. */
+/** Formats the metrics for the Targets column of `kubectl get hpa`, such as `cpu: 30%/80%, 100m/1 + 2 more...`. */
 import type {
   MetricSpec,
   MetricStatus,

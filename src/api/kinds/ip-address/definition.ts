@@ -1,4 +1,6 @@
-/** networking.k8s.io/v1 IPAddress: records the owner of an address in a ServiceCIDR. Its name is the address. */
+/**
+ * networking.k8s.io/v1 IPAddress: records the owner of an address in a ServiceCIDR. The object's name is the address.
+ */
 import type { IPAddress } from '../../generated/types/networking-v1.ts';
 import { fieldRequired } from '../../meta/field-error.ts';
 import { validIp } from '../../meta/ip.ts';

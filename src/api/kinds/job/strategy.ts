@@ -29,7 +29,7 @@ export const jobStrategy = typedStrategy<Job>({
   ],
 });
 
-/** Above both of these limits, completed indexes may be too many to track. */
+/** A Job that exceeds both of these limits gets a warning, because its completed indexes may be too many to track. */
 const manyCompletions = 100_000;
 const manyAtATime = 10_000;
 

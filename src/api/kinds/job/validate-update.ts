@@ -31,14 +31,15 @@ function hasSuspendedCondition({ status }: Job, value: 'True' | 'False'): boolea
   return status?.conditions?.some((one) => one.type === 'Suspended' && one.status === value) ?? false;
 }
 
-/** A suspended Job that has not started, or whose pods the controller has stopped. */
+/** Whether the Job is suspended and either has not started or has had all its pods stopped by the controller. */
 function isIdle(job: Job): boolean {
   if (!job.spec?.suspend) return false;
   return !job.status?.startTime || (hasSuspendedCondition(job, 'True') && !job.status.active);
 }
 
 /**
- * The old template. For an idle Job, it takes the new one's metadata, scheduling directives and container resources.
+ * Returns the template that an update must equal: the old one. If the Job is idle (see `isIdle`), the mutable fields
+ * are copied from `wanted`: labels, annotations, scheduling directives and container resources.
  */
 function comparableTemplate(old: Job, wanted: PodTemplateSpec | undefined): PodTemplateSpec | undefined {
   const template = old.spec?.template;

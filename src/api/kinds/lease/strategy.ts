@@ -21,7 +21,7 @@ export const leaseStrategy = typedStrategy<Lease>({
   },
 });
 
-/** Coordinated leader election is behind a feature gate that is off by default. */
+/** Drops the fields of coordinated leader election, whose feature gate is off by default in Kubernetes. */
 function dropDisabled({ spec }: Lease): void {
   delete spec?.strategy;
   delete spec?.preferredHolder;

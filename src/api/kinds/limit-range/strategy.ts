@@ -77,7 +77,8 @@ function validateItem(item: LimitRangeItem, path: string): FieldError[] {
       // Decoding has already converted every quantity to a canonical string.
       if (bound === undefined || compareQuantities(parseQuantity(String(value)), parseQuantity(String(bound))) <= 0)
         continue;
-      // Report a violation of `min` by a default on that default, and any other on the field that should be smaller.
+      // If `default` or `defaultRequest` is below `min`, report the error on that default. Otherwise report it on the
+      // field that should be smaller.
       const told = low === 'min' && high !== 'max' ? high : low;
       const detail = `${words[low]} value ${value} is greater than ${words[high]} value ${bound}`;
       const shown = told === 'defaultRequest' && low === 'min' ? bound : value;

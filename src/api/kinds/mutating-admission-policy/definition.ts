@@ -1,6 +1,6 @@
 /**
  * MutatingAdmissionPolicy and its binding. admissionregistration.k8s.io/v1 and v1beta1 have the same fields. Objects
- * are stored as v1beta1, which released clusters hold.
+ * are stored as v1beta1, the version that earlier releases stored.
  */
 
 import type { ResourceDefinition } from '../../definition.ts';

@@ -1,4 +1,4 @@
-/** `kubectl get nodes`. */
+/** The columns of `kubectl get nodes`. */
 import type { Node } from '../../generated/types/core-v1.ts';
 import { ageColumn, column, nameColumn } from '../../table/column.ts';
 import { none, unknown } from '../../table/format.ts';

@@ -9,7 +9,7 @@ export const uninitializedTaint: Taint = {
 };
 
 /**
- * The agent's addresses, comma-separated. The cloud provider must know them. Once it has set the node's addresses, the
- * agent stops setting them.
+ * The node's IP addresses as the agent sees them, comma-separated. The cloud provider must recognize these addresses.
+ * Once the provider has set the Node's addresses, the agent stops setting them.
  */
 export const providedAddressAnnotation = 'alpha.kubernetes.io/provided-node-ip';

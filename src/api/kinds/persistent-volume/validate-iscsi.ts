@@ -4,7 +4,7 @@ import type { ISCSIPersistentVolumeSource, ISCSIVolumeSource } from '../../gener
 import { fieldRequired } from '../../meta/field-error.ts';
 import { inRange, matches, required } from '../checks.ts';
 
-/** RFC 7143, 4.2.7. */
+/** The three forms of iSCSI names (RFC 7143, section 4.2.7). */
 const names = [
   /^iqn\.\d{4}-\d{2}\.[a-z\d.-]+(:[\w.:-]+)?$/i,
   /^eui\.[\da-f]{16}$/i,

@@ -67,7 +67,8 @@ describe.each(Object.keys(leaves))('a key of type %s', (keyType) => {
 });
 
 test('the signature algorithm must fit the key', () => {
-  // The algorithm is outside the signed part. ecdsa-with-SHA256 becomes Ed25519, padded with an OCTET STRING.
+  // Replace ecdsa-with-SHA256 with Ed25519, padded to the same length with an OCTET STRING. The signature stays intact,
+  // because the algorithm is outside the signed part.
   const stubPKCS10Request = alteredStub('ECDSAP256', (der) =>
     der.write('06032b65700403000000', der.lastIndexOf(Buffer.from('06082a8648ce3d040302', 'hex')), 'hex'),
   );

@@ -1,5 +1,6 @@
 /**
- * certificates.k8s.io/v1 PodCertificateRequest: a node asks a signer for a pod's certificate. Admission checks `sign`.
+ * certificates.k8s.io/v1 PodCertificateRequest: a node's request to a signer for a pod's certificate. Admission checks
+ * the `sign` permission for the signer.
  */
 import type { PodCertificateRequest } from '../../generated/types/certificates-v1.ts';
 import { column, nameColumn } from '../../table/column.ts';

@@ -22,7 +22,7 @@ const algorithms = new Map<string, readonly [keyType: string, ...digests: (strin
   [rsaPss, ['rsa', 'sha256', 'sha384', 'sha512']],
 ]);
 
-/** Undefined if the bytes are not a request. */
+/** Returns undefined if the bytes are not a PKCS #10 request with a readable public key. */
 export function parseStubRequest(der: Buffer): StubRequest | undefined {
   const parts = signedParts(der);
   const [, , key] = (parts && derElements(parts.signed.content)) ?? [];

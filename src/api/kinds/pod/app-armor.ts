@@ -48,7 +48,7 @@ export function templateAppArmorWarnings(
     .map(({ key }) => `${field}[${key}]: ${message}`);
 }
 
-/** Containers with an annotation and without the field. */
+/** Returns the containers that have an AppArmor annotation but no `appArmorProfile` field. */
 function annotated(containers: Container[], annotations: Annotations): { container: Container; key: string }[] {
   return containers
     .map((container) => ({ container, key: `${prefix}${container.name}` }))

@@ -1,4 +1,4 @@
-/** `kubectl get pods`. */
+/** The columns of `kubectl get pods`. */
 import type { Pod } from '../../generated/types/core-v1.ts';
 import { ageColumn, column, nameColumn } from '../../table/column.ts';
 import { none } from '../../table/format.ts';
@@ -6,7 +6,7 @@ import { type PrintedStatus, printedStatus } from './printed-status.ts';
 
 const wide = { priority: 1 };
 
-/** Caches the status of the last pod, because three cells of a row use it. */
+/** Caches the printed status of the most recent pod, because three cells of a row use it. */
 let last: { readonly pod: Pod; readonly printed: PrintedStatus } | undefined;
 
 function printedOf(pod: Pod): PrintedStatus {

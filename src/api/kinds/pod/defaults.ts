@@ -28,7 +28,7 @@ export function setPodDefaults(pod: Pod): void {
   }
 }
 
-/** Shared with the templates of Deployments and the like. */
+/** Applies the defaults that pods share with the pod templates of workloads such as Deployments. */
 export function setPodSpecDefaults(spec: PodSpec): void {
   spec.containers ??= [];
   spec.restartPolicy ||= 'Always';

@@ -53,7 +53,7 @@ export function setPodLevelDefaults(spec: PodSpec): void {
   };
 }
 
-/** `specField`: `spec`, or `spec.template.spec`. */
+/** `specField` is the path of the pod spec, such as `spec` or `spec.template.spec`. */
 export function validatePodLevelResources(spec: PodSpec, specField: string): FieldError[] {
   if (!spec.resources) return [];
   const field = `${specField}.resources`;

@@ -123,7 +123,7 @@ function validateNoneRemoved(
     .map((list) => fieldForbidden(`${field}.${list}`, `${subject} ${list} cannot be removed`));
 }
 
-/** The part that a resize may not change. */
+/** Returns the part of the resources that a resize may not change: everything except CPU and memory. */
 function fixedResources({ requests, limits, claims }: ResourceRequirements = {}): object {
   const other = (list: Readonly<Record<string, string | number>> | undefined) =>
     Object.fromEntries(Object.entries(list ?? {}).filter(([name]) => name !== 'cpu' && name !== 'memory'));

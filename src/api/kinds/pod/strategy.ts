@@ -46,7 +46,7 @@ export const podStrategy = typedStrategy<Pod>({
     keepStatus(pod, old);
     // Ephemeral containers change only through their own subresource.
     if (pod.spec && old.spec) keepField(pod.spec, old.spec, 'ephemeralContainers');
-    // A client that does not know the field must not clear it.
+    // Keep the pod-level resources if the update omits them, because older clients do not know the field.
     if (pod.spec && old.spec && !pod.spec.resources) keepField(pod.spec, old.spec, 'resources');
     moveGeneration(pod, old);
   },
@@ -55,7 +55,8 @@ export const podStrategy = typedStrategy<Pod>({
     keepAllButStatus(pod, old);
     const qos = old.status?.qosClass;
     if (pod.status && !pod.status.qosClass && qos) pod.status.qosClass = qos;
-    // The scheduler and the claim controller write these, and older clients would drop them.
+    // Keep these fields if the update omits them. The scheduler and the claim controller write them, and older clients
+    // do not know them.
     for (const field of ['resourceClaimStatuses', 'extendedResourceClaimStatus'] as const) {
       if (pod.status && old.status && !pod.status[field]) keepField(pod.status, old.status, field);
     }

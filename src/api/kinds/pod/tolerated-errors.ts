@@ -1,6 +1,6 @@
 /**
- * Errors for which Kubernetes rejects a pod, and Trimast only warns. Earlier releases ran such pods, so a refusal
- * would keep a stored workload from replacing them.
+ * Errors for which Kubernetes rejects a pod, but Trimast only warns. Earlier releases ran pods with these errors, so
+ * rejecting them would keep an existing workload from replacing its pods.
  */
 
 import type { FieldError } from '../../definition.ts';
@@ -63,8 +63,8 @@ function asWarning({ field, message }: FieldError): string {
 }
 
 /**
- * The agent applies Bidirectional propagation only to a container that may mount, which Pod Security forbids from
- * `baseline` up.
+ * Reports Bidirectional propagation in an unprivileged container. A warning is enough: the agent applies it only to a
+ * container that is allowed to mount, which Pod Security forbids at `baseline` and above.
  */
 function validatePropagation({ container, field }: PlacedContainer): FieldError[] {
   if (container.securityContext?.privileged) return [];

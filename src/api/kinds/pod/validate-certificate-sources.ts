@@ -83,14 +83,20 @@ function validateBundleChoice(bundle: ClusterTrustBundleProjection, field: strin
   return [...errors, fieldInvalid(selectorField, labelSelector, 'labelSelector must be unset if name is specified')];
 }
 
-/** Names that start with two dots belong to the volume's atomic writer. */
+/**
+ * Requires a relative path that does not start with two dots, a prefix reserved for the agent's own entries in the
+ * volume.
+ */
 function validateFilePath(field: string, path: string | undefined): FieldError[] {
   const errors = localPath(field, path);
   if (errors.length > 0 || !path?.startsWith('..')) return errors;
   return [fieldInvalid(field, path, "must not start with '..'")];
 }
 
-/** A key or trust anchor must not share its file. Overlaps among the other sources only cause a warning. */
+/**
+ * Rejects a podCertificate or clusterTrustBundle path that another file of the volume also uses. Overlaps among the
+ * other sources only cause a warning.
+ */
 function validateDistinctPaths(sources: readonly VolumeProjection[], field: string): FieldError[] {
   const own = sources.flatMap(({ podCertificate, clusterTrustBundle }) => [
     ...certificatePaths(podCertificate),

@@ -1,6 +1,7 @@
 /**
- * `volumeDevices`. A runtime that is given a directory grants every device node in it, so Pod Security relies on only
- * claims and hostPath volumes being listed here. It forbids hostPath volumes from `baseline` up.
+ * Validation of `volumeDevices`. A container runtime that is given a directory as a device grants access to every
+ * device node in it. Pod Security therefore relies on this check to allow only claims and hostPath volumes, and itself
+ * forbids hostPath volumes at `baseline` and above.
  */
 import type { FieldError } from '../../definition.ts';
 import type { Container, Volume } from '../../generated/types/core-v1.ts';
@@ -36,8 +37,8 @@ export function validateDevices(
 }
 
 /**
- * Errors that only cause warnings: a hostPath volume works as a device, and so does one volume at two paths. A path
- * already in use gets no device node.
+ * Returns the device errors that only cause warnings. A hostPath volume works as a device, and so does one volume at
+ * two paths. No device node is created at a path that is already in use.
  */
 export function toleratedDeviceErrors(
   { volumeDevices, volumeMounts = [] }: Container,

@@ -17,7 +17,7 @@ const podFields = [
   'status.podIP',
   'status.podIPs',
 ];
-/** `metadata.labels['key']`, `metadata.annotations['key']`. */
+/** Matches `metadata.labels['key']` and `metadata.annotations['key']`. */
 const subscript = /^metadata\.(?:labels|annotations)\['(.*)'\]$/;
 
 export function validateEnv(container: Pick<Container, 'env' | 'envFrom'>, field: string): FieldError[] {

@@ -23,8 +23,8 @@ export function validateVolumeFiles(volume: Volume, field: string): FieldError[]
 }
 
 /**
- * Only warnings, because the agent applies only the permission bits. A mode mistakenly written in decimal, such as 644,
- * sets other bits.
+ * Returns the errors for modes above 0777. They only cause warnings, because the agent applies only the permission
+ * bits. A mode mistakenly written in decimal, such as 644, sets other bits.
  */
 export function toleratedModeErrors(volume: Volume, field: string): FieldError[] {
   return modeErrors(volume, field, permissionBits);
@@ -56,7 +56,10 @@ function placed(sources: Record<string, FileSource | undefined>, field: string):
   return Object.entries(sources).flatMap(([name, source]) => (source ? [[`${field}.${name}`, source]] : []));
 }
 
-/** The agent's own entries in a volume begin with two dots. A separate check reports `../`. */
+/**
+ * Rejects a path that starts with two dots, a prefix reserved for the agent's own entries in a volume. A separate check
+ * reports `../`.
+ */
 function reservedPath(field: string, path = ''): FieldError[] {
   return /^\.\.[^/]/.test(path) ? [fieldInvalid(field, path, "must not start with '..'")] : [];
 }

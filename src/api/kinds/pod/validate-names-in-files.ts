@@ -11,7 +11,8 @@ export function isOneLine(text: string): boolean {
 }
 
 /**
- * The text without trailing white space, such as the line break that ends a YAML block. Empty if it has several lines.
+ * Returns a list that holds the text without trailing white space, such as the line break that ends a YAML block. The
+ * list is empty if the text still has a line break or another control character except a tab.
  */
 export function asOneLine(text: string): [string] | [] {
   const line = text.trimEnd();
@@ -42,7 +43,7 @@ function eachAlias(spec: PodSpec, field: string, check: (name: string, here: str
   );
 }
 
-/** Kubernetes also allows the root, a final dot and underscores. */
+/** Validates a DNS search domain. As in Kubernetes, the root (`.`), a final dot and underscores are allowed. */
 function validSearchDomain(name: string): string | undefined {
   return name === '.' ? undefined : dns1123Subdomain(name.replace(/\.$/, '').replaceAll('_', 'a'));
 }

@@ -25,7 +25,10 @@ export function validateProfileNames({ seccompProfile, appArmorProfile }: Profil
   return errors;
 }
 
-/** An absolute path is looked up in the profile directory, and an unknown type gets the runtime's default. */
+/**
+ * Returns the profile errors that only cause warnings. They are harmless: an absolute seccomp path is resolved within
+ * the profile directory, and an unknown AppArmor type gets the runtime's default.
+ */
 export function toleratedProfileErrors(
   { seccompProfile, appArmorProfile }: Profiles = {},
   field: string,

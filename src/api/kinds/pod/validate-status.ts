@@ -1,4 +1,4 @@
-/** Validation of `pods/status`. The spec is the stored one. */
+/** Validation of updates to `pods/status`. The pod's spec has already been restored from the stored pod. */
 
 import type { FieldError } from '../../definition.ts';
 import type { Pod } from '../../generated/types/core-v1.ts';

@@ -39,7 +39,8 @@ export function validatePodUpdate(pod: Pod, old: Pod): FieldError[] {
     errors.push(fieldForbidden('spec.schedulingGates', 'only deletion is allowed, but found new scheduling gate'));
   }
   const gated = gates.size > 0;
-  // Existing entries must stay, because admission has added those of the pod's RuntimeClass.
+  // A gated pod may add nodeSelector entries but not change existing ones, because admission has added those of the
+  // pod's RuntimeClass.
   const { nodeSelector } = pod.spec;
   if (gated && Object.entries(old.spec.nodeSelector ?? {}).some(([key, value]) => nodeSelector?.[key] !== value)) {
     const detail = 'only additions to spec.nodeSelector are allowed (no mutations or deletions)';
@@ -51,7 +52,10 @@ export function validatePodUpdate(pod: Pod, old: Pod): FieldError[] {
   return errors;
 }
 
-/** A mirror pod skips the checks of its ServiceAccount, which is safe only because no agent runs it. */
+/**
+ * Forbids adding or removing the mirror pod annotation. A mirror pod skips the ServiceAccount checks, which is safe
+ * only because no agent runs it.
+ */
 export function validateMirrorUpdate(pod: Pod, old: Pod): FieldError[] {
   if (isMirrorPod(pod) === isMirrorPod(old)) return [];
   return [fieldForbidden(`metadata.annotations[${mirrorAnnotation}]`, 'may not add or remove mirror pod annotation')];

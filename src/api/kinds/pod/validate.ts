@@ -31,7 +31,7 @@ export function validatePod(pod: Pod): FieldError[] {
   return validatePodSpec(pod.spec, 'spec');
 }
 
-/** `field`: `spec`, or `spec.template.spec`. */
+/** `field` is the path of the pod spec, such as `spec` or `spec.template.spec`. */
 export function validatePodSpec(spec: PodSpec, field: string): FieldError[] {
   return [
     ...validateVolumes(spec.volumes, `${field}.volumes`),
@@ -58,7 +58,10 @@ export function validatePodSpec(spec: PodSpec, field: string): FieldError[] {
   ];
 }
 
-/** A negative amount would free capacity on a node. The other errors of pod-level resources are warnings. */
+/**
+ * Rejects negative pod-level amounts, which would free capacity on a node. Other errors in pod-level resources only
+ * cause warnings.
+ */
 function validateNoneNegative(resources: ResourceRequirements | undefined, field: string): FieldError[] {
   return (['requests', 'limits'] as const).flatMap((list) =>
     Object.entries(resources?.[list] ?? {}).flatMap(([name, amount]) =>

@@ -1,4 +1,4 @@
-/** `kubectl get replicasets`. */
+/** The columns of `kubectl get replicasets`. */
 import type { ReplicaSet } from '../../generated/types/apps-v1.ts';
 import { ageColumn, column, nameColumn } from '../../table/column.ts';
 import { workloadColumns } from '../workload/columns.ts';

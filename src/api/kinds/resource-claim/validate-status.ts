@@ -34,7 +34,7 @@ export function validateStatus(claim: ResourceClaim, old: ResourceClaim): FieldE
   const { allocation, devices } = claim.status ?? {};
   const before = old.status?.allocation;
   const allocated = keysOf(claim);
-  // A stored entry must not block other writers of the status.
+  // Skip entries that are already stored, so that an invalid one does not block other writers of the status.
   const isStored = (device: AllocatedDeviceStatus) => old.status?.devices?.some((one) => sameJson(one, device));
   return [
     ...validateConsumers(claim, old),

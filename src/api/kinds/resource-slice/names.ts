@@ -75,7 +75,10 @@ export function validateBinding(binding: Binding, field: string): FieldError[] {
   });
 }
 
-/** For rules that Kubernetes enforces, but that objects in use with Trimast may break. */
+/**
+ * Turns errors into warnings. Used for rules that Kubernetes enforces, but that objects stored in existing Trimast
+ * clusters may violate.
+ */
 export function asWarnings(errors: readonly FieldError[]): string[] {
   return errors.map(({ field, message }) => `${field}: ${message} (Kubernetes rejects this)`);
 }

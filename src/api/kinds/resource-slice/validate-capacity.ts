@@ -1,4 +1,7 @@
-/** The request policy of a device's capacity: which amounts a share may consume. */
+/**
+ * Validates the request policy of a device's capacity, which limits the amounts that one allocation of a shared device
+ * may consume.
+ */
 import type { FieldError } from '../../definition.ts';
 import type { Quantity } from '../../generated/types/apimachinery.ts';
 import type { CapacityRequestPolicyRange, DeviceCapacity } from '../../generated/types/resource-v1.ts';

@@ -1,4 +1,4 @@
-/** Validation of a ResourceSlice: its pool, the nodes that reach it, its devices and its counters. */
+/** Validation of a ResourceSlice: its pool, its node selection, its devices and its counters. */
 import { CelEvaluationError } from '../../../lib/cel/index.ts';
 import { readSemver } from '../../cel/semver.ts';
 import type { FieldError } from '../../definition.ts';

@@ -68,7 +68,7 @@ function validateJson(field: string, base64: string): FieldError[] {
   }
 }
 
-/** Takes the base64 values. Warns with the error that a TLS server would fail with when it loads them. */
+/** Returns a warning if a TLS server could not load the certificate and key, which are given in base64. */
 function keyPairWarnings(...entries: [certificate: string, key: string]): string[] {
   const [certificate, key] = entries.map((entry) => Buffer.from(entry, 'base64').toString('utf8')) as [string, string];
   const wrong = [

@@ -1,4 +1,4 @@
-/** networking.k8s.io/v1 ServiceCIDR: where addresses of Services come from. */
+/** networking.k8s.io/v1 ServiceCIDR: the address ranges from which the cluster IPs of Services are allocated. */
 import type { FieldError } from '../../definition.ts';
 import type { ServiceCIDR } from '../../generated/types/networking-v1.ts';
 import { fieldInvalid, fieldRequired } from '../../meta/field-error.ts';

@@ -1,4 +1,4 @@
-/** `kubectl get services`. */
+/** The columns of `kubectl get services`. */
 import type { Service } from '../../generated/types/core-v1.ts';
 import { ageColumn, column, nameColumn } from '../../table/column.ts';
 import { formatLabels, joined, none } from '../../table/format.ts';

@@ -29,7 +29,7 @@ export interface PortReport {
 
 export const portUsers = { program: 'by a program of the host', hostPort: 'as a hostPort' } as const;
 
-/** `TCP/80`. */
+/** Formats a port as protocol and number, such as `TCP/80`. */
 export function portName({ protocol, port }: { protocol?: string | undefined; port: number }): string {
   return `${protocol ?? 'TCP'}/${port}`;
 }

@@ -76,7 +76,7 @@ function validateLoadBalancer(spec: ServiceSpec): FieldError[] {
   const isBalancer = spec.type === 'LoadBalancer';
   const detail = "may only be used when `type` is 'LoadBalancer'";
   const errors: FieldError[] = [];
-  // Upstream spells it with a capital letter.
+  // Kubernetes capitalizes this field name in errors.
   const field = 'spec.LoadBalancerSourceRanges';
   if (ranges.length > 0 && !isBalancer) errors.push(fieldForbidden(field, detail));
   if (isBalancer) {

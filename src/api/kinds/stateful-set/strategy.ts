@@ -69,8 +69,8 @@ export const statefulSetStrategy = typedStrategy<StatefulSet>({
 });
 
 /**
- * With this default, a rollout also replaces pods that are already unavailable. A stored StatefulSet gets it only with
- * a change of its spec, so that an upgrade does not resume a stuck rollout.
+ * Defaults maxUnavailable to 1, with which a rollout also replaces pods that are already unavailable. A stored
+ * StatefulSet gets the default only when its spec changes, so that an upgrade does not resume a stuck rollout.
  */
 function setMaxUnavailable({ spec }: StatefulSet): void {
   const { type, rollingUpdate } = spec?.updateStrategy ?? {};

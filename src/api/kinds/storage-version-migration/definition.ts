@@ -1,5 +1,6 @@
 /**
- * storagemigration.k8s.io/v1 StorageVersionMigration: asks to rewrite all objects of a resource in its storage version.
+ * storagemigration.k8s.io/v1 StorageVersionMigration: a request to rewrite all objects of a resource in its storage
+ * version.
  */
 import type { FieldError } from '../../definition.ts';
 import type { StorageVersionMigration as Migration } from '../../generated/types/storagemigration-v1.ts';

@@ -72,7 +72,7 @@ export function update(name: string, before: KubernetesObject, alter: (object: K
   return { object, fields: (strategy.validateUpdate?.(object, old) ?? []).map((error) => error.field) };
 }
 
-/** A table as text, columns of priority > 0 in parentheses. */
+/** Returns the table as text. The headers of columns with a priority above 0 are in parentheses. */
 export function table(name: string, objects: readonly KubernetesObject[]): string {
   const definition = kind(name);
   const { rows } = toTable(definition, objects, { nowMs, includeObject: 'None' });

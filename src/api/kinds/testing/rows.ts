@@ -11,7 +11,7 @@ export interface Row {
   readonly stored?: Parts;
   /** Top-level overrides of the valid object, each with the expected causes. */
   readonly invalid: readonly (readonly [Parts, ...string[]])[];
-  /** Changes at the top level, and the fields that they are refused for. */
+  /** Top-level changes made by an update, each with the fields that validation rejects. */
   readonly fixed?: readonly (readonly [Parts, ...string[]])[];
 }
 
@@ -20,7 +20,7 @@ const template = (restartPolicy?: string) => ({
   spec: { containers: [{ name: 'a', image: 'nginx:1' }], ...(restartPolicy && { restartPolicy }) },
 });
 const selector = { matchLabels: { app: 'web' } };
-/** A request whose private key was discarded. */
+/** A certificate signing request whose private key was discarded. */
 const csrPem = Buffer.from(`-----BEGIN CERTIFICATE REQUEST-----
 MIGLMD8CAQAwDDEKMAgGA1UEAwwBYTAqMAUGAytlcAMhAKkn2BR2ZQ+f/szFY1om
 nD6lcx+RqTciCG367gz3SMuToAAwBQYDK2VwA0EAeAfclmXln5VSpp7V7CPKtqs+
@@ -967,7 +967,7 @@ export const rows: readonly Row[] = [
     ],
     fixed: [[{ addressType: 'IPv6', endpoints: [] }, 'addressType']],
   },
-  // The values that Kubernetes serializes for omitted fields.
+  // The following rows check the values that Kubernetes serializes for omitted fields.
   {
     kind: 'PersistentVolumeClaim',
     valid: { spec: { ...claim, dataSource: { kind: 'PersistentVolumeClaim', name: 'a' } } },
@@ -1073,7 +1073,7 @@ export const rows: readonly Row[] = [
       ],
     ],
   },
-  // A volume that could never be mounted.
+  // Pod templates with a volume that could never be mounted are rejected.
   {
     kind: 'Deployment',
     valid: { spec: { selector, template: template() } },

@@ -11,7 +11,7 @@ const shortNames: Readonly<Record<string, string>> = {
 
 export const volumeModes = ['Block', 'Filesystem'];
 
-/** `RWO,ROX`: each once, in the order of the table above. */
+/** Formats access modes as short names, such as `RWO,ROX`. Each appears once, in the order of `shortNames`. */
 export function shortAccessModes(modes: readonly string[] | undefined): string {
   return Object.entries(shortNames)
     .filter(([mode]) => modes?.includes(mode))

@@ -1,4 +1,6 @@
-/** Warnings about rules that name the review resources, which never reach a webhook. */
+/**
+ * Warnings about rules that name review resources such as `tokenreviews`, whose requests are never sent to a webhook.
+ */
 import type { MutatingWebhook } from '../../generated/types/admissionregistration-v1.ts';
 
 const excluded = {

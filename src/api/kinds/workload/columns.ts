@@ -1,4 +1,4 @@
-/** Columns that controllers of pods share; shown with `-o wide`. */
+/** The columns that workload kinds share. They are shown only with `-o wide`. */
 import type { Column } from '../../definition.ts';
 import type { PodTemplateSpec } from '../../generated/types/core-v1.ts';
 import type { LabelSelector } from '../../generated/types/meta-v1.ts';

@@ -23,7 +23,7 @@ const text = fc.oneof(
   fc.constantFrom('ü', '漢字', '👋', 'x'.repeat(60), `${'y'.repeat(60)}é`),
 );
 
-/** `depth`: levels of nested objects. */
+/** Generates values that match `schema`. `depth` limits the nesting of objects and lists. */
 export function fitting(schemas: SchemaSet, schema: Schema, depth: number): fc.Arbitrary<unknown> {
   const made = special(schema.$ref ?? '');
   if (made) return made;
