@@ -22,7 +22,7 @@ test('shareParts preserves both values and returns whether they are equal', () =
   }
 });
 
-test('pods of one owner share equal parts even when interleaved with other pods, and large pods and copies do not', () => {
+test('shareWithSimilarPods() shares equal parts among interleaved pods of one owner, but not with large pods or copies', () => {
   const pod = (name: string, uid: string) => ({
     metadata: { name, ownerReferences: [{ apiVersion: 'v1', kind: 'Owner', name: uid, uid }] },
     spec: { nodeName: name, containers: [{ name: 'main', image: uid }] },

@@ -49,7 +49,7 @@ test('decodeHead() returns apiVersion, kind and metadata for arbitrary content',
 });
 
 test.each(['[', ']', '],', '],"name":"', [], [[1], 'x'], { list: [], name: 'inner' }])(
-  'finds the end of managedFields that contain %j',
+  'decodes managedFields that contain %j separately from the rest of the object',
   (odd) => {
     const managedFields = [{ fieldsV1: { 'f:odd': odd }, manager: 'a' }];
     const object = {

@@ -35,6 +35,6 @@ test('a missing attribute and an unknown device field are errors', () => {
   expect(() => evaluate('device.name == "gpu-0"')).toThrow("undefined field 'name'");
 });
 
-test('cel.bind is for selectors only, as in Kubernetes', () => {
+test('cel.bind is undeclared in the general environment, because Kubernetes offers it only to device selectors', () => {
   expect(() => compile('cel.bind(x, 1, x == 1)', kubernetesEnvironment({}))).toThrow('undeclared reference');
 });

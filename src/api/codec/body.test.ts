@@ -69,7 +69,7 @@ test('unknown and duplicate fields are rejected by Strict, reported by Warn and 
   expect(decode(deploymentDefinition, body, 'Ignore').warnings).toEqual([]);
 });
 
-test('YAML bodies decode as JSON ones do, repeated keys included', () => {
+test('a repeated key in a YAML body is rejected by Strict, and its last value wins with Ignore', () => {
   const yaml = 'kind: Pod\nspec:\n  hostNetwork: false\n  hostNetwork: true\n';
   expect(failure(() => decode(podDefinition, yaml, 'Strict', 'application/yaml')).message).toContain(
     'strict decoding error: yaml: unmarshal errors:\n  line 4: key "hostNetwork" already set in map',
@@ -136,7 +136,7 @@ test('rejects a wrong kind, version or media type', () => {
   expect(failure(() => decode(podDefinition, '['.repeat(5000) + ']'.repeat(5000))).code).toBe(400);
 });
 
-test('findDuplicateJsonFields() finds a repeated key wherever it is put, and none elsewhere', () => {
+test('findDuplicateJsonFields() reports the path of a repeated key, and nothing for JSON without duplicates', () => {
   const keys = fc.string();
   fc.assert(
     fc.property(fc.dictionary(keys, fc.jsonValue()), fc.jsonValue(), keys, (object, value, key) => {

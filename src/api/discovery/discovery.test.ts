@@ -16,7 +16,7 @@ test('aggregated discovery of all groups', async () => {
   );
 });
 
-test('plain discovery lists every subresource; eviction is of group policy, which drain looks for', async () => {
+test('plain discovery lists every subresource, and pods/eviction in group policy, as kubectl drain expects', async () => {
   await expect(text([apiGroupList(resources), apiResourceList(resources, '', 'v1')])).toMatchFileSnapshot(
     'testdata/plain.json',
   );

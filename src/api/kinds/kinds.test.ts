@@ -59,7 +59,7 @@ describe('Deployment', () => {
     expect(changed.fields).toEqual(['spec.selector']);
   });
 
-  test('numbers, strategies and restart policies are checked', () => {
+  test('rejects negative replicas, a rolling update with both limits 0, and a restart policy other than Always', () => {
     const spec = {
       ...deployment.spec,
       replicas: -1,
@@ -132,7 +132,7 @@ describe('Service', () => {
 });
 
 describe('ConfigMap and Secret', () => {
-  test('keys and sizes are checked', () => {
+  test('rejects an invalid ConfigMap key and data over 1 MiB', () => {
     expect(findings('ConfigMap', { data: { 'a/b': '' } })[0]).toContain(
       'data[a/b]: Invalid value: "a/b": a valid config key',
     );
@@ -179,7 +179,7 @@ describe('Namespace, Node and bindings', () => {
     expect(changed.object.spec).toEqual({ finalizers: ['kubernetes'] });
   });
 
-  test('a node registers with its status; taints are unique', () => {
+  test('a new node keeps its status, and duplicate taints and unknown taint effects are rejected', () => {
     const node = create('Node', { metadata: { name: 'n' }, status: { capacity: { cpu: '4' } } });
     expect(node.status).toMatchObject({ capacity: { cpu: '4' }, allocatable: { cpu: '4' } });
     const taint = { key: 'a', effect: 'NoSchedule' };

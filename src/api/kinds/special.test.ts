@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { KubernetesObject } from '../types.ts';
 import { context, create, findings, kind, update } from './testing/harness.ts';
 
-test('an autoscaler reads the same through both of its versions', () => {
+test('a HorizontalPodAutoscaler converts between autoscaling/v1 and v2 without loss', () => {
   const { stored } = kind('autoscaling/v1 HorizontalPodAutoscaler');
   const v1 = {
     apiVersion: 'autoscaling/v1',
@@ -32,7 +32,7 @@ test('an autoscaler reads the same through both of its versions', () => {
   expect(back.spec.metrics).toEqual(expect.arrayContaining(v2.spec.metrics));
 });
 
-test('a certificate request: approving and signing each write their own part only', () => {
+test('on a CertificateSigningRequest, an approval cannot set the certificate and a signer cannot change the approval', () => {
   const { strategy } = kind('CertificateSigningRequest');
   const old = create('CertificateSigningRequest', {
     metadata: { name: 'a' },
@@ -81,7 +81,7 @@ test("rejects invalid transitions of a Job's status", () => {
   expect(refused({ active: 1, ready: 2 })).toEqual(['status.ready']);
 });
 
-test('an autoscaler may go to zero only by a metric that needs no pods', () => {
+test('an autoscaler may have minReplicas 0 only with an Object or External metric', () => {
   const scaleTargetRef = { apiVersion: 'apps/v1', kind: 'Deployment', name: 'web' };
   const of = (minReplicas: number, metrics: object[]) =>
     findings('autoscaling/v2 HorizontalPodAutoscaler', {
@@ -96,7 +96,7 @@ test('an autoscaler may go to zero only by a metric that needs no pods', () => {
   expect(of(-1, [external])).toEqual(['spec.minReplicas: Invalid value: -1: must be greater than or equal to 0']);
 });
 
-test("an autoscaler's generation follows its spec, and a stored one without any gets none from a label", () => {
+test("a spec change increments an autoscaler's generation, and a label change adds none to a stored one that lacks it", () => {
   const name = 'autoscaling/v2 HorizontalPodAutoscaler';
   const autoscaler = { spec: { scaleTargetRef: { kind: 'Deployment', name: 'web' }, maxReplicas: 3 } };
   const scaled = update(name, autoscaler, ({ spec }) => Object.assign(spec as object, { maxReplicas: 4 }));

@@ -148,7 +148,7 @@ test.each<[string, KubernetesObject, string[]]>([
       'spec.template.metadata.annotations[container.apparmor.security.beta.kubernetes.io/c]: deprecated since v1.30; use the "appArmorProfile" field instead',
     ],
   ],
-])('%s %#', (name, object, expected) => {
+])('a %s gets the expected warnings (case %#)', (name, object, expected) => {
   expect(warnings(name, object)).toEqual(expected);
 });
 

@@ -390,7 +390,7 @@ describe('field ownership', () => {
     expect(owned(update(state, 'two', { map: { a: '2', c: '1' } }))).toEqual({ one: ['.map.c'], two: ['.map.a'] });
   });
 
-  test('duplicate items have a single owner', () => {
+  test("an update that duplicates a set item becomes the item's only owner", () => {
     const state = update(apply(nothing, 'one', { set: ['a'] }), 'two', { set: ['a', 'a'] });
     expect(owned(state)).toEqual({ two: ['.set[="a"]'] });
   });
@@ -473,7 +473,7 @@ describe('properties of generated configurations', () => {
     );
   });
 
-  test('disjoint configurations never conflict, and each can be taken back alone', () => {
+  test('two appliers with disjoint configurations do not conflict, and one can remove its fields without affecting the other', () => {
     fc.assert(
       fc.property(
         configuration,

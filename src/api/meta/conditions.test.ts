@@ -15,12 +15,12 @@ test.each<[object, string[]]>([
   [{ reason: 'not ready' }, ['c[1].reason']],
   [{ reason: 'a'.repeat(1025) }, ['c[1].reason']],
   [{ message: 'ü'.repeat(16_385) }, ['c[1].message']],
-])('validateConditions, case %#', (change, expected) => {
+])('validateConditions() reports the invalid fields of a condition (case %#)', (change, expected) => {
   const errors = validateConditions([ready, { ...ready, type: 'Other', ...change }], 'c');
   expect(errors.map(({ field }) => field)).toEqual(expected);
 });
 
-test('isConditionTrue needs the type and the status', () => {
+test('isConditionTrue() is true only for an existing condition with the status True', () => {
   const conditions = [ready, { ...ready, type: 'Synced', status: 'Unknown' }];
   expect(['Ready', 'Synced', 'Other'].map((type) => isConditionTrue(conditions, type))).toEqual([true, false, false]);
 });

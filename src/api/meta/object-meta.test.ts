@@ -31,7 +31,7 @@ test('requires a name, and requires or forbids a namespace according to scope', 
   ]);
 });
 
-test('labels, annotations, finalizers and owners are checked', () => {
+test('rejects invalid labels, oversized annotations, unqualified finalizers and two controller owners', () => {
   const owner = { apiVersion: 'v1', kind: 'Pod', name: 'o', uid: 'u', controller: true };
   const metadata = {
     name: 'a',

@@ -23,7 +23,7 @@ const selfContained = `awsElasticBlockStore azureDisk cephfs cinder downwardAPI 
   gcePersistentDisk gitRepo hostPath image iscsi nfs photonPersistentDisk portworxVolume projected projected.downwardAPI
   quobyte rbd scaleIO storageos vsphereVolume`.split(/\s+/);
 
-test('only self-contained sources reference nothing', () => {
+test('only self-contained volume sources reference no API object, and an unknown source counts as a reference', () => {
   const free = sources.filter(({ volume }) => apiReferenceOf(podWith(volume({}))) === undefined);
   expect(free.map(({ type }) => type).sort()).toEqual(selfContained);
   expect(apiReferenceOf(podWith({ future: {} }))).toContain('unknown type');

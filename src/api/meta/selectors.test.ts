@@ -62,7 +62,7 @@ describe('parseLabelSelector()', () => {
   });
 });
 
-test('selectorMatches(): absent selects nothing, empty everything', () => {
+test('selectorMatches() is false for an absent selector and true for an empty one, and applies labels and expressions', () => {
   expect(selectorMatches(undefined, { a: 'b' })).toBe(false);
   expect(selectorMatches({}, undefined)).toBe(true);
   const selector = { matchLabels: { a: 'b' }, matchExpressions: [{ key: 'c', operator: 'DoesNotExist' }] };
@@ -85,7 +85,7 @@ test('validateLabelSelector() reports the field path of each error', () => {
   ]);
 });
 
-test('field selectors: equality, negation, escapes, and only fields that the kind offers', () => {
+test('field selectors support equality, negation and escapes, and reject fields that the kind does not support', () => {
   const pod = { metadata: { name: 'a', namespace: 'n' }, spec: { nodeName: 'x,y' }, status: { phase: 'Running' } };
   const match = (text: string) => matchesFields(parseFieldSelector(text), podDefinition, pod);
   expect(match('metadata.name=a,status.phase!=Failed')).toBe(true);
@@ -100,7 +100,7 @@ test('field selectors: equality, negation, escapes, and only fields that the kin
   expect(() => parseFieldSelector('nonsense')).toThrow(expect.objectContaining({ code: 400 }));
 });
 
-test('percentages: surge rounds up, unavailable down, never both zero', () => {
+test('a maxSurge percentage rounds up, a maxUnavailable percentage rounds down, and the results are never both zero', () => {
   expect(scaledValue('25%', 3, true)).toBe(1);
   expect(scaledValue('25%', 3, false)).toBe(0);
   expect(scaledValue('x', 3, false)).toBeUndefined();

@@ -60,7 +60,7 @@ describe.each(Object.keys(index.paths))('%s', (path) => {
   });
 });
 
-test('definitions of a version that is off are not shown', () => {
+test('servedSchemas() omits the definitions of a disabled API version', () => {
   const all = builtInSchemas();
   expect(servedSchemas(all, registry.definitions)).toBe(all);
   const shown = servedSchemas(all, createKindRegistry().definitions).definitions;
@@ -80,7 +80,7 @@ test('schemas keep their merge keys and group-version-kind', () => {
   });
 });
 
-test('kinds and fields have descriptions, also beside a reference', () => {
+test('kinds and fields have descriptions, including fields that are a $ref', () => {
   const { bytes } = createOpenApi(builtInSchemas(), createKindRegistry().definitions, 'v1.37.0').document('api/v1')!;
   const { schemas } = JSON.parse(bytes.toString()).components;
   const { description, properties } = schemas['io.k8s.api.core.v1.Event'];

@@ -38,13 +38,13 @@ describe('merge patch', () => {
     );
   });
 
-  test('null removes, objects merge, lists are replaced, inputs stay as they were', () => {
+  test('removes members set to null, merges objects, replaces lists, and does not mutate the target', () => {
     const target = { a: { b: 1, c: 2 }, d: [1] };
     expect(applyMergePatch(target, { a: { b: null, e: { f: null } }, d: [2] })).toEqual({ a: { c: 2, e: {} }, d: [2] });
     expect(target).toEqual({ a: { b: 1, c: 2 }, d: [1] });
   });
 
-  test('a key named __proto__ is only a key', () => {
+  test('treats __proto__ as an ordinary key', () => {
     const result = applyMergePatch({}, JSON.parse('{"__proto__":{"polluted":true}}')) as Record<string, unknown>;
     expect(Object.keys(result)).toEqual(['__proto__']);
     expect(({} as Record<string, unknown>).polluted).toBeUndefined();
@@ -137,7 +137,7 @@ describe('strategic merge patch', () => {
     expect(() => strategic(pod(), patch('a'))).toThrow(expect.objectContaining({ code: 400 }));
   });
 
-  test('scalar lists merge as sets, $deleteFromPrimitiveList removes', () => {
+  test('merges scalar lists as sets, and removes the values in $deleteFromPrimitiveList', () => {
     const target = { metadata: { finalizers: ['a/1', 'a/2'] } };
     expect(strategic(target, { metadata: { finalizers: ['a/2', 'a/3'] } }).metadata.finalizers).toEqual([
       'a/1',
@@ -164,7 +164,7 @@ describe('strategic merge patch', () => {
     expect(() => strategic(target, { spec: { volumes: [wrong] } })).toThrow(expect.objectContaining({ code: 422 }));
   });
 
-  test('atomic lists are replaced; null removes; new parts lose nulls and directives', () => {
+  test('replaces atomic lists, removes fields set to null, and strips nulls and directives from added values', () => {
     const target = pod(container('a', { command: ['x', 'y'], env: [{ name: 'A', value: '1' }] }));
     const patch = pod({
       name: 'a',
@@ -209,7 +209,7 @@ describe('patchObject()', () => {
       { fieldValidation },
     );
 
-  test('decodes the outcome; unknown fields and wrong types are Invalid at field "patch"', () => {
+  test('decodes the patched object, and rejects wrong types and, in strict mode, unknown fields as Invalid', () => {
     expect(run({ spec: { replicas: 2 } })).toEqual({ ...deployment, spec: { replicas: 2 } });
     expect(() => run({ spec: { foo: 1 } })).toThrow(
       ' "" is invalid: patch: Invalid value: "{\\"spec\\":{\\"foo\\":1}}": strict decoding error: unknown field "spec.foo"',
@@ -218,7 +218,7 @@ describe('patchObject()', () => {
     expect(() => run({ spec: { replicas: 'x' } })).toThrow(expect.objectContaining({ code: 422 }));
   });
 
-  test('patchKind() knows the three media types', () => {
+  test('patchKind() ignores media type parameters, and rejects application/json with 415', () => {
     expect(patchKind('application/strategic-merge-patch+json; charset=utf-8')).toBe('strategic');
     expect(() => patchKind('application/json')).toThrow(expect.objectContaining({ code: 415 }));
   });

@@ -30,7 +30,7 @@ function usage(claim: ResourceClaim, owner: Pod, others: ResourceClaim[] = []) {
   return formatAmounts(resourceClaimEvaluator.usage(claim as unknown as KubernetesObject, 0, context));
 }
 
-test('a claim counts under all names of its class', () => {
+test('a ResourceClaim is charged under its DeviceClass and under both extended resource names of that class', () => {
   expect(usage(claimOf('c', 'another pod'), pod)).toEqual({
     'count/resourceclaims.resource.k8s.io': '1',
     'gpu.deviceclass.resource.k8s.io/devices': '2',
@@ -39,7 +39,7 @@ test('a claim counts under all names of its class', () => {
   });
 });
 
-test('a pod covers the extended resources of one claim only', () => {
+test('only one claim per pod is exempt from the extended resource usage already charged to the pod', () => {
   const [first, second] = [claimOf('first', 'u'), claimOf('second', 'u')];
   const naming = {
     ...pod,
@@ -54,7 +54,7 @@ test('a pod covers the extended resources of one claim only', () => {
   expect(all.map((one) => one[`requests.${resource}`])).toEqual([undefined, '2', undefined, '2']);
 });
 
-test('of classes with one resource name the newest provides it, then the first by name', () => {
+test('if several DeviceClasses declare the same resource name, the newest provides it, then the first by name', () => {
   const created = (name: string, year: number) => ({
     metadata: { name, creationTimestamp: `${year}-01-01T00:00:00Z` },
     spec: { extendedResourceName: resource },

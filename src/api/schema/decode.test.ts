@@ -122,7 +122,7 @@ describe('decodeBySchema()', () => {
     for (const [value, message] of wrong) expect(() => decodeBySchema(schemas, pod, value)).toThrow(message);
   });
 
-  test('keys such as __proto__ are kept as labels and refused as fields', () => {
+  test('keeps __proto__ as a label key, and reports it as an unknown field elsewhere', () => {
     const value = JSON.parse('{"__proto__":{"x":1},"metadata":{"labels":{"__proto__":"a","constructor":"b"}}}');
     const decoded = decodeBySchema(schemas, pod, value);
     expect(decoded.unknownFields).toEqual(['__proto__']);

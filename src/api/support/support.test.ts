@@ -88,7 +88,7 @@ describe('fields of pods, Services and workloads', () => {
   const differences = read('docs/reference/differences.md');
   const pod = (spec: object) => ({ metadata: { name: 'p' }, spec: { containers: [{ name: 'main' }], ...spec } });
 
-  test('each is listed exactly once', () => {
+  test('are each classified exactly once', () => {
     const ephemeral = Object.keys(notEphemeral).map((name) => `core.v1.EphemeralContainer.${name}`);
     const listed = [...implemented.keys(), ...Object.keys(warned), ...ephemeral, ...notInput];
     expect(listed.sort()).toEqual(reachableFields().sort());

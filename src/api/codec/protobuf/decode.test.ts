@@ -31,7 +31,7 @@ test.each(Object.entries(captured))(
   },
 );
 
-test('a pointer to zero is kept', () => {
+test('an optional field set to 0, such as replicas, is kept', () => {
   const { spec } = decode(Buffer.from(captured.deployment!.protobuf, 'base64')) as { spec: { replicas: number } };
   expect(spec.replicas).toBe(0);
 });

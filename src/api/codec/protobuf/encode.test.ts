@@ -50,7 +50,7 @@ describe.each(
   });
 });
 
-test('a list encoded in parts equals the encoded list object, and a watch frame holds its event', () => {
+test('a list encoded item by item equals the list encoded whole, and a watch frame holds its length, event type and object', () => {
   const items = [{ metadata: { name: 'a' } }, { metadata: { name: 'b' }, data: { k: 'v' } }];
   const list = { apiVersion: 'v1', kind: 'ConfigMapList', metadata: { resourceVersion: '7', remainingItemCount: 3 } };
   const messages = items.map((item) => encodeMessage('io.k8s.api.core.v1.ConfigMap', item));

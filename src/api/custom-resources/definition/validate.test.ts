@@ -123,7 +123,7 @@ describe('CEL rules in a CustomResourceDefinition', () => {
     ).toEqual([]);
   });
 
-  it('comparing addresses and quantities costs next to nothing', () => {
+  it('a rule that compares CIDRs and quantities stays within the cost budget', () => {
     const network = { type: 'string', maxLength: 48 };
     const rule = 'cidr(self) == cidr(self).masked() && quantity(self) == quantity(self)';
     expect(problems(specOf({ a: { ...network, 'x-kubernetes-validations': [{ rule }] } }))).toEqual([]);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { declare } from './declaration.ts';
 
-test("the name of a resource is bounded by Kubernetes' limit or by the schema's lower one", () => {
+test("the size estimate of metadata.name uses Kubernetes' limit of 253 characters, or the schema's maxLength if lower", () => {
   const maxBytes = (maxLength?: number) => {
     const metadata = { type: 'object', properties: { name: { type: 'string', maxLength } } } as const;
     const root = declare({ type: 'object', properties: { metadata } }, true);

@@ -11,7 +11,7 @@ const bundleOf = (trustBundle: string, name = 'roots', signerName?: string) => (
   spec: { trustBundle, ...(signerName && { signerName }) },
 });
 
-test('anchors need only the CA bit, and may have comments between them', () => {
+test('a trust anchor needs the CA bit but no signing key usage, and text between anchors is allowed', () => {
   expect(causes(kind, bundleOf(`# one\n${ca}\ntwo\n${caWithoutSigningUsage}`))).toEqual([]);
 });
 
@@ -38,7 +38,7 @@ test.each<[string, string | undefined, string[]]>([
   ['example.com:mesh:roots', undefined, ['metadata.name Invalid']],
   ['mesh:roots', 'mesh', ['spec.signerName Invalid']],
   [`a.b:${'c'.repeat(64)}:roots`, `a.b/${'c'.repeat(64)}`, []],
-])('the name %s with the signer %s gives %j', (name, signerName, expected) => {
+])('a bundle named %s with the signer %s has the validation errors %j', (name, signerName, expected) => {
   expect(causes(kind, bundleOf(ca, name, signerName))).toEqual(expected);
 });
 

@@ -15,7 +15,7 @@ test.each([
   [{ deviceSelector: { device: 'GPU' } }, ['spec.deviceSelector.device Invalid']],
   [{ taint: { value: '-' } }, ['spec.taint.key Required', 'spec.taint.value Invalid', 'spec.taint.effect Required']],
   [{ taint: { key: 'k', effect: 'PreferNoSchedule' } }, ['spec.taint.effect NotSupported']],
-])('%j has the errors %j', (spec, expected) => {
+])('a DeviceTaintRule with the spec %j has the errors %j', (spec, expected) => {
   expect(causes('DeviceTaintRule', rule(spec))).toEqual(expected);
 });
 
@@ -26,7 +26,7 @@ test('a rule without a selector gets a warning', () => {
   ]);
 });
 
-test('timeAdded restarts with a new effect, unless the client sets it too', () => {
+test('timeAdded is reset to the current time when the effect changes, unless the client also changes timeAdded', () => {
   const timeAdded = '2026-01-01T00:00:00Z';
   const old = create('DeviceTaintRule', rule({ taint: { ...taint, timeAdded } }));
   const after = (change: object) => {

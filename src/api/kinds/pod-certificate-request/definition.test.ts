@@ -51,7 +51,7 @@ function alteredStub(keyType: string, alter: (der: Buffer) => unknown): string {
 describe.each(Object.keys(leaves))('a key of type %s', (keyType) => {
   const request = requestOf({ stubPKCS10Request: requests[keyType] });
 
-  test('is accepted, and only its own certificate is issued', () => {
+  test('is accepted in a request, and the issued certificate must be for that key', () => {
     expect(causes(name, request)).toEqual([]);
     for (const [type, certificateChain] of Object.entries(leaves)) {
       expect(statusErrors({ ...issued, certificateChain }, create(name, request))).toEqual(
@@ -60,13 +60,13 @@ describe.each(Object.keys(leaves))('a key of type %s', (keyType) => {
     }
   });
 
-  test('needs a valid signature', () => {
+  test("is rejected if the request's signature is invalid", () => {
     const stubPKCS10Request = alteredStub(keyType, (der) => der.writeUInt8(der.at(-2)! ^ 1, der.length - 2));
     expect(findings(name, requestOf({ stubPKCS10Request }))).toEqual([expect.stringContaining('invalid signature')]);
   });
 });
 
-test('the signature algorithm must fit the key', () => {
+test('rejects a request whose signature algorithm does not match its key type', () => {
   // Replace ecdsa-with-SHA256 with Ed25519, padded to the same length with an OCTET STRING. The signature stays intact,
   // because the algorithm is outside the signed part.
   const stubPKCS10Request = alteredStub('ECDSAP256', (der) =>
@@ -123,7 +123,7 @@ test.each([
   expect(statusErrors({ ...issued, ...change })).toEqual([expect.stringContaining(message)]);
 });
 
-test('a certificate must start within five minutes of the write', () => {
+test('rejects a certificate whose notBefore is not within five minutes of the status update', () => {
   const late = { ...context, nowMs: context.nowMs + 5 * 60_000 };
   expect(statusErrors(issued, undefined, late)).toEqual([expect.stringContaining('within 5 minutes')]);
 });

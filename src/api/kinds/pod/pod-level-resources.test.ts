@@ -8,7 +8,7 @@ function podOf(resources: ResourceRequirements | undefined, ...containers: Resou
   return { spec: { ...(resources && { resources }), containers: list } };
 }
 
-describe('defaults', () => {
+describe('pod-level resources', () => {
   const pages = 'hugepages-2Mi';
   test.each<[string, ResourceRequirements, ResourceRequirements[], ResourceRequirements]>([
     ['a limit is the request', { limits: { cpu: '2' } }, [{}], { limits: { cpu: '2' }, requests: { cpu: '2' } }],
@@ -35,7 +35,7 @@ describe('defaults', () => {
     expect((create('Pod', podOf(given, ...containers)) as Pod).spec?.resources).toEqual(expected);
   });
 
-  test('leave templates and stored pods alone', () => {
+  test('are not defaulted in templates or when a stored pod is updated', () => {
     const resources = { limits: { cpu: '2' } };
     expect(create('PodTemplate', { template: podOf(resources, {}) })).toHaveProperty(
       'template.spec.resources',
@@ -47,7 +47,7 @@ describe('defaults', () => {
     expect(object).toHaveProperty('spec.resources', resources);
   });
 
-  test('survive an update that omits the field', () => {
+  test('are kept by an update that omits them', () => {
     const { object, fields } = update('Pod', podOf({ requests: { cpu: '1' } }, {}), (pod) => {
       delete (pod as Pod).spec!.resources;
     });

@@ -28,7 +28,7 @@ function findings(spec: Partial<PodSpec>, container: Partial<Container> = {}): s
   return (strategy.validate?.(pod) ?? []).map((error) => `${error.field}: ${error.message}`);
 }
 
-test('hostnameOverride is a DNS name, and excludes the other ways to name the host', () => {
+test('hostnameOverride must be a DNS name of at most 64 bytes, and conflicts with setHostnameAsFQDN and hostNetwork', () => {
   const errors = (spec: Partial<PodSpec>) => strategy.validateCreate!(created(spec)).map(({ message }) => message);
   expect(errors({ hostnameOverride: 'db.example.org', hostname: 'h' })).toEqual([]);
   expect(errors({ hostnameOverride: '', hostNetwork: true })).toEqual([]);
@@ -65,7 +65,7 @@ describe('defaults', () => {
     expect(again).toEqual(pod);
   });
 
-  test('a limit without a request is also the request, and volumes without a source are empty directories', () => {
+  test('set a missing request to the limit, and make a volume without a source an emptyDir', () => {
     const pod = created(
       { volumes: [{ name: 'v' }] },
       { resources: { limits: { cpu: '2', memory: '1Gi' }, requests: { cpu: '1' } } },
@@ -99,11 +99,11 @@ describe('create', () => {
     [{ limits: { cpu: '1', memory: '1Gi' } }, 'Guaranteed'],
     [{ limits: { cpu: '1', memory: '1Gi' }, requests: { cpu: '1000m', memory: '1024Mi' } }, 'Guaranteed'],
     [{ limits: { cpu: '1', memory: '1Gi' }, requests: { cpu: '500m' } }, 'Burstable'],
-  ])('resources %j are %s', (resources, expected) => {
+  ])('a pod with the resources %j has the QoS class %s', (resources, expected) => {
     expect(created({}, { resources }).status?.qosClass).toBe(expected);
   });
 
-  test('empty pod-level resources leave the QoS class to the containers', () => {
+  test('the containers determine the QoS class if the pod-level resources are empty', () => {
     const pod = created({ resources: { requests: {} } }, { resources: { requests: { cpu: '1' } } });
     expect(pod.status?.qosClass).toBe('Burstable');
   });

@@ -97,7 +97,7 @@ describe('printedStatus()', () => {
     expect(print({ phase: 'Succeeded' }, { deleted: true })).toBe('0/1 Succeeded 0');
   });
 
-  test('init containers come first, in order', () => {
+  test('shows the first unfinished init container in the status', () => {
     const inits = [{ name: 'i0' }, { name: 'i1' }];
     const status = (first: Partial<ContainerStatus>, second: Partial<ContainerStatus> = {}) => ({
       phase: 'Pending',
@@ -111,7 +111,7 @@ describe('printedStatus()', () => {
     expect(print(status(ended(0), ended(0)), { inits })).toBe('0/1 PodInitializing 0');
   });
 
-  test('sidecars count as containers', () => {
+  test('includes sidecars in the ready and restart counts', () => {
     const inits = [{ name: 'i0', restartPolicy: 'Always' }];
     const status = {
       phase: 'Running',

@@ -9,7 +9,7 @@ function check(container: object, spec: object = {}) {
   return { errors: findings('Pod', pod), warnings: kind('Pod').strategy.warnings!(create('Pod', pod), undefined) };
 }
 
-test('valid rules, policies and env files cause no warning', () => {
+test('valid restart rules, resize policies, sleep hooks and env files cause no error or warning', () => {
   const container = {
     env,
     restartPolicy: 'Never',
@@ -34,7 +34,7 @@ test.each([
   ],
   ['workloadRef: has no effect', {}, { workloadRef: { name: 'a', podGroup: 'b' } }],
   ['IPv4-mapped', {}, { hostAliases: [{ ip: '::ffff:10.0.0.1' }] }],
-])('"%s" is a warning', (message, container, spec) => {
+])('a pod with the problem "%s" is accepted with a warning', (message, container, spec) => {
   const { errors, warnings } = check(container, spec);
   expect(errors).toEqual([]);
   expect(warnings).toContainEqual(expect.stringContaining(message));

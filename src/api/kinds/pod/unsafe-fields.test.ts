@@ -57,7 +57,7 @@ describe('unsafe or unusable pod fields', () => {
     expect(findings('PodTemplate', { metadata: { name: 'a' }, template })).toContainEqual(refused);
   });
 
-  test('a device of an ephemeral container must be a claim, too', () => {
+  test('a volumeDevice of an ephemeral container is rejected if its volume is an emptyDir', () => {
     const ephemeralContainers = [{ name: 'e', image: 'b', volumeDevices }];
     const pod = create('Pod', podOf({}, { ephemeralContainers, ...withVolume({ emptyDir: {} }) }));
     const errors = kind('Pod').strategy.validate!(pod);
@@ -113,19 +113,19 @@ test('claims, ephemeral volumes and the claim templates of a StatefulSet can be 
   expect(findings('StatefulSet', { metadata: { name: 'a' }, spec: set })).toEqual([]);
 });
 
-test('a stored pod with such an error can be resized', () => {
+test('a stored pod with an invalid volumeDevice can still be resized', () => {
   const sized = (cpu: string) =>
     create('Pod', podOf({ volumeDevices, resources: { requests: { cpu } } }, withVolume({ emptyDir: {} }))) as Pod;
   expect(validateResize(sized('2'), sized('1'))).toEqual([]);
 });
 
-test('a mirror pod, which skips admission, cannot become a pod that runs', () => {
+test('an update cannot remove the mirror pod annotation', () => {
   const mirror = { ...podOf({}), metadata: { name: 'a', annotations: { 'kubernetes.io/config.mirror': 'x' } } };
   const { fields } = update('Pod', mirror, (pod) => delete pod.metadata!.annotations);
   expect(fields).toEqual(['metadata.annotations[kubernetes.io/config.mirror]']);
 });
 
-test('a gated pod can narrow its nodes, but cannot shed a selector or gain pod affinity', () => {
+test('a gated pod may add node selectors and node affinity, but not change a selector or add pod anti-affinity', () => {
   const gated = podOf({}, { schedulingGates: [{ name: 'wait' }], nodeSelector: { pool: 'a' } });
   const change = (spec: object) => update('Pod', gated, (pod) => Object.assign(pod.spec as object, spec)).fields;
   expect(change({ nodeSelector: { pool: 'a', zone: 'b' }, affinity: { nodeAffinity: {} } })).toEqual([]);

@@ -12,7 +12,7 @@ const withClaim = (...requestMappings: object[]) => ({
   status: { extendedResourceClaimStatus: { resourceClaimName: 'c', requestMappings } },
 });
 
-test('the claim for extended resources maps requests that the containers make', () => {
+test('extendedResourceClaimStatus needs unique request mappings that name a container and a resource that it requests', () => {
   const refused = (...mappings: object[]) =>
     strategy.validateStatusUpdate!(withClaim(...mappings), pod).map(({ field }) => field.split('.').at(-1));
   expect(refused(mapping)).toEqual([]);
@@ -22,7 +22,7 @@ test('the claim for extended resources maps requests that the containers make', 
   expect(refused({ ...mapping, resourceName: 'example.com/x' })).toEqual(['resourceName']);
 });
 
-test('a status that omits the claim keeps it', () => {
+test('a status update that omits extendedResourceClaimStatus keeps the stored value', () => {
   const next = { ...pod, status: { phase: 'Running' } };
   strategy.prepareForStatusUpdate!(next, withClaim(mapping), context);
   expect((next as Pod).status?.extendedResourceClaimStatus?.resourceClaimName).toBe('c');

@@ -8,15 +8,18 @@ const classOf = (...expressions: string[]) =>
   ({ spec: { selectors: selectorsOf(...expressions) } }) as KubernetesObject;
 const { strategy } = deviceClassDefinition;
 
-test.each(['device.driver == "a"', 'device.attributes["a"].shared'])('%s is accepted', (expression) => {
-  expect(strategy.validateCreate!(classOf(expression))).toEqual([]);
-});
+test.each(['device.driver == "a"', 'device.attributes["a"].shared'])(
+  'the device selector %s is accepted',
+  (expression) => {
+    expect(strategy.validateCreate!(classOf(expression))).toEqual([]);
+  },
+);
 
 test.each([
   ['device.driver ==', /compilation failed: .*Syntax error/],
   ['device.name == "a"', /compilation failed: .*undefined field 'name'/],
   ['device.driver', /must evaluate to bool or the unknown type, not string/],
-])('%s is refused', (expression, why) => {
+])('the device selector %s is rejected', (expression, why) => {
   const errors = strategy.validateCreate!(classOf('true', expression));
   expect(errors.map(({ field }) => field)).toEqual(['spec.selectors[1].cel.expression']);
   expect(errors[0]!.message).toMatch(why);

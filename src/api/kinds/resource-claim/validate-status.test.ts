@@ -17,7 +17,7 @@ test.each([
   [{ request: 'other' }, ['request']],
   [{ pool: '', shareID: shareID.toUpperCase() }, ['pool', 'shareID']],
   [{ bindingFailureConditions: ['F'] }, ['bindingConditions']],
-])('the result %j has errors in %j', (result, names) => {
+])('the allocation result %j has errors in the fields %j', (result, names) => {
   expect(fields({ allocation: allocationOf(result) })).toEqual(
     names.map((name) => `status.allocation.devices.results[0].${name}`),
   );
@@ -29,7 +29,7 @@ test.each([
   [{ shareID }, ['']],
   [{ data: { a: 'x'.repeat(10_240) } }, ['.data']],
   [{ networkData: { ips: ['10.9.8.7', '2001:DB8::1/64'] } }, ['.networkData.ips[0]', '.networkData.ips[1]']],
-])('the device status %# has errors in %j', (entry, names) => {
+])('the device status of case %# has errors in the fields %j, unless it is already stored', (entry, names) => {
   const status = { allocation: allocationOf(), devices: [{ ...device, ...entry }] };
   expect(fields(status)).toEqual(names.map((name) => `status.devices[0]${name}`));
   expect(fields(status, status), 'once it is stored').toEqual([]);

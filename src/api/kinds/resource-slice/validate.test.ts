@@ -65,7 +65,7 @@ test.each([
   expect(errors.map((one) => one.replace('.capacity[m].requestPolicy', ''))).toEqual(expected);
 });
 
-test('with perDeviceNodeSelection each device names its nodes in one way', () => {
+test('with perDeviceNodeSelection, each device needs exactly one of nodeName, nodeSelector and allNodes', () => {
   const spec = { nodeName: undefined, perDeviceNodeSelection: true };
   const devices = [
     { allNodes: true },

@@ -6,7 +6,7 @@ const labels = { app: 'db' };
 const template = { metadata: { labels }, spec: { containers: [{ name: 'a', image: 'b' }] } };
 const set = { metadata: { name: 'db' }, spec: { selector: { matchLabels: labels }, template } };
 
-test('maxUnavailable defaults to 1, and omitting it changes no generation', () => {
+test('maxUnavailable defaults to 1, and an update that omits it does not increment the generation', () => {
   const rollingUpdate = { partition: 0, maxUnavailable: 1 };
   expect(create('StatefulSet', set)).toHaveProperty('spec.updateStrategy.rollingUpdate', rollingUpdate);
   const { object } = update('StatefulSet', set, (changed) => {
@@ -15,14 +15,14 @@ test('maxUnavailable defaults to 1, and omitting it changes no generation', () =
   expect(object.metadata?.generation).toBe(1);
 });
 
-test('an update names each immutable field that it changes', () => {
+test('an update is rejected with one error for each immutable field that it changes', () => {
   const { fields } = update('StatefulSet', set, (changed) => {
     Object.assign((changed as StatefulSet).spec!, { replicas: 3, serviceName: 'x', podManagementPolicy: 'Parallel' });
   });
   expect(fields).toEqual(['spec.serviceName', 'spec.podManagementPolicy']);
 });
 
-test('a stored set without maxUnavailable gets it only when its spec changes', () => {
+test('a stored StatefulSet without maxUnavailable gets the default only when its spec changes', () => {
   const { strategy } = kind('StatefulSet');
   const stored = create('StatefulSet', set);
   delete (stored as StatefulSet).spec!.updateStrategy!.rollingUpdate!.maxUnavailable;

@@ -27,7 +27,7 @@ test.each<[object, object, string[]]>([
   [{}, conditions('Succeeded', 'Failed'), ['status.conditions']],
   [conditions('Failed'), conditions('Running'), ['status.conditions']],
   [conditions('Succeeded'), {}, ['status.conditions']],
-])('the status %j to %j is refused for %j', (before, status, expected) => {
+])('a status update from %j to %j has errors in the fields %j', (before, status, expected) => {
   const old = { ...create(name, secrets), status: before };
   expect(kind(name).strategy.validateStatusUpdate!({ ...old, status }, old).map(({ field }) => field)).toEqual(
     expected,
