@@ -47,7 +47,7 @@ export interface PodLookup {
   /** True for a hollow node. Its pods have no processes, so streaming requests fail with an explanation. */
   readonly hollow: boolean;
   findPod(namespace: string, name: string): PodTarget | undefined;
-  /** Without `container`, the pod's default one. */
+  /** Without `container`, looks up the pod's default container. */
   findContainer(namespace: string, pod: string, container?: string): ContainerTarget | undefined;
   /** Calls `onChange` whenever the pod's containers change (for `logs -f`). Returns a function that unsubscribes. */
   subscribe(podUid: string, onChange: () => void): () => void;

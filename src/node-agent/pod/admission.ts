@@ -27,7 +27,7 @@ export interface NodeCapacity {
    * checked.
    */
   readonly allocatable: Resources;
-  /** See `PodDevices.usable`. Absent on hollow nodes. */
+  /** The usable devices by resource name; see `PodDevices.usable`. Absent on hollow nodes. */
   readonly devices?: Resources | undefined;
   /** Sysctls that pods may set in addition to the safe ones. A trailing `*`, as in `net.x.*`, matches a prefix. */
   readonly allowedUnsafeSysctls: readonly string[];
@@ -54,7 +54,10 @@ export function admit(pod: WantedPod, others: readonly WantedPod[], node: NodeCa
   );
 }
 
-/** @internal Also used to check resizes. */
+/**
+ * Checks the pod count and resource requests against the node's allocatable resources.
+ * @internal Also used to check resizes.
+ */
 export function checkFit(pod: WantedPod, others: readonly WantedPod[], node: NodeCapacity): Rejection | undefined {
   const { allocatable } = node;
   const maxPods = allocatable.get('pods') ?? 0;
@@ -73,11 +76,13 @@ export function checkFit(pod: WantedPod, others: readonly WantedPod[], node: Nod
   return undefined;
 }
 
-/** A pod whose plugin is not connected is admitted, and waits for it. */
+/**
+ * Checks the pod's device requests. A pod whose device plugin is not connected is admitted, and waits for the plugin.
+ */
 function checkDevices(pod: WantedPod, others: readonly WantedPod[], { devices }: NodeCapacity): Rejection | undefined {
   if (!devices) return undefined;
   for (const name of requestsOf(pod).keys()) {
-    // Only the scheduler can turn a request for a device class into a claim.
+    // A direct request for a device class has capacity 0, because only the scheduler can turn it into a claim.
     const capacity = name.startsWith(deviceClassResourcePrefix) ? 0 : devices.get(name);
     const countOf = (one: WantedPod) => (isBackedByClaim(one, name) ? 0 : (requestsOf(one).get(name) ?? 0));
     if (capacity === undefined || countOf(pod) === 0) continue;
@@ -125,7 +130,10 @@ function asksForAppArmor(spec: WantedPod['spec']): boolean {
   return profiles.some((security) => (security?.appArmorProfile?.type ?? 'Unconfined') !== 'Unconfined');
 }
 
-/** Labels may have changed since the pod was bound, and not every pod was bound by a scheduler. */
+/**
+ * Checks the node selector and required node affinity. The node's labels may have changed since the pod was bound, and
+ * not every pod was bound by a scheduler.
+ */
 function checkAffinity({ spec }: WantedPod, { node }: NodeCapacity): Rejection | undefined {
   if (!node) return undefined;
   const labels = (node.metadata?.labels ?? {}) as Record<string, string>;

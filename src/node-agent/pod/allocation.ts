@@ -15,7 +15,7 @@ import { isRunning, newestOf, type ObservedPod, type WantedPod } from './types.t
 /** The key of the pod-level resources, in maps by container name or id. */
 export const POD_LEVEL = '';
 
-/** By container name, and {@link POD_LEVEL}. */
+/** The allocated resources by container name, with the pod-level resources under {@link POD_LEVEL}. */
 export type Allocation = ReadonlyMap<string, ResourceRequirements>;
 
 export type ResizeVerdict =

@@ -14,8 +14,8 @@ const RETRY_MS = 1_000;
 const MAX_RETRY_MS = 60_000;
 
 /**
- * Returns when an exited container may be restarted, and the streak of its successor. `maxMs` is the node's limit on
- * the delay.
+ * Returns when an exited container may be restarted, and the number of consecutive restarts (`streak`) to record on the
+ * new container. `maxMs` is the node's limit on the delay.
  */
 export function nextRestart(
   container: RuntimeContainer,

@@ -50,7 +50,9 @@ export class RunAsNonRootError extends Error {
   override readonly name = 'RunAsNonRootError';
 }
 
-/** Changes when the container must be restarted to follow its spec; in Kubernetes only the image can change. */
+/**
+ * Hashes the container's name and image. A changed hash means that the container must be restarted to match its spec.
+ */
 export function containerHash(container: Container): string {
   return createHash('sha256').update(`${container.name}\0${container.image}`).digest('hex').slice(0, 16);
 }

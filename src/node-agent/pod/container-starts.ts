@@ -15,7 +15,9 @@ import { firstHostIdOf } from './user-ids.ts';
 type Start = StepOf<'start-container'>;
 type PresentImage = Extract<ImageState, { state: 'present' }>;
 
-/** Kubernetes sets no limit: a hook may wait for a slow start. */
+/**
+ * The timeout of a postStart hook. It is long because Kubernetes sets no limit, and a hook may wait for a slow start.
+ */
 const MAX_POST_START_MS = 24 * 3_600_000;
 
 export class ContainerStarts {
@@ -31,7 +33,7 @@ export class ContainerStarts {
     this.#stops = stops;
   }
 
-  /** By container name. */
+  /** The failed starts, by container name. */
   get failures(): ReadonlyMap<string, Failure> {
     return this.#failures;
   }
@@ -68,7 +70,7 @@ export class ContainerStarts {
       reason = 'RunContainerError';
       // Registered before the start, so that no status shows the container as started before its hook has run.
       if (lifecycle?.postStart) this.#hooks.add(id);
-      // Checks the lease again, because this process may have been paused for a long time.
+      // Checks the volume lease again, because this process may have been paused for a long time.
       context.volumeLeases?.check(wanted.metadata.uid);
       await context.runtime.startContainer(id);
       const path = `${sandboxGiven.logDirectory}/${spec.logPath}`;
@@ -135,7 +137,7 @@ export class ContainerStarts {
     const services = () => objects.services?.() ?? [];
     return {
       ...objects,
-      // A static pod does not wait for a master.
+      // A static pod starts without Service variables if no master has sent the Services yet.
       ...(isStatic(wanted) && { services }),
       envFile: (volume, path) => files.get(`${volume}/${path}`),
     };

@@ -1,4 +1,4 @@
-/** The dependencies that all pod workers of a node share. */
+/** The node information and dependencies that all pod workers of a node share. */
 import type { PodStatus } from '../../api/generated/types/core-v1.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -28,7 +28,7 @@ export interface NodeFacts {
   readonly capacity: NodeCapacity;
   /** The directory of the host's seccomp profiles that pods may refer to. */
   readonly seccompDir: string;
-  /** Absent on hollow nodes. */
+  /** The node's settings and kernel features that affect containers. Absent on hollow nodes. */
   readonly policy?: NodePolicy | undefined;
   readonly clusterDns: readonly string[];
   readonly clusterDomain: string;
@@ -51,15 +51,15 @@ export interface WorkerContext {
   ensureAddresses?(): Promise<void>;
   /** The lease for pods whose volumes fail over when the node is lost. Absent on hollow nodes. */
   readonly volumeLeases?: VolumeLeases | undefined;
-  /** Absent on hollow nodes. */
+  /** Issues the pods' service account tokens. Absent on hollow nodes. */
   readonly tokens?: PodTokens | undefined;
   /**
    * Returns the pod's runtime handler. If absent, the default is used. @throws Error when no handler can run the pod.
    */
   runtimeHandler?(pod: WantedPod): RuntimeHandler;
-  /** Absent on hollow nodes. */
+  /** Manages the devices of pods. Absent on hollow nodes. */
   readonly devices?: PodDevices | undefined;
-  /** Absent on hollow nodes. */
+  /** Maintains the symlinks to container logs. Absent on hollow nodes. */
   readonly logLinks?: LogLinks | undefined;
   readonly userIds: UserIds;
   /** `admit` and `judgeResize` decide whether the pod, or its resize, fits beside the other admitted pods. */

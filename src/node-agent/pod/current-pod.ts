@@ -18,7 +18,7 @@ export class CurrentPod {
   readonly resources: PodResources;
   /** Wakes the worker. */
   readonly changed: () => void;
-  /** The newest version of the object. */
+  /** The newest version of the Pod object. */
   wanted: WantedPod;
   /** The last observation of the runtime. */
   seen: RuntimeObservation = NOTHING_OBSERVED;

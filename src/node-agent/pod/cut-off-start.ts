@@ -3,12 +3,12 @@ import { hasEnded } from './types.ts';
 
 /** The status that containerd's CRI plugin reports for a container whose process could not be started. */
 const startError = { reason: 'StartError', exitCode: 128 };
-/** When the caller's connection closes, containerd cancels the start and kills the process that it was running. */
+/** Matches the errors of a start that containerd canceled because the caller's connection closed. */
 const byCaller = /context canceled|signal: killed/;
 
 /**
- * An agent that exits while starting a container leaves it in the exited state, with a start error. Nothing in it ever
- * ran, so this reports it as created instead of failed. A start that this agent saw fail stays a failure.
+ * Reports containers whose start was interrupted by an agent exit as created instead of failed. The runtime shows them
+ * as exited with a start error, but nothing in them ever ran. A start that this agent saw fail stays a failure.
  */
 export function withoutCutOffStarts(
   containers: readonly RuntimeContainer[],

@@ -26,7 +26,7 @@ export interface PodObjects {
   services?: () => Iterable<Service> | undefined;
   /** Reads a file in one of the pod's volumes, for `fileKeyRef`. */
   envFile?: (volume: string, path: string) => string | undefined;
-  /** For volumes only. */
+  /** `token`, `claim` and `volumeOfClaim` are used only for volumes. */
   token?: TokenLookup;
   claim?: (name: string) => PersistentVolumeClaim | undefined;
   volumeOfClaim?: (claim: string) => PersistentVolume | undefined;

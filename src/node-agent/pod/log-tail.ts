@@ -1,4 +1,4 @@
-/** The end of a container's log as its termination message (terminationMessagePolicy FallbackToLogsOnError). */
+/** Reads the end of a container's log as its termination message (terminationMessagePolicy FallbackToLogsOnError). */
 import { open } from 'node:fs/promises';
 
 /** Kubernetes' limits: 2048 bytes or 80 lines, whichever is smaller. */

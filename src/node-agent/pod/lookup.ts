@@ -11,7 +11,10 @@ import type { PodWorker } from './worker.ts';
 
 const DEFAULT_CONTAINER = 'kubectl.kubernetes.io/default-container';
 
-/** If two pods have the same name because one replaces the other, the lookup returns the one that is still assigned. */
+/**
+ * If two pods have the same name because one replaces the other, the lookup returns the pod that is still assigned to
+ * this node.
+ */
 export function createPodLookup(
   workers: ReadonlyMap<string, PodWorker>,
   storage: PodStorage,

@@ -10,7 +10,7 @@ import { bytes, podQos } from './qos.ts';
 import type { WantedPod } from './types.ts';
 
 export interface PolicySettings {
-  /** For containers that name no profile. Default RuntimeDefault. */
+  /** The seccomp profile of containers that name none. Default RuntimeDefault. */
   readonly defaultSeccompProfile?: 'RuntimeDefault' | 'Unconfined';
   /** Default NoSwap. */
   readonly swapBehavior?: 'NoSwap' | 'LimitedSwap';
@@ -41,7 +41,7 @@ export function resourcesOnNode(
     ...swapLimit(resources, pod, container, policy),
     ...hugePages(pod, container, policy),
     ...(policy.cpus && { cpus: policy.cpus.cpusOf(uid, container.name) }),
-    // A quota would only throttle a container that cannot use more than its own CPUs.
+    // A container with exclusive CPUs gets no CPU quota: it cannot use other CPUs, so a quota would only throttle it.
     ...(policy.cpus?.ofContainer(uid, container.name).length && { cpuQuotaUs: 0 }),
   };
 }
@@ -61,7 +61,10 @@ export function securityOnNode(
   };
 }
 
-/** cgroup v1 limits only the sum of memory and swap, so it cannot keep a container without a memory limit from swap. */
+/**
+ * Returns the container's swap limit. cgroup v1 limits only the sum of memory and swap, so there a container without a
+ * memory limit can still use swap.
+ */
 function swapLimit({ memoryLimitBytes }: ContainerResources, pod: WantedPod, container: Container, policy: NodePolicy) {
   if (!policy.cgroups.hasSwap) return {};
   if (!policy.cgroups.isV2) return memoryLimitBytes > 0 ? { memoryAndSwapBytes: memoryLimitBytes } : {};
@@ -76,7 +79,10 @@ function swapShare(pod: WantedPod, { resources }: Container, policy: NodePolicy)
   return Math.floor(Math.min(1, request / policy.memoryBytes) * policy.swapBytes);
 }
 
-/** If a pod requests no huge pages, the pod's cgroup limits its containers. */
+/**
+ * Returns the container's huge page limits. If the pod requests no huge pages, returns none, because the pod's cgroup
+ * already limits its containers.
+ */
 function hugePages({ spec }: WantedPod, { resources }: Container, policy: NodePolicy) {
   if (!policy.cgroups.hasHugetlb) return {};
   const requests = podRequests(spec);

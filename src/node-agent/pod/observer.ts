@@ -87,7 +87,10 @@ export class PodObserver {
     };
   }
 
-  /** A program that exits with 0 because of a node shutdown has not finished its work, so it is reported as failed. */
+  /**
+   * Reports a container that exited with 0 because of a node shutdown as failed, because it has not finished its work.
+   * Containers with restart policy Always are left unchanged.
+   */
   async #unlessInterrupted(pod: WantedPod, container: RuntimeContainer | undefined) {
     if (container?.state !== 'exited' || container.exitCode !== 0) return container;
     const spec = allContainers(pod).find(({ name }) => name === container.name);
@@ -112,7 +115,7 @@ export class PodObserver {
     try {
       return await this.#runtime.containerStatus(id);
     } catch (error) {
-      // Removed since it was listed.
+      // The container was removed after it was listed.
       if (error instanceof RuntimeError && error.code === 'not-found') return undefined;
       throw error;
     }

@@ -42,7 +42,7 @@ export type Step =
       readonly kind: ContainerKind;
       readonly attempt: number;
       readonly streak: number;
-      /** The round of restarts of all containers; see `restart-all.ts`. Default 0. */
+      /** How many times all containers of the pod have been restarted together; see `restart-all.ts`. Default 0. */
       readonly round?: number;
       readonly sandbox: Sandbox;
     }
@@ -63,9 +63,9 @@ export type Step =
 
 export type StepOf<K extends Step['do']> = Extract<Step, { do: K }>;
 
-/** The last run and one before it, for `logs --previous`. */
+/** The number of runs kept per container: the last one, and the one before it for `logs --previous`. */
 const KEPT_ATTEMPTS = 2;
-/** A stop in progress is reissued only if that moves its deadline forward by more than this. */
+/** A stop in progress is reissued only if that makes its deadline earlier by more than this. */
 const HURRY_MS = 1_000;
 /** The delay after the kill deadline at which the pod is checked again. */
 const KILL_CHECK_MS = 5_000;
@@ -189,7 +189,8 @@ function planEnding(input: PlanInput, ending: Ending): Step {
   }
   const live = observed.sandboxes.find((sandbox) => sandbox.ready);
   if (live) return { do: 'stop-sandbox', id: live.id };
-  // A pod that has only lost its lease starts again, and its volumes must not wait for a device driver.
+  // Devices are kept if the pod has only lost its volume lease: it will start again, and releasing its volumes must not
+  // wait for a device driver.
   if (input.hasDevices && ending.kind !== 'no-lease') return { do: 'release-devices' };
   if (ending.kind !== 'gone') return planVolumesEnd(input);
   if (observed.containers.length > 0) {
@@ -290,8 +291,8 @@ function planContainers(input: PlanInput, sandbox: Sandbox, waits: Waits): Step 
 }
 
 /**
- * A new round begins once all containers of the last one have exited, and the back-off of the container that triggered
- * it has passed.
+ * Handles a RestartAllContainers rule: stops the remaining containers, then waits for the back-off of the container
+ * that triggered the rule. Returns undefined if neither is needed.
  */
 function planRestartAll(input: PlanInput, waits: Waits): Step | undefined {
   const { pod, observed, nowMs } = input;

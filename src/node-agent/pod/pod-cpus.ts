@@ -31,8 +31,8 @@ export class PodCpus {
   }
 
   /**
-   * Assigns CPUs to a pod that was admitted before the policy was turned on. It stays in the shared pool while too few
-   * are free.
+   * Assigns exclusive CPUs to a pod that was admitted before the CPU policy was turned on. The pod stays in the shared
+   * pool while too few CPUs are free.
    */
   claim(): void {
     const shortage = this.admit();

@@ -11,7 +11,8 @@ export interface DnsContext {
 }
 
 /**
- * The same limits as kubelet. A C library reads no more servers than this, and aborts the program on a longer domain.
+ * The same limits as kubelet. The C library reads at most three servers, and can abort the program on a longer domain
+ * name.
  */
 const limits = { servers: 3, searches: 32, searchLineLength: 2_048, domainLength: 253 };
 

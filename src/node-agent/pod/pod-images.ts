@@ -33,7 +33,7 @@ export class PodImages {
     this.#owner = owner;
   }
 
-  /** By container name. */
+  /** The image states, by container name. */
   get states(): ReadonlyMap<string, ImageState> {
     return this.#states;
   }

@@ -19,7 +19,10 @@ import { UserIds } from './user-ids.ts';
 import { PodWorker } from './worker.ts';
 
 const RELIST_MS = 10_000;
-/** An event for an unknown ID usually belongs to a container that a worker is creating right now. */
+/**
+ * The delay before a relist after an event for an unknown ID, which usually belongs to a container that a worker is
+ * still creating.
+ */
 const RELIST_SOON_MS = 100;
 const RETRY_STRANGERS_MS = 1_000;
 /** The retry delay while static pods are waiting for the runtime to respond. */
@@ -41,11 +44,17 @@ export class PodManager {
   readonly #context: WorkerContext & Pick<ManagerContext, 'staticChanged'>;
   /** The pods whose resize is deferred until other pods release resources. */
   readonly #deferred = new Set<string>();
-  /** By name: new pods that have no worker yet, because a removed pod may still write to their volumes. */
+  /** New pods, by `namespace/name`, that have no worker yet because a removed pod may still write to their volumes. */
   readonly #successors = new Map<string, WantedPod>();
-  /** See {@link mayMeetStranger}. Such pods exist when the agent's record of its pods is missing or outdated. */
+  /**
+   * The namespaces, by UID, of running pods whose spec is unknown; see {@link mayMeetStranger}. Such pods exist when
+   * the agent's record of its pods is missing or outdated.
+   */
   #strangers: Map<string, string> | undefined;
-  /** Pods that have run since before this agent started. They already write to their volumes, so they do not wait. */
+  /**
+   * The UIDs of pods that were already running when this agent started. They already write to their volumes, so they do
+   * not wait for a removed pod to stop.
+   */
   #foundRunning = new Set<string>();
   #pressure: Pressure = NO_PRESSURE;
   readonly #abort = new AbortController();
@@ -136,8 +145,8 @@ export class PodManager {
   }
 
   /**
-   * `confirmed` is true once a master has confirmed that the wanted set is complete, so that pods outside it may be
-   * removed.
+   * Applies changes to the objects assigned to this node. `confirmed` is true once a master has confirmed that the set
+   * of assigned pods is complete, so that other pods may be removed.
    */
   apply(changes: readonly WantedChange[], confirmed: boolean): void {
     const isObject = ({ resource }: WantedChange) => resource !== 'pods' && resource !== 'nodes';
@@ -352,7 +361,7 @@ export class PodManager {
 
   /**
    * Removes pods that have state in the runtime or on disk but are not assigned to this node. Until a master has
-   * confirmed the wanted set, it removes only static pods, which the node manages itself.
+   * confirmed the set of assigned pods, it removes only static pods, which the node manages itself.
    */
   async #removeOrphans(): Promise<void> {
     this.#cleansAgain = this.#cleansOrphans;
@@ -403,8 +412,8 @@ export class PodManager {
   }
 
   /**
-   * Removes the static pods in `found` (those with sandboxes) that have no manifest. Pods that wait for their names can
-   * then start.
+   * Removes the static pods in `found` (those with sandboxes) that have no manifest. A new static pod with the same
+   * name starts once the old one is gone.
    */
   #removeStatics(found: readonly PodRef[]): void {
     if (!this.#statics) return;

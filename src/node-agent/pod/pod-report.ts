@@ -53,7 +53,7 @@ export class PodReport {
     let status = podStatus({
       pod: given,
       observed,
-      // A lost lease stops the pod only temporarily, so it is not reported as terminating.
+      // A lost volume lease stops the pod only temporarily, so the pod is not reported as terminating.
       ending: ending?.kind === 'no-lease' ? undefined : ending,
       isLeased: context.volumeLeases?.has(wanted.metadata.uid) === true,
       previous: before,
@@ -101,8 +101,9 @@ function namesInBackOff(status: PodStatus | undefined): string[] {
 }
 
 /**
- * Whether the pod is between the steps of its first start, where no status is needed. ContainerCreating is reported
- * while the sandbox is created, and the IPs with the first running container. More writes would only slow the start.
+ * Whether the pod is between the steps of its first start, where no status update is needed. The agent reports
+ * ContainerCreating while the sandbox is created, and the IPs once a container runs. More writes would only slow the
+ * start.
  */
 function isStartingUp({ containers }: ObservedPod, next: Step, isTold: boolean): boolean {
   if (next.do === 'prepare-volumes') return !isTold;

@@ -45,7 +45,7 @@ export async function resizeContainers(pod: CurrentPod, containers: StepOf<'resi
       resources.note(id, container);
     }
     resources.noteFailure(undefined);
-    // Other containers still have to be restarted with their new resources.
+    // Stop here if other containers still have to be restarted with their new resources.
     if (areContainersResizing(given, { containers: pod.seen.containers, resources: resources.actual })) return;
     await cgroups?.apply(given);
     resources.notePodLevel();

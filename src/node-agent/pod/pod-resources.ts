@@ -37,7 +37,7 @@ export class PodResources {
     return this.#given.given;
   }
 
-  /** By container id, and {@link POD_LEVEL}. */
+  /** The resources in effect, by container ID, with the pod-level resources under {@link POD_LEVEL}. */
   get actual(): ReadonlyMap<string, ResourceRequirements> {
     return this.#actual;
   }

@@ -34,7 +34,7 @@ export class PodSandbox {
     }
   }
 
-  /** A sandbox that waits for devices is tried again at once. */
+  /** Makes a sandbox creation that failed for lack of devices due for a retry at once. */
   devicesChanged(): void {
     if (this.#failure && this.#failure.reason !== 'FailedCreatePodSandBox')
       this.#failure = { ...this.#failure, retryAtMs: 0 };

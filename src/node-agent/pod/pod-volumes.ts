@@ -71,8 +71,8 @@ export class PodVolumes {
   }
 
   /**
-   * Runs only in the worker's loop, because concurrent writes to a volume would undo each other. On failure, a running
-   * pod keeps its current content.
+   * Rewrites the volumes' content. Call it only from the worker's loop, because concurrent writes to a volume would
+   * undo each other. On failure, a running pod keeps its current content.
    */
   async refresh(): Promise<void> {
     const { clock, logger } = this.#pod.context;

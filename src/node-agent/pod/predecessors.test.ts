@@ -61,7 +61,8 @@ test.each([
   const replace = () => {
     if (name !== 'db') master.remove(old);
     master.set(podOf(name, 'new', 'data'));
-    // A pod whose specification is lost may use any claim of its namespace.
+    // An old pod whose spec is lost may use any claim in its namespace, so after an agent restart the unrelated pod is
+    // put in another namespace.
     const unrelated = podOf('unrelated', 'unrelated', 'other');
     master.set(course === 'runs' ? unrelated : { ...unrelated, metadata: { ...unrelated.metadata, namespace: 'b' } });
   };

@@ -14,7 +14,11 @@ export function mayMeetStranger(pod: WantedPod, strangers: ReadonlyMap<string, s
   return strangers === undefined || strangers.values().some((namespace) => namespace === pod.metadata.namespace);
 }
 
-/** `removed` are the pods that are being stopped. For one that a previous agent left, only the name is known. */
+/**
+ * Whether a pod in `removed`, the pods that are being stopped, has the same name as `pod` or shares a claim with it.
+ * Names are compared because only the name is known of a pod that a previous agent left. Always false for a pod without
+ * claims.
+ */
 export function hasPredecessor(pod: WantedPod, removed: Iterable<WantedPod>): boolean {
   const claims = claimNames(pod);
   if (claims.length === 0) return false;

@@ -1,10 +1,10 @@
 /**
- * The restart rule action RestartAllContainers. Pure.
+ * Implements the restart rule action RestartAllContainers. Pure.
  *
- * Each container records the round in which it was created. An exit that matches such a rule ends the round. The
- * containers of ended rounds are superseded: they are killed, and the pod starts again with its first init container,
- * in the same sandbox and with the same volumes. All of this follows from what the runtime holds, so it survives a
- * restart of the agent, and the previous logs stay.
+ * A round is one run of all the pod's containers, and each container records the round in which it was created. An exit
+ * that matches such a rule ends the round. The containers of ended rounds are superseded: they are killed, and the pod
+ * starts again with its first init container, in the same sandbox and with the same volumes. All of this is derived
+ * from the runtime's state, so it survives an agent restart, and the previous logs are kept.
  */
 import type { RuntimeContainer } from '../runtime/runtime.ts';
 import { isComplete, isOutdated, type PlanInput } from './plan.ts';
@@ -34,12 +34,15 @@ export function withRestartAll(input: Input, isEnding: boolean): ObservedPod {
   return marked(() => 'superseded');
 }
 
-/** The exits of this round that match a rule, except those that the agent caused itself. */
+/**
+ * Returns the containers whose exit matches a RestartAllContainers rule and has not been handled yet, except those that
+ * the agent stopped itself.
+ */
 function triggersOf(input: Input): RuntimeContainer[] {
   const { pod, observed } = input;
   const { initContainers = [], containers } = pod.spec;
   const finishedAtMs = (name: string) => newestOf(observed.containers, name)?.finishedAtMs ?? 0;
-  // Sidecars are stopped once the pod is complete.
+  // The agent stops sidecars once the pod is complete, so exits from that time on trigger no restart.
   const completedAtMs = isComplete(pod, observed.containers, observed.sandboxes[0])
     ? Math.max(
         ...[...initContainers.filter((one) => !isSidecar(one)), ...containers].map(({ name }) => finishedAtMs(name)),
@@ -52,7 +55,10 @@ function triggersOf(input: Input): RuntimeContainer[] {
   });
 }
 
-/** kubelet starts all regular containers before it checks their exits, so the restart counts for each of them. */
+/**
+ * Whether the restart must wait because some regular containers are about to start for the first time. kubelet starts
+ * all regular containers before it checks their exits, so the restart counts for each of them.
+ */
 function isStillStarting({ pod, observed }: Input, triggers: readonly RuntimeContainer[]): boolean {
   const names = pod.spec.containers.map(({ name }) => name);
   const isAboutToStart = (name: string) =>

@@ -48,7 +48,7 @@ export function isSuperseded(container: RuntimeContainer | undefined): boolean {
   return container?.restartAll === 'superseded';
 }
 
-/** The round of a container that is created now. */
+/** Returns the value of {@link roundOf} for a container that is created now. */
 export function currentRound(containers: readonly RuntimeContainer[]): number {
   return Math.max(0, ...containers.map((container) => roundOf(container) + Number(isSuperseded(container))));
 }

@@ -21,7 +21,10 @@ export function podHostname(pod: WantedPod): string {
   return name.slice(0, MAX_HOSTNAME).replace(/[-.]+$/, '');
 }
 
-/** Ignores a value that is not a single line. Earlier releases stored any text, and it is written to /etc/hosts. */
+/**
+ * Returns `hostnameOverride`, or '' if it is not a single line. Earlier releases stored any text, and the value is
+ * written to /etc/hosts.
+ */
 function overrideOf({ spec: { hostnameOverride = '' } }: WantedPod): string {
   return isOneLine(hostnameOverride) ? hostnameOverride : '';
 }

@@ -48,7 +48,7 @@ export function podStatus(input: StatusInput): PodStatus {
   const initContainerStatuses = (pod.spec.initContainers ?? []).map((c) => containerStatus(input, c, 'init'));
   const containerStatuses = pod.spec.containers.map((c) => containerStatus(input, c, 'regular'));
   const ephemeralContainerStatuses = ephemeralContainers(pod.spec).map((c) => containerStatus(input, c, 'ephemeral'));
-  // A pod that never had a sandbox or container gets no container statuses.
+  // A pod that terminated without ever having a sandbox or container gets no container statuses.
   const isRejected =
     ending?.kind === 'over' &&
     observed.sandboxes.length === 0 &&
@@ -160,7 +160,7 @@ function conditions(
   return computed.map((condition) => withTransition(condition, previous, input));
 }
 
-/** These conditions are present only while they are true. */
+/** Returns the resize conditions, which are present only while they are true. */
 function resizeConditions({ pod, observed, ending }: StatusInput): PodCondition[] {
   const { pending, failure } = observed.resize;
   const found: PodCondition[] = [];
@@ -173,7 +173,10 @@ function resizeConditions({ pod, observed, ending }: StatusInput): PodCondition[
   return found;
 }
 
-/** True from the exit that ends a round until the first container of the next one is created. */
+/**
+ * Returns the AllContainersRestarting condition. It is true from the exit that triggers a restart of all containers
+ * until the first new container is created.
+ */
 function restartingAll({ pod, observed }: StatusInput, phase: string): PodCondition[] {
   if (![...(pod.spec.initContainers ?? []), ...pod.spec.containers].some(hasRestartAllRule)) return [];
   const type = 'AllContainersRestarting';

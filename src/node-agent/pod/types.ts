@@ -85,11 +85,11 @@ export interface ObservedPod {
   /** `waiting` means that an image volume is being pulled. */
   readonly volumes: { readonly state: 'unknown' | 'waiting' | 'ready' } | ({ readonly state: 'failed' } & Failure);
   readonly sandboxFailure: Failure | undefined;
-  /** By container name. */
+  /** The image states, by container name. */
   readonly images: ReadonlyMap<string, ImageState>;
   /** The failures to create or start a container, by container name. */
   readonly startFailures: ReadonlyMap<string, Failure>;
-  /** By container id. */
+  /** The probe results, by container ID. */
   readonly probes: ReadonlyMap<string, ProbeVerdict>;
   /** The containers that are being stopped, by ID. Each is killed at its deadline. */
   readonly stopping: ReadonlyMap<string, { readonly deadlineMs: number }>;
@@ -112,7 +112,7 @@ export const annotationKeys = {
   /** The number of consecutive restarts without a long run. It determines the next back-off. */
   backOffStreak: 'dev.trimast.container.backOffStreak',
   kind: 'dev.trimast.container.kind',
-  /** The round of restarts of all containers; see `restart-all.ts`. Default 0. */
+  /** How many times all containers of the pod had been restarted together; see `restart-all.ts`. Default 0. */
   round: 'dev.trimast.container.round',
   /** How to stop the container without its pod's spec; see `shutdown/stop-terms.ts`. */
   stopTerms: 'dev.trimast.container.stopTerms',

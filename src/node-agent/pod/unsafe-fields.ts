@@ -8,7 +8,10 @@ import { toleratedModeErrors } from '../../api/kinds/pod/validate-files.ts';
 import { asOneLine, isOneLine } from '../../api/kinds/pod/validate-names-in-files.ts';
 import { allContainers, type WantedPod } from './types.ts';
 
-/** Devices are checked where their paths are known, in `PodStorage.devices`. @throws Error */
+/**
+ * Checks the container's seccomp and AppArmor profile names. Devices are checked where their paths are known, in
+ * `PodStorage.devices`. @throws Error if a name is unsafe
+ */
 export function checkHostAccess({ spec }: WantedPod, { securityContext: own }: Container): void {
   const path = (own?.seccompProfile ?? spec.securityContext?.seccompProfile)?.localhostProfile;
   if (path?.split('/').includes('..'))
@@ -30,7 +33,7 @@ export function mayMount({ securityContext: { privileged, capabilities } = {} }:
   return privileged === true || (capabilities?.add ?? []).some((name) => /^(ALL|(CAP_)?SYS_ADMIN)$/i.test(name));
 }
 
-/** One message for each value that the agent ignores. `podDns` reports those of resolv.conf. */
+/** Returns one message for each value that the agent ignores. `podDns` reports the ignored resolv.conf values. */
 export function ignoredFields(pod: WantedPod): string[] {
   const { hostnameOverride = '', hostAliases = [], volumes = [] } = pod.spec;
   const names = [

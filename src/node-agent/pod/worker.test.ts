@@ -81,7 +81,9 @@ function start(pod: WantedPod, more: Partial<WorkerContext> = {}): PodWorker {
 const last = () => statuses.at(-1);
 const waiting = () => last()?.containerStatuses?.[0]?.state?.waiting?.reason;
 
-/** The worker advances only through promises. The test's own timeout bounds the wait. */
+/**
+ * Waits until `check` is true. The worker advances only through promises, and the test's own timeout bounds the wait.
+ */
 async function until(check: () => boolean): Promise<void> {
   while (!check()) await new Promise((resolve) => setImmediate(resolve));
 }

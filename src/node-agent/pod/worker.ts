@@ -27,12 +27,17 @@ import { PodVolumes } from './pod-volumes.ts';
 import { withRestartAll } from './restart-all.ts';
 import { allContainers, type Ending, type ObservedPod, type WantedPod } from './types.ts';
 
-/** Timers cannot be set for longer than 24 days, and waking once an hour is cheap. */
+/**
+ * The longest sleep of a worker. Timers cannot be set for much longer than 24 days, and waking once an hour is cheap.
+ */
 const MAX_SLEEP_MS = 3_600_000;
 /** The grace period in which containers can exit before the lease on their volumes expires. */
 const LEASE_GRACE_MS = 2_500;
 const RETRY_CPUS_MS = 5_000;
-/** A step that fails once or twice, as during a restart of containerd, is only logged. */
+/**
+ * The number of consecutive failures at which an event is recorded. One or two failures, as during a restart of
+ * containerd, are only logged.
+ */
 const FAILURES_BEFORE_EVENT = 3;
 
 export class PodWorker {
@@ -380,8 +385,8 @@ export class PodWorker {
     const { name } = step.container;
     const image = this.#images.states.get(name);
     if (image?.state !== 'present') return;
-    // The agent's directory may have been wiped. Prepare the volumes again, so that the container does not find them
-    // empty.
+    // If the volumes are gone because the agent's directory was wiped, prepare them again, so that the container does
+    // not find them empty.
     if (!(await this.#context.storage.hasVolumes(this.pod))) {
       this.#volumes.forget();
       return;

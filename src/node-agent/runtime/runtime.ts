@@ -57,10 +57,12 @@ export interface NamespaceOptions {
   readonly firstHostId?: number | undefined;
 }
 
-/** Enough for common images, and the same as in kubelet. */
+/** The number of user and group IDs in a pod's user namespace: enough for common images, and the same as in kubelet. */
 export const IDS_PER_POD = 65_536;
 
-/** The parts of an SELinux label. The runtime chooses those that are absent, and ignores all without SELinux. */
+/**
+ * The parts of an SELinux label. The runtime chooses the absent parts, and ignores the label on a host without SELinux.
+ */
 export interface SeLinuxLabel {
   readonly user?: string | undefined;
   readonly role?: string | undefined;
@@ -107,7 +109,7 @@ export interface Mount {
   readonly readOnly: boolean;
   /** Whether submounts are read-only too. */
   readonly isRecursivelyReadOnly?: boolean;
-  /** The runtime gives all files in it the container's SELinux label. */
+  /** Whether the runtime gives all files in the mount the container's SELinux label. */
   readonly isRelabeled?: boolean;
   readonly propagation: 'private' | 'host-to-container' | 'bidirectional';
 }
@@ -163,7 +165,7 @@ export interface ContainerSecurity {
 
 export interface ContainerSpec {
   readonly name: string;
-  /** 0 for the first, then one more per restart. */
+  /** 0 for the container's first run, and one more for each restart. */
   readonly attempt: number;
   /** The ID returned by {@link Runtime.imageStatus}. */
   readonly imageId: string;
@@ -235,7 +237,7 @@ export interface RuntimeContainer extends ContainerSummary {
   readonly user?: { readonly uid: number; readonly gid: number; readonly supplementalGroups: readonly number[] };
   /**
    * Set by `pod/restart-all.ts`, not by a runtime. `pending`: this exit is about to restart all containers.
-   * `superseded`: the container belongs to an earlier round.
+   * `superseded`: the container was created before the latest restart of all containers.
    */
   readonly restartAll?: 'pending' | 'superseded';
 }
@@ -245,7 +247,7 @@ export interface RuntimeImage {
   readonly tags: readonly string[];
   readonly digests: readonly string[];
   readonly sizeBytes: number;
-  /** The runtime needs the image itself, so it must not be removed. */
+  /** Whether the runtime needs the image for its own use, so that it must not be removed. */
   readonly pinned: boolean;
 }
 
@@ -273,7 +275,7 @@ export interface RuntimeStatus {
   readonly ready: boolean;
   readonly networkReady: boolean;
   readonly message: string;
-  /** Empty if the runtime does not report them. The default handler has an empty name. */
+  /** The runtime handlers; empty if the runtime does not report them. The default handler has an empty name. */
   readonly handlers?: readonly RuntimeHandler[];
   /** Absent if the runtime does not report it. */
   readonly supplementalGroupsPolicy?: boolean;

@@ -1,9 +1,9 @@
 /**
- * Tracks what one master has not yet been sent about the blobs that this node can share: first all of them, then the
- * changes, in bounded parts. Pure.
+ * Tracks which of this node's shareable blobs have been reported to one master. It reports all digests first and then
+ * only the changes, in bounded parts. Pure.
  */
 
-/** 32 KiB of digests per message, so that they do not delay heartbeats. */
+/** The maximum number of digests per message (about 32 KB), so that they do not delay heartbeats. */
 export const MAX_TOLD_AT_ONCE = 1_000;
 
 export class ContentReport {

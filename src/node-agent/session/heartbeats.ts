@@ -31,7 +31,7 @@ export interface LeaseHolder {
 }
 
 export interface SilenceListener {
-  /** Called with every beat while the master is silent. */
+  /** Called at every heartbeat interval while the master is silent. */
   silent(address: string): void;
   /** Called when a dead connection to the master has been replaced. */
   replaced(address: string): void;
@@ -114,14 +114,17 @@ export class Heartbeats {
     return this.#waitedMs(address) >= SILENCE_MS;
   }
 
-  /** Not the opposite of {@link isSilent}: masters that stall together do not reach that limit in the same beat. */
+  /**
+   * Whether the master has responded on its current stream, and no response is overdue by half of `SILENCE_MS` or more.
+   * This is stricter than `!isSilent`, because masters that stall together do not become silent at the same heartbeat.
+   */
   isAnswering(address: string): boolean {
     return this.#answeredMs.has(address) && this.#waitedMs(address) < SILENCE_MS / 2;
   }
 
   /**
-   * Whether some master that is not silent has not responded since `sinceMs`, so that {@link isOverloaded} may be
-   * stale.
+   * Whether any master has not responded since `sinceMs` but does not count as silent yet. {@link isOverloaded} may
+   * then be stale.
    */
   awaitsAnswerSince(sinceMs: number): boolean {
     return [...this.#answeredMs].some(([address, { last }]) => last < sinceMs && !this.isSilent(address));
@@ -213,8 +216,8 @@ export class Heartbeats {
     const images = report?.images.next(this.#answers()) ?? [];
     const pace = this.#paces.get(stream)!;
     const nowMs = this.#clock.monotonicMs();
-    // No idle interval with a lease or unreachable neighbors: those reports expire, and a lost node's volumes should
-    // move without extra delay.
+    // The idle interval is not used while the node needs a volume lease or has unreachable neighbors: those reports
+    // expire, and a lost node's volumes should move without extra delay.
     const mayPause = leaseAsk === undefined && this.#unreachable.length === 0;
     if (mayPause && !content && images.length === 0 && nowMs + this.#intervalMs / 2 < pace.dueMs) return false;
     const nextMs = mayPause && pace.idleIntervalMs > this.#intervalMs ? pace.idleIntervalMs : 0;

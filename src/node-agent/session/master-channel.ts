@@ -12,7 +12,7 @@ import { reach } from './reach.ts';
 
 export type DispatcherClient = GrpcClient<typeof DispatcherService>;
 
-/** One SYN may be lost: the second goes out after 1 s. */
+/** The timeout of the TCP check. It allows for one lost SYN, which is resent after 1 s. */
 export const REACH_TIMEOUT_MS = 2_000;
 const HANDSHAKE_TIMEOUT_MS = 5_000;
 /** A handshake in progress gets this long before it is restarted. */
@@ -57,8 +57,8 @@ export class MasterChannel {
   }
 
   /**
-   * Replaces a silent connection. The old one stays in use unless a new one becomes ready while it is still silent,
-   * which shows that the connection is at fault and not a busy master. Resolves with whether it was replaced.
+   * Opens a new connection, and replaces the old one with it if `isSilent` is still true by then. That shows that the
+   * old connection is at fault, and not a busy master. Resolves to whether a silent connection was replaced.
    */
   async replace(isSilent: () => boolean): Promise<boolean> {
     if (this.#isReplacing) return false;

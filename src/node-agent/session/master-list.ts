@@ -36,12 +36,12 @@ export class MasterList {
     return [...masterOrder(this.#learned, nodeName), ...masterOrder(spare, nodeName)];
   }
 
-  /** The current masters, without configured addresses that the learned list no longer has. */
+  /** The list last received from a master, or the configured addresses if none has been received. */
   get current(): readonly string[] {
     return this.#learned.length > 0 ? this.#learned : this.#configured;
   }
 
-  /** Takes the list that a master sent. */
+  /** Stores the list that a master sent. An empty list is ignored. */
   learn(addresses: readonly string[]): void {
     const told = addresses.toSorted();
     if (told.length === 0 || same(told, this.#learned)) return;

@@ -18,7 +18,7 @@ export interface NodeApi {
   update<T extends TypedObject>(resource: GroupVersionResource, object: T, subresource?: string): Promise<T>;
   /** Applies a JSON merge patch (RFC 7386). */
   merge<T extends TypedObject>(resource: GroupVersionResource, name: ObjectName, patch: object): Promise<T>;
-  /** Across all namespaces. */
+  /** Lists objects across all namespaces. */
   list<T extends TypedObject>(resource: GroupVersionResource, fieldSelector: string): Promise<T[]>;
   /** Deletes the object only if it has this UID. */
   delete(resource: GroupVersionResource, name: ObjectName, uid: string): Promise<void>;

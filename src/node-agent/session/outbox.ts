@@ -22,7 +22,7 @@ function keyOf({ kind, namespace, name, uid }: StatusUpdateInit): string {
 
 export class Outbox {
   readonly #pending = new Map<string, StatusUpdateInit>();
-  /** Events, and statuses that may wait for the next one of their pod. */
+  /** The updates that may be delayed: events, and statuses that a later status of the same pod may replace. */
   readonly #later = new Map<string, StatusUpdateInit>();
   #underWay: Batch | undefined;
   #sequence = 0n;

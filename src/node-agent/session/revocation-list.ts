@@ -1,4 +1,7 @@
-/** The revoked identities last received from a master. They are kept on disk, so they also apply without a master. */
+/**
+ * The revoked identities last received from a master. They are kept on disk, so they also apply after a restart while
+ * no master is reachable.
+ */
 import type { RevokedIdentity } from '../../lib/cluster-protocol/revoked-identity.ts';
 import { readKept, writeKept } from '../../lib/fs/state-file.ts';
 import type { Logger } from '../../lib/logger.ts';

@@ -38,8 +38,8 @@ import type { WantedChange, WantedSet } from './wanted-set.ts';
 
 /**
  * Events are sent together once the node has had nothing to report for this long, so that event writes do not slow down
- * pod starts. Statuses are sent at once, except for {@link isStarting} and those marked as delayable. Updates that
- * arrive while a batch is in flight form the next batch.
+ * pod starts. Statuses are sent at once, except those of starting pods ({@link isStarting}) and those marked as
+ * delayable. Updates that arrive while a batch is in flight form the next batch.
  */
 const REST_DELAY_MS = 500;
 /** The maximum delay of events, even while busy masters request a longer pause. */
@@ -49,10 +49,15 @@ const WELCOME_TIMEOUT_MS = 5_000;
 const ACK_TIMEOUT_MS = 10_000;
 /** While the master is overloaded, Welcome and acknowledgements are awaited this long. */
 const OVERLOAD_TIMEOUT_MS = 120_000;
-/** The share of an overloaded master's sessions that leave it per timeout. If all did, they would overload the next. */
+/**
+ * The share of an overloaded master's sessions that leave it per timeout. If all left at once, they would overload the
+ * next master.
+ */
 const SHED_SHARE = 0.1;
 const ASK_TIMEOUT_MS = 5_000;
-/** Short, because a pull waits for the response and can use the registry instead. */
+/**
+ * The timeout of an image query. It is short, because a pull waits for the response and can use the registry instead.
+ */
 const FIND_TIMEOUT_MS = 1_000;
 const FIRST_RETRY_MS = 50;
 const MAX_RETRY_MS = 2_000;
@@ -102,8 +107,8 @@ export interface PodRef {
 type SessionStream = ReturnType<typeof openStream>;
 
 /**
- * Whether the pod is still starting normally, so that its status can wait. A leased pod's status cannot, because its
- * lease takes effect only once the masters know of it.
+ * Whether the pod is still starting normally, so that its status can be delayed. False for a pod with a volume lease,
+ * because the lease takes effect only once the masters know of it.
  */
 function isStarting(status: PodStatus): boolean {
   const { phase, reason, containerStatuses = [], initContainerStatuses = [] } = status;
@@ -119,7 +124,10 @@ function openStream(client: DispatcherClient) {
 
 export class Session {
   readonly incarnation: string = randomUUID();
-  /** @throws Error from the last master tried */
+  /**
+   * The Kubernetes API with this node's permissions. If no master responds, a call throws the error from the last
+   * master tried.
+   */
   readonly api: NodeApi = createNodeApi((ask) => this.#callAnyMaster(ask));
   readonly #options: SessionOptions;
   readonly #list: MasterList;
@@ -188,7 +196,8 @@ export class Session {
       if (address === this.#streamAddress) this.#stream?.cancel();
     };
     this.#heartbeats.start({
-      // If no other master responds, all may be busy, and waiting costs them less than a new session.
+      // Leaves a silent master only if another master responds. Otherwise all may be busy, and waiting costs them less
+      // than a new session.
       silent: (address) => this.#shouldAvoid(address) && leave(address),
       replaced: leave,
     });
@@ -349,7 +358,7 @@ export class Session {
     if (canWait && !this.#isRestDue) this.#rest.await();
     else {
       this.#rest.disturb();
-      // Batches it with the other updates of this event loop turn.
+      // Sends this update in one batch with the other updates of this event loop turn.
       this.#flushing ??= setImmediate(() => {
         this.#flushing = undefined;
         this.#flush();
@@ -358,7 +367,8 @@ export class Session {
   }
 
   #flush(): void {
-    // The delayed updates may have been replaced meanwhile. Later ones must then wait for their own delay.
+    // If no delayed update is left, because newer updates replaced them, the next delayed update must wait for its own
+    // delay.
     this.#isRestDue &&= this.#outbox.hasLater;
     if (!this.#isWelcome || !this.#stream) return;
     const batch = this.#outbox.next(this.#isRestDue);
@@ -546,8 +556,8 @@ export class Session {
       }
       logger.warn({ timeoutMs }, `${what} from the master`);
       patience.expired();
-      // A master that responds to heartbeats has a working connection, and another handshake would only add to its
-      // load.
+      // Discards the connection only if the master does not respond to heartbeats either. Otherwise the connection
+      // works, and another handshake would only add to the master's load.
       if (!this.#heartbeats.isAnswering(this.#streamAddress)) this.#distrust?.();
       stream?.cancel();
     };

@@ -1,7 +1,7 @@
 /**
- * Caches state from the masters (the wanted set, the network view) on disk, so that a restarted agent keeps its pods,
- * DNS and policies without a master. It is one JSON file, replaced atomically and readable only by root. An unreadable
- * file is treated as missing, because the next full set restores everything.
+ * Caches state from the masters (the assigned objects, the network state) on disk, so that a restarted agent keeps its
+ * pods, DNS and policies without a master. It is one JSON file, replaced atomically and readable only by root. An
+ * unreadable file is treated as missing, because the next full update from a master restores everything.
  */
 import { type FileHandle, mkdir, open, readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';

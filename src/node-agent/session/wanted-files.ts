@@ -1,6 +1,6 @@
 /**
- * Persists the wanted set for the agent's next start: Secrets in a file on tmpfs, everything else on disk. A reboot
- * loses the Secrets, so the agent then requests the full set.
+ * Persists the objects assigned to this node for the agent's next start: Secrets in a file on tmpfs, everything else on
+ * disk. A reboot loses the Secrets, so the agent then requests all objects again.
  */
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -15,8 +15,8 @@ export interface WantedPaths {
 
 interface OnDisk extends WantedState {
   /**
-   * Always '0' when Secrets are stored separately, so that an older agent, which ignores that file, requests the full
-   * set.
+   * Always '0' when Secrets are stored separately, so that an older agent, which ignores the Secrets file, requests all
+   * objects again.
    */
   readonly revision: string;
   /**

@@ -1,6 +1,6 @@
 /**
- * Pods outlive their agent, except when the host shuts down. systemd stops the agent before containerd and the network,
- * and waits for it, so the agent gives pods their grace period then.
+ * Stops the pods when the host shuts down. In every other case, pods keep running when the agent exits. systemd stops
+ * the agent before containerd and the network, and waits for it, so the agent can give pods their grace period.
  */
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -10,10 +10,16 @@ import type { Logger } from '../../lib/logger.ts';
 import { createCriRuntime } from '../runtime/cri/cri-runtime.ts';
 import { stopPods } from './stop-pods.ts';
 
-/** With the critical pods' share, this fits in `TimeoutStopSec` of the agent's unit. */
+/**
+ * The cap on pods' grace periods. Together with the extra time for critical pods, it fits in `TimeoutStopSec` of the
+ * agent's unit.
+ */
 const maxGraceMs = 300_000;
 const askTimeoutMs = 10_000;
-/** The wait for a master is bounded, because the pods need their grace period even without one. */
+/**
+ * How long to wait for a master to confirm that the pods are not ready. The pods are then stopped even without a
+ * confirmation.
+ */
 const reportTimeoutMs = 5_000;
 
 export interface HostShutdownOptions {
@@ -31,7 +37,10 @@ export interface HostShutdownOptions {
   readonly logger: Logger;
 }
 
-/** Never rejects. Without `withdraw`, the pod workers must have stopped. */
+/**
+ * Stops all pods gracefully if the host is shutting down, and otherwise does nothing. Never rejects. If `withdraw` is
+ * not given, the caller must stop the pod workers first.
+ */
 export async function stopPodsOnHostShutdown(options: HostShutdownOptions): Promise<void> {
   const { socket, podsRoot, nodeAddress, logger } = options;
   if (!(await isHostShuttingDown())) return;

@@ -1,6 +1,7 @@
 /**
- * Stops all containers of a node as the deletion of their pods would: preStop hook, SIGTERM, grace period, SIGKILL.
- * The pods stay, and restart by their policy with the node. No pod worker may be running meanwhile.
+ * Stops all containers of a node as the deletion of their pods would: preStop hook, SIGTERM, grace period, SIGKILL. The
+ * pods are not deleted, and their restart policy applies when the node starts again. The caller must stop the pod
+ * workers first.
  */
 import type { Clock } from '../../lib/clock.ts';
 import { stopContainer } from '../pod/stop-container.ts';
@@ -73,7 +74,7 @@ async function runningPods(runtime: Runtime): Promise<RunningPod[]> {
   });
 }
 
-/** Never rejects: one container must not cost the others their grace period. */
+/** Stops one container. Never rejects, so that one failure does not cut short the grace period of other containers. */
 async function stopOne(options: StopPodsOptions, pod: RunningPod, running: RuntimeContainer, graceMs: number) {
   const { runtime, clock, podsRoot } = options;
   const problem = (message: string) => options.onProblem(pod.name, `container ${running.name}: ${message}`);

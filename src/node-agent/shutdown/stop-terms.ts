@@ -1,6 +1,6 @@
 /**
- * How a container is stopped when its node shuts down. The terms are stored in a runtime annotation, so they are
- * available without the agent. Pure.
+ * The settings for stopping a container when its node shuts down. They are stored in a runtime annotation, so they are
+ * available without the pod's spec. Pure.
  */
 import type { Container } from '../../api/generated/types/core-v1.ts';
 import { isCritical } from '../eviction/rank.ts';

@@ -7,9 +7,15 @@ import { realpath } from 'node:fs/promises';
 import { type MountPoint, readMounts } from '../../lib/fs/mountinfo.ts';
 import type { Logger } from '../../lib/logger.ts';
 
-/** Both rounds fit in the part of `TimeoutStopSec` that remains after the pods' grace periods. */
+/**
+ * The timeout of one unmount attempt. Both attempts fit in the part of `TimeoutStopSec` that remains after the pods'
+ * grace periods.
+ */
 const roundTimeoutMs = 10_000;
-/** A second round is needed because a mount is busy while another file system is mounted below it. */
+/**
+ * The number of unmount attempts. A second is needed because a mount is busy while another file system is mounted below
+ * it.
+ */
 const rounds = 2;
 
 /** Never rejects. `roots`: the directories below which pods' volumes are mounted or staged. */
@@ -17,7 +23,7 @@ export async function unmountVolumes(roots: readonly string[], logger: Pick<Logg
   try {
     const resolved = await Promise.all(roots.map((root) => realpath(root)));
     const list = async () => mountsByDevice(await readMounts(), resolved);
-    // Each file system has its own process, so that a server that does not respond delays no other volume.
+    // Each file system is unmounted by its own process, so that an unresponsive server delays no other volume.
     for (let round = 0; round < rounds; round++) await Promise.all((await list()).map(unmount));
     const left = (await list()).flat();
     if (left.length > 0) logger.warn({ mounts: left }, 'volumes are still mounted at the shutdown of the host');
@@ -26,7 +32,7 @@ export async function unmountVolumes(roots: readonly string[], logger: Pick<Logg
   }
 }
 
-/** The mount points below `roots`, the latest first. */
+/** Returns the mount points below `roots`, grouped by device, the most recently mounted first. */
 function mountsByDevice(mounts: readonly MountPoint[], roots: readonly string[]): string[][] {
   const below = mounts.filter(({ target }) => roots.some((root) => target.startsWith(`${root}/`))).reverse();
   return [...Map.groupBy(below, ({ device }) => device).values()].map((group) => group.map(({ target }) => target));

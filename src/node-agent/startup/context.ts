@@ -18,7 +18,7 @@ export interface StartContext {
   readonly credentials: ReturnType<typeof reloadingClientCredentials>;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Most parts start before the node agent, which depends on them. They reach it through this promise. */
+  /** Resolves to the node agent once it has started. The components that start before it use this to reach it. */
   readonly whenStarted: Promise<NodeAgent>;
   /** Returns undefined until the node agent has started. */
   agent(): NodeAgent | undefined;

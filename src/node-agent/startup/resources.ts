@@ -6,7 +6,7 @@ import { startResourceControl } from '../node/resource-control.ts';
 import type { NodeAgentOptions } from '../node-agent.ts';
 import type { StartContext } from './context.ts';
 
-/** Per pod: enough for any normal workload, and small compared with the kernel's limit. */
+/** The default PID limit per pod: enough for any normal workload, and small compared with the kernel's limit. */
 const DEFAULT_POD_PIDS = 4096;
 
 export interface NodeResources extends Awaited<ReturnType<typeof startResourceControl>> {

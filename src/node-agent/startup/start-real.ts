@@ -121,7 +121,8 @@ async function stopNode(context: StartContext, parts: NodeParts, running: Runnin
   images.stop();
   registry?.stop();
   await started.stop();
-  // Stops before the unmount; otherwise a renewed token or key would be written to the disk under its tmpfs.
+  // Projected volumes stop updating before the unmount; otherwise a renewed token or key would be written to the disk
+  // under its tmpfs.
   await projections.stop();
   if (isShutdown) await unmountVolumes([paths.pods, paths.kubelet], logger);
   await logReceiver?.close();

@@ -37,8 +37,8 @@ export class Mirrors {
   }
 
   /**
-   * Records that the wanted set is complete, so a mirror that it lacks is missing from the API. Returns true the first
-   * time.
+   * Records that a master has sent all pods of this node, so a mirror pod that was not received does not exist in the
+   * API. Returns true on the first call.
    */
   confirm(): boolean {
     const isNews = !this.#isConfirmed;

@@ -173,7 +173,7 @@ export class StatsCollector {
     };
   }
 
-  /** Caches the runtime's response briefly, so that one call serves all pods of an eviction round. */
+  /** Caches the runtime's response briefly, so that one call serves all pods of an eviction check. */
   #writableLayers(): Promise<ReadonlyMap<string, DiskUsage>> {
     const nowMs = this.#options.clock.monotonicMs();
     if (!this.#layers || nowMs - this.#layers.atMs > LAYERS_GOOD_FOR_MS) {

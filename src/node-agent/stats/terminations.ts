@@ -27,7 +27,10 @@ export class TerminationCounter {
   }
 }
 
-/** A container that restarts at once appears only in `lastState`. */
+/**
+ * Returns the terminations in a status, by container ID. Includes `lastState`, because a container that restarts at
+ * once appears only there.
+ */
 function terminatedIn(status: PodStatus): Map<string, readonly [string, ContainerStateTerminated]> {
   const lists = {
     container: status.containerStatuses,

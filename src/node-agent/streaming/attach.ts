@@ -29,7 +29,7 @@ export async function attach(
   try {
     const open = (streamtype: string): SpdyStream => {
       const stream = session.openStream({ streamtype });
-      // The session's end is awaited below; a reset of one stream ends the attachment.
+      // An error on any stream destroys the session, which ends the attachment below.
       stream.on('error', abandon);
       return stream;
     };

@@ -37,7 +37,8 @@ export async function identify(
 ): Promise<{ readonly route: Route; readonly caller: Caller }> {
   const { socket, method } = request;
   if (socket instanceof TLSSocket && socket.authorized) {
-    // The type declares one value per field, but Node.js returns a list if a certificate has several.
+    // The TypeScript type declares one value per subject field, but Node.js returns a list if a certificate has
+    // several.
     const subject = socket.getPeerCertificate().subject as { CN?: string; O?: string | string[] };
     const [name, organizations] = [subject.CN ?? '', [subject.O ?? []].flat()];
     const caller = { name, isMaster: organizations.includes(mastersOrganization) };

@@ -29,7 +29,10 @@ export interface CallersOptions {
 
 export interface Caller {
   readonly name: string;
-  /** A master carries the streams of many users, and limits each of them itself. */
+  /**
+   * Masters are exempt from the per-caller stream limit: a master carries the streams of many users, and limits each
+   * user itself.
+   */
   readonly isMaster: boolean;
 }
 
@@ -65,7 +68,7 @@ export class Callers {
     return new ApiError('Unauthorized', `the credentials of "${certificate.name}" were revoked`);
   }
 
-  /** @throws ApiError TooManyRequests, or what `work` throws */
+  /** Runs `work` within the stream limits. @throws ApiError TooManyRequests, or what `work` throws */
   async run({ name, isMaster }: Caller, request: IncomingMessage, work: () => Promise<void>): Promise<void> {
     const { total, perCaller } = this.#options.streamLimits ?? defaultLimits;
     const own = this.#counts.get(name) ?? 0;

@@ -131,7 +131,10 @@ export class ContainerdExecutor implements CommandExecutor {
     }
   }
 
-  /** The shim keeps the FIFO open itself, so the command sees the end of its input only after `CloseIO`. */
+  /**
+   * Pipes the client's input to the command. The shim keeps the FIFO open itself, so the command sees the end of its
+   * input only after `CloseIO`.
+   */
   #feed(ids: { containerId: string; execId: string }, from: NonNullable<ProcessStreams['stdin']>, to: Socket): void {
     from.pipe(to, { end: false });
     // Discards further input from the client once the command has closed its stdin or exited.

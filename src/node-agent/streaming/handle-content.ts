@@ -12,6 +12,6 @@ export async function handleContent(
 ): Promise<void> {
   const blob = await content?.(digest);
   if (!blob) throw new ApiError('NotFound', `this node does not have ${digest}`);
-  // A client that receives a truncated body fetches the rest from another source.
+  // On an error, the connection is dropped. The client then fetches the rest of the blob from another source.
   await answerBlob(request, response, digest, blob).catch(() => response.destroy());
 }

@@ -48,7 +48,8 @@ export async function handleUpgrade(
     }
     case 'attach': {
       const container = runningContainer(pods, route.path);
-      // Whether there is a terminal was decided when the container was created.
+      // The container's `tty` setting overrides the request's, because the terminal was set up when the container was
+      // created.
       const wanted = streamSelection(route.query);
       const selection = { ...wanted, tty: container.tty, stderr: wanted.stderr && !container.tty };
       await runProcess(upgrade, selection, logger, (streams) =>

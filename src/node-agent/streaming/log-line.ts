@@ -20,7 +20,7 @@ export interface LogLine {
   readonly timestamp: string;
   readonly stream: string;
   readonly partial: boolean;
-  /** Without the line feed that ends the log's line. */
+  /** The text of the line, without the final line feed. */
   readonly message: Buffer;
 }
 

@@ -7,7 +7,7 @@ export interface LogOptions {
   readonly timestamps: boolean;
   readonly tailLines: number | undefined;
   readonly limitBytes: number | undefined;
-  /** Milliseconds since 1970. */
+  /** The time of the earliest line to return, in Unix milliseconds. */
   readonly sinceMs: number | undefined;
 }
 
@@ -62,7 +62,9 @@ export function parseLogOptions(query: URLSearchParams, nowMs: number): LogOptio
   };
 }
 
-/** Parses a boolean as Go does. A parameter without a value counts as true. */
+/**
+ * Parses a boolean query parameter: `1`, `t` and `true`, in any case, are true, and so is a parameter without a value.
+ */
 export function isTrue(value: string | null): boolean {
   return value !== null && ['', '1', 't', 'true'].includes(value.toLowerCase());
 }

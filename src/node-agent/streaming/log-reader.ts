@@ -25,7 +25,10 @@ const followPollMs = 1_000;
  * The runtime may write the last output shortly after the container's exit is reported, or after it created a new file.
  */
 const lastOutputDelayMs = 200;
-/** Limited, because open files use disk space until they are read, even after deletion. */
+/**
+ * The maximum number of rotated files opened in advance. Open files use disk space until they are closed, even after
+ * deletion.
+ */
 const maxFilesAhead = 10;
 const openTries = 10;
 const openPauseMs = 50;
@@ -188,7 +191,7 @@ class Changes {
     return renamed;
   }
 
-  /** Resolves after a change (with `onChange`), after `timeoutMs`, or when `signal` aborts. */
+  /** Resolves after `timeoutMs`, when `signal` aborts, or, if `onChange` is true, after a change. */
   async wait(timeoutMs: number, signal: AbortSignal, onChange: boolean): Promise<void> {
     if (signal.aborted || (onChange && this.#pending)) {
       this.#pending = false;

@@ -47,7 +47,8 @@ export function accessTo(route: Route, method = 'GET'): NodeAccess | undefined {
     case 'logs':
       return { verb, subresources: ['proxy'] };
     default:
-      // A WebSocket upgrade uses GET, but read-only users must not be able to run commands.
+      // Exec, attach and port-forward always need `create`: a WebSocket upgrade uses GET, but read-only users must not
+      // be able to run commands.
       return { verb: 'create', subresources: ['proxy'] };
   }
 }

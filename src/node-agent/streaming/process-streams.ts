@@ -28,7 +28,7 @@ export interface ProcessStreams {
 export interface StreamSelection {
   readonly stdin: boolean;
   readonly stdout: boolean;
-  /** Never with `tty`: a terminal has one output. */
+  /** Always false with `tty`, because a terminal has only one output. */
   readonly stderr: boolean;
   readonly tty: boolean;
 }

@@ -13,7 +13,10 @@ import type { LogOptions } from './log-options.ts';
 
 const lineFeed = 0x0a;
 
-/** @throws ENOENT when it has been deleted meanwhile */
+/**
+ * Yields the formatted output of all log files in `folder`. @throws ENOENT if a file or the directory has been deleted
+ * meanwhile
+ */
 export async function* readRemovedLog(
   folder: string,
   options: LogOptions,

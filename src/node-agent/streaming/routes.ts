@@ -21,7 +21,7 @@ export type Route =
   | { readonly kind: 'connect'; readonly namespace: string; readonly pod: string; readonly port: number }
   | { readonly kind: 'portForward'; readonly namespace: string; readonly pod: string; readonly query: URLSearchParams };
 
-/** For `trimast doctor` and `trimast net explain`. */
+/** The endpoints that `trimast doctor` and `trimast net explain` read. */
 export type HostPage = 'doctor' | 'firewall';
 
 /** The node's informational endpoints. */

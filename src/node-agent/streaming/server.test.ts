@@ -644,7 +644,10 @@ function execSocketRaw(path: string) {
   }).end();
 }
 
-/** The client's half of an established WebSocket; `ws` has the means but no public constructor for it. */
+/**
+ * Wraps an upgraded connection as a client-side WebSocket stream. `ws` supports this, but has no public constructor for
+ * it.
+ */
 function clientWebSocketStream(connection: Duplex, head: Buffer): Duplex {
   const socket = new (WebSocket as unknown as new (address: null, protocols: undefined, options: object) => WebSocket)(
     null,

@@ -57,13 +57,16 @@ import { handleSystemLogs, type SystemLogs } from './system-logs/index.ts';
 import { refuseUpgrade } from './upgrade.ts';
 
 const keepAliveMs = 30_000;
-/** Long, because image layers can be many GiB. */
+/** The request timeout is long, because image layers can be many GiB. */
 const requestTimeoutMs = 24 * 3_600_000;
 /** How long `close` waits for interrupted streams to finish. */
 const endLimitMs = 3_000;
 const endPollMs = 20;
 
-/** The command of an exec is part of the URL. Masters accept half of this, and add headers of their own. */
+/**
+ * The header limit is high, because the command of an exec is part of the URL. Masters accept half of this size, and
+ * add headers of their own.
+ */
 const maxHeaderBytes = 128 * 1024;
 
 export interface StreamingServerOptions extends CallersOptions {
@@ -227,7 +230,7 @@ export async function startStreamingServer(options: StreamingServerOptions): Pro
       forgetCertificates();
       callers.stop();
       await closeServer(server, sockets);
-      // The commands of the disconnected clients are being killed, which needs the runtime connection.
+      // Waits before closing the runtime connection, which is needed to kill the commands of the disconnected clients.
       const deadlineMs = performance.now() + endLimitMs;
       while (callers.streams > 0 && performance.now() < deadlineMs) await delay(endPollMs);
       ownBackend?.close();

@@ -1,7 +1,7 @@
 /**
- * The remote command protocol v4 over SPDY/3.1: the client opens one stream per channel, named by the header
- * `streamtype` (error, stdin, stdout, stderr, resize); an ended stream is a closed channel. Spoken by kubectl before
- * 1.30, by later ones as a fallback.
+ * The remote command protocol v4 over SPDY/3.1. The client opens one stream per channel, named by the header
+ * `streamtype` (error, stdin, stdout, stderr, resize), and ends a stream to close its channel. kubectl uses this
+ * protocol up to version 1.29, and later versions use it as a fallback.
  */
 import type { Duplex } from 'node:stream';
 import { ApiError, type Status } from '../../api/status.ts';

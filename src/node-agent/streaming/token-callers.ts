@@ -1,6 +1,6 @@
 /**
  * Authenticates and authorizes bearer tokens through the masters, with a TokenReview and a SubjectAccessReview. Results
- * are cached for as long as kubelet's defaults, so frequent scrapes add no load on the masters.
+ * are cached as in kubelet, so frequent scrapes add little load on the masters.
  */
 import { createHash } from 'node:crypto';
 import type { TokenReview, UserInfo } from '../../api/generated/types/authentication-v1.ts';
@@ -71,7 +71,7 @@ export class TokenCallers {
   }
 
   async #userOf(token: string): Promise<UserInfo | undefined> {
-    // The cache key is a hash, so that it holds no tokens.
+    // The cache key is a hash, so that the cache holds no tokens.
     const key = createHash('sha256').update(token).digest('base64');
     // A review that began before `forgetUsers` must not fill the new cache.
     const users = this.#users;

@@ -9,11 +9,14 @@ import { type BackupSource, withBackupSource } from './backup-source.ts';
 import { mibText } from './job-table.ts';
 import { type RepositoryContext, type ResticJobContext, requireDirectory, resticOptions } from './restic-context.ts';
 
-/** restic 0.14 prints the number of the error, and later versions its text. */
+/**
+ * Matches restic's error for a file that was deleted during the backup. restic 0.14 prints the error number, and later
+ * versions its text.
+ */
 const vanished = /(no such file or directory|"Err":2\})$/;
 const someUnread = /at least one source file could not be read/;
 
-/** The data that `read` has read is a valid backup only if the returned promise resolves. */
+/** Calls `read` with the volume's data. What `read` reads is a valid backup only if the returned promise resolves. */
 export type WithSource = <T>(read: (source: BackupSource) => Promise<T>) => Promise<T>;
 
 export function backUp(job: JobRequests['backup'], context: ResticJobContext): Promise<JobResults['backup']> {
@@ -58,19 +61,20 @@ export async function backUpFrom(
     const { within, signal } = source;
     context.report('uploading');
     await runLocking(args, { ...options, within, signal, onLine, onError }).catch((error: Error) => {
-      // Pods delete files while a live backup runs. Any other file that was not read makes it incomplete.
+      // A live backup tolerates files that pods delete while it runs. Any other unread file fails the backup.
       if (source.consistency !== 'live' || seen.hasUnreadFiles || !someUnread.test(error.message)) throw error;
     });
     return source;
   }).catch(async (error: unknown) => {
-    // Even without this record, the data does not count as a backup. It is only kept longer.
+    // Records the failure, and ignores an error in doing so: without the record, the data still does not count as a
+    // backup, and is only kept longer.
     if (seen.snapshot) await writeRecord(failureTags(attempt, seen.snapshot), options).catch(() => undefined);
     throw error;
   });
 
   context.report('writing the completion record');
   const after = catalogOf(await readSnapshots(options));
-  // Another cluster may have taken over during the upload.
+  // Checks again, because another cluster may have taken over the repository during the upload.
   requireOwner(after, job.cluster);
   const data = after.unrecorded.find((one) => one.attempt === attempt);
   if (!data) throw new Error('restic ended without saving a snapshot');

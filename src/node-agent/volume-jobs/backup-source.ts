@@ -37,8 +37,9 @@ const annotated = (key: keyof typeof sourceAnnotations, value: string) => `${sou
 const orLive = `or give its pod a hook that dumps the data and annotate the claim with ${annotated('consistency', 'live')}`;
 
 /**
- * The data that `read` has read is a valid backup only if the returned promise resolves. A backup is `live` only if the
- * claim requests it: as a fallback, inconsistent copies of a database would displace its good backups.
+ * Calls `read` with the volume's data. What `read` reads is a valid backup only if the returned promise resolves. A
+ * `live` backup is made only if the claim requests it, and never as a fallback, because inconsistent copies of a
+ * database would displace its good backups.
  */
 export async function withBackupSource<T>(
   job: JobRequests['backup'],
@@ -80,7 +81,8 @@ const readSnapshot: typeof withBackupSource = async (job, { disks, hooks, signal
       },
       { maxPauseMs, signal },
     );
-  // An older leader sends no options. It has no pause limit, and would not pass on the annotation that raises it.
+  // A job from an older leader has no options, so a longer pause is allowed: that leader has no pause limit, and would
+  // not pass on the annotation that raises it.
   const { maxPauseMs = defaultMaxPauseMs, mayPauseLonger }: SourceOptions = job.source ?? { mayPauseLonger: true };
   report('taking a snapshot');
   try {

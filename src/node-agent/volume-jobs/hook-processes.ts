@@ -11,7 +11,7 @@ const maxRounds = 10;
 /** One run of a hook. */
 export interface HookRun {
   readonly containerId: string;
-  /** `NAME=VALUE` in its environment, with a value that no other run has. */
+  /** A `NAME=VALUE` pair in the hook's environment, with a value that no other run has. */
   readonly variable: string;
   /** The PID of the command, which is a session leader. Absent until it has started. */
   readonly pid?: number | undefined;

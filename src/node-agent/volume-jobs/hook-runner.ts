@@ -82,7 +82,10 @@ export class HookRunner {
     return this.#runPosts(Array.isArray(posts) ? posts : []);
   }
 
-  /** Waits a moment, because an agent that has just started does not know its containers yet. */
+  /**
+   * Returns the ID of the hook's container, or undefined if it is not running. Waits up to `containerWaitMs`, because
+   * an agent that has just started does not know its containers yet.
+   */
   #runningContainer(namespace: string, hook: Pick<Hook, 'pod' | 'podUid' | 'container'>): Promise<string | undefined> {
     const { promise, resolve } = Promise.withResolvers<string | undefined>();
     const look = () => {
@@ -134,12 +137,14 @@ export class HookRunner {
       .exec({ containerId, command, tty: false, env: [run.variable], onStart }, streams)
       .catch(({ message }: Error) => ({ status: 'Failure', message }));
     this.#endings.set(containerId, ended);
-    // The executor kills the command, but its children can keep the runtime from reporting that.
+    // Stops waiting when the signal aborts. The executor kills the command, but its child processes can keep the
+    // runtime from reporting the exit.
     const stopped = new Promise<undefined>((resolve) => signal.addEventListener('abort', () => resolve(undefined)));
     const outcome = await Promise.race([ended, stopped]);
     // Background processes of a successful hook are kept, because they may hold a lock until the post hook.
     if (outcome?.status === 'Success') return this.#keepRun(containerId, undefined);
-    // A post hook may have started a server again before one of its later commands failed.
+    // Spares the daemons of a failed post hook, because it may have restarted a server before one of its later commands
+    // failed.
     if (kind === 'post' && !signal.aborted)
       this.#keepRun(containerId, { ...run, ...this.#runs.get(containerId), sparesDaemons: true });
     await this.#endLastRun(containerId);
@@ -154,10 +159,10 @@ export class HookRunner {
     const run = this.#runs.get(containerId);
     if (!run) return true;
     if (!(await this.#endProcesses(run))) return false;
-    // Some runtimes hide their processes from the host.
+    // Also waits for the runtime to report the exit, because some runtimes hide their processes from the host.
     const reported = (this.#endings.get(containerId) ?? Promise.resolve()).then(() => true);
     if (!(await Promise.race([reported, delay(killedWaitMs, false, { ref: false })]))) return false;
-    // The hook may have been starting during the first search.
+    // Searches again, because the hook may have been starting during the first search.
     if (!(await this.#endProcesses(this.#runs.get(containerId) ?? run))) return false;
     this.#keepRun(containerId, undefined);
     return true;

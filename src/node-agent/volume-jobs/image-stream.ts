@@ -1,5 +1,6 @@
 /**
- * An image on its way to another node. Chunks of zeros are left out, so the receiver's image must start as zeros.
+ * The stream format for copying a volume image to another node. Chunks of zeros are left out, so the receiver's image
+ * must start as zeros.
  *
  *   stream  = frame* end
  *   frame   = offset (8 bytes) length (4 bytes, not 0) data
@@ -9,7 +10,10 @@ import { createHash } from 'node:crypto';
 import { open } from 'node:fs/promises';
 
 const chunkBytes = 1024 * 1024;
-/** A frame is sent this often even if it is zeros, so that the receiver can tell an empty image from a dead sender. */
+/**
+ * One frame is sent per this many bytes even if it holds only zeros, so that the receiver can tell an empty image from
+ * a dead sender.
+ */
 const heartbeatBytes = 1024 * chunkBytes;
 const headerBytes = 12;
 const digestBytes = 32;

@@ -19,9 +19,12 @@ import { backUp, maintain, restore, verify } from './restic-jobs.ts';
 
 const maxRequestBytes = 2 * 1024 * 1024;
 const maxCopiesAtOnce = 2;
-/** The copy for a snapshot cannot be aborted. The next agent cleans up after it. */
+/**
+ * How long `stop` waits for aborted jobs. The copy for a snapshot cannot be aborted, so the next agent process cleans
+ * up after it.
+ */
 const stopLimitMs = 10_000;
-/** The ID of a new volume becomes the name of its directory. */
+/** The ID of a new volume is validated, because it becomes the name of a directory. */
 const volumeIdPattern = /^[0-9a-f-]{36}$/;
 
 export interface VolumeJobsOptions {

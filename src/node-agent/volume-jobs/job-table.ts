@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { ApiError } from '../../api/status.ts';
 import type { JobAnswer } from '../../backup/volumes/jobs.ts';
 
-/** Counts jobs that are running, queued, or have a result that was not fetched. */
+/** The maximum number of jobs that are running, queued, or have a result that was not fetched. */
 const maxJobs = 1_000;
 const defaultWaitMs = 4_000;
 const maxMessageLength = 1_500;

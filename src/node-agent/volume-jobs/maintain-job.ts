@@ -1,4 +1,7 @@
-/** Opens the repository and settles its owner. The owner then checks the data, expires backups and prunes. */
+/**
+ * Maintains a backup repository: opens it and determines which cluster owns it. If this cluster does, the job then
+ * checks the data, expires backups and prunes.
+ */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -14,15 +17,18 @@ import { replaceFile } from '../../lib/fs/durable-file.ts';
 import { type RepositoryContext, requireDirectory, resticOptions } from './restic-context.ts';
 
 const maxIdsPerCommand = 1_000;
-/** A check reads about this many packs (1 GiB), or more if a full round would take more than `maxParts` checks. */
+/**
+ * A check reads about this many packs (1 GiB), or more if reading all packs would otherwise take more than `maxParts`
+ * checks.
+ */
 const packsPerCheck = 64;
 const maxParts = 14;
 const maxDamageLength = 1_000;
 const maxLostNamed = 10;
 const maxLostReported = 1_000;
 /**
- * restic must write a lock and an index before it can free anything. In a directory repository, this file reserves
- * space for them.
+ * A file that reserves space in a directory repository, because restic must write a lock and an index before it can
+ * free anything.
  */
 const reserve = { name: 'trimast-reserve', bytes: 4 * 2 ** 20 };
 
@@ -37,7 +43,8 @@ export async function maintain(
   const isNew = mayCreate && (await create(short));
   // This also verifies the password.
   let catalog = catalogOf(await readSnapshots(options));
-  // A leader that predates ownership cannot prove that the backups are its own, so nothing is removed.
+  // Without a maintenance order, nothing is removed: the job comes from an older leader, which cannot prove that its
+  // cluster owns the backups.
   if (!order) return {};
   if (becomesOwner(catalog, order, isNew)) {
     await withReserve(options, () => writeRecord(ownerTags(catalog, order.cluster, order.takeOver), options));
@@ -53,12 +60,13 @@ export async function maintain(
     const { check } = order;
     if (check !== undefined) damage = await withReserve(options, () => findDamage(check, options));
     if (order.keep || order.prune || check !== undefined) {
-      // The check may have taken hours.
+      // Reads the catalog again, because the check may have taken hours.
       if (check !== undefined && !damage) catalog = catalogOf(await readSnapshots(options));
       requireOwner(catalog, order.cluster);
       const { lost, missing, others } = findLosses(catalog, order);
       removed = listOf(others.map(describeOrphan));
-      // A prune would delete the data that "restic recover" can still find.
+      // Returns before pruning if backups have vanished, because a prune would delete the data that "restic recover"
+      // can still find.
       if (lost.length + missing.length > 0) return { ...opened, removed, ...lossReport(lost, missing, damage) };
     }
     if (damage) return { ...opened, removed, damage };
@@ -115,12 +123,13 @@ async function findDamage(turn: number | 'all', options: ResticOptions): Promise
 const shortId = (id: string) => id.slice(0, 8);
 
 /**
- * Finds vanished backups. `others` belong to deleted or skipped claims: users remove such backups by hand, and no later
- * backup expires them.
+ * Finds vanished backups. `lost` belong to protected claims, and `missing` were expected but have left no record.
+ * `others` belong to deleted or skipped claims, and do not count as damage: users remove such backups by hand, because
+ * no later backup expires them.
  */
 function findLosses(catalog: Catalog, { keep, claims, expected = [] }: MaintenanceOrder) {
   const uids = new Set(claims);
-  // A list that has reached its limit may omit claims, so all count as protected.
+  // If the list of claims has reached its limit, it may be incomplete, so all claims count as protected.
   const isProtected = ({ uid }: Orphan) => uids.has(uid) || claims.length >= maxClaimsInOrder;
   const gone = lostBackups(catalog, keep);
   const listed = catalog.backups.flatMap(({ id, originalId = id }) => [id, originalId]);
@@ -158,7 +167,8 @@ async function expire(catalog: Catalog, order: MaintenanceOrder, options: Restic
 async function prune(options: ResticOptions): Promise<void> {
   await runLocking(['prune', '--quiet'], options).catch((error: Error) => {
     if (!saysFull(error.message)) throw error;
-    // Without repacking, it deletes whole packs and writes only the index.
+    // The repository is full, so this retries without repacking: restic then deletes only whole packs and writes only
+    // the index.
     return withReserve(options, () => runLocking(['prune', '--quiet', '--max-repack-size=0'], options));
   });
 }

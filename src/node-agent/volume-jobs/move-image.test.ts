@@ -33,7 +33,10 @@ interface Trouble {
   readonly nodeName?: string;
 }
 
-/** Returns whether the target has added an exact copy. A failed assertion would take minutes to print the bytes. */
+/**
+ * Runs a move, and returns whether the target has added an exact copy. It compares the bytes itself, because a failed
+ * assertion would take minutes to print them.
+ */
 async function move({ frames, disk, sealedFor = 'n2', nodeName = 'n1' }: Trouble = {}): Promise<boolean | undefined> {
   const dir = mkdtempSync(join(tmpdir(), 'move-image-'));
   const [source, target] = [join(dir, 'source'), join(dir, 'target')];

@@ -17,7 +17,9 @@ const recordHeader = 'trimast-volume';
 const nodePrefix = 'system:node:';
 const idleTimeoutMs = 120_000;
 
-/** Serves only the node that the volume's seal names. @throws ApiError */
+/**
+ * Sends the volume's image, but only to the node that the volume was sealed for when its move began. @throws ApiError
+ */
 export async function serveImage(disks: Transfers, id: string, request: IncomingMessage, response: ServerResponse) {
   const caller = String((request.socket as TLSSocket).getPeerCertificate().subject?.CN);
   if (!caller.startsWith(nodePrefix)) throw new ApiError('Forbidden', 'only nodes fetch volumes');
@@ -25,7 +27,7 @@ export async function serveImage(disks: Transfers, id: string, request: Incoming
     throw new ApiError('Forbidden', cause.message, undefined, { cause });
   });
   response.writeHead(200, { [recordHeader]: encodeURIComponent(JSON.stringify(record)) });
-  // The receiver detects a truncated stream.
+  // On an error, the connection is dropped. The receiver detects the truncated stream.
   await pipeline(encodeImage(image), response).catch(() => response.destroy());
 }
 

@@ -45,14 +45,17 @@ shift 3`;
 
 const scripts = {
   readFiles: `${mounting}; ${refuseLinksNotUtf8}; "$@"`,
-  // The image is the volume's own, and must not change.
+  // Mounts read-only and without journal replay, because this image is the volume itself and must not change.
   readUnusedFiles: `${mountingWith(`${mountOptions},ro,noload`)}; ${refuseLinksNotUtf8}; exec "$@"`,
   // syncfs reports write errors, which umount does not.
   writeFiles: `${mounting}; "$@"; sync -f ${volumeEntry}; umount ${volumeEntry}`,
   readDevice: `touch ${deviceEntry}; mount --bind "$1" ${deviceEntry}; shift; "$@"`,
 } as const;
 
-/** For `ResticOptions.within`. As a slave, the namespace does not keep the mounts of deleted pods alive. */
+/**
+ * Returns a command prefix for `ResticOptions.within` that mounts the image in a new mount namespace. The namespace has
+ * slave propagation, so it does not keep the mounts of deleted pods alive.
+ */
 export function withImage(use: keyof typeof scripts, image: string): string[] {
   return inNamespace(scripts[use], [image]);
 }

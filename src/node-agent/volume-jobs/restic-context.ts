@@ -23,7 +23,10 @@ export function resticOptions(repository: Repository, { folder, signal }: Reposi
   return { repository, folder, signal, timeoutMs: longTimeoutMs };
 }
 
-/** A share that is not mounted must not be replaced by a directory on the node's own disk. */
+/**
+ * Throws if a directory repository's path does not exist, so that a share that is not mounted is not replaced by a
+ * directory on the node's own disk.
+ */
 export async function requireDirectory(url: string): Promise<void> {
   if (!url.startsWith('/')) return;
   await stat(url).catch((cause: NodeJS.ErrnoException) => {

@@ -22,7 +22,7 @@ const rehearsal = 'production#9/0a0b0c0d';
 const keep = { last: 1 };
 const mib = 2 ** 20;
 
-/** The same incompressible bytes for each seed. */
+/** Returns incompressible bytes that depend only on the seed. */
 const noise = (seed: number, bytes: number) =>
   createCipheriv('aes-128-ctr', Buffer.alloc(16, seed), Buffer.alloc(16)).update(Buffer.alloc(bytes));
 

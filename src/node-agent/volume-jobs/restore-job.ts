@@ -26,7 +26,10 @@ import { type RepositoryContext, type ResticJobContext, requireDirectory, restic
 const progressEveryMs = 4_000;
 const firstMinorWithSparse = 15;
 const unreadSnapshot = /<snapshot\/.*invalid data/;
-/** An unverified backup does not say how many inodes its volume had. It gets this many for each of its files. */
+/**
+ * The number of inodes to create per file when restoring a backup without a completion record, which would give the
+ * volume's inode count.
+ */
 const inodesPerFile = 1.25;
 
 /**
@@ -132,7 +135,8 @@ export async function restoreImage(stored: StoredVolume, target: Target, image: 
       await growImage(image, target.bytes);
     } else {
       await makeImage(image, target.bytes);
-      // A volume that was expanded has more inodes than a new one of its size.
+      // Formats with the backed-up volume's inode count, because a volume that was expanded has more inodes than a new
+      // one of its size.
       await formatImage(image, await inodesFor(stored, options));
       await allocateImage(image);
       const within = [...withImage('writeFiles', image), ...(target.allowDamaged ? toleratingDamage : [])];
@@ -155,7 +159,7 @@ export async function restoreImage(stored: StoredVolume, target: Target, image: 
 
 async function inodesFor({ id, record }: StoredVolume, options: ResticOptions): Promise<number> {
   if (record) return record.inodes;
-  // A damaged directory fails the count. The restore then reports it.
+  // A damaged directory makes the count fail. That error is ignored, because the restore reports the damage.
   const json = await runRestic(['stats', '--json', '--no-lock', id], options).catch(() => '{}');
   return Math.ceil((JSON.parse(json.slice(json.indexOf('{'))).total_file_count ?? 0) * inodesPerFile);
 }

@@ -10,7 +10,7 @@ import { makeFolder } from './make-folder.ts';
 import type { Mounter } from './mounts.ts';
 import { removeTree } from './remove-tree.ts';
 
-/** As in kubelet, ConfigMap volumes are stored on disk. */
+/** Whether the volume is stored on the tmpfs. As in kubelet, ConfigMap volumes are stored on disk. */
 export function belongsInMemory({ secret, projected, downwardAPI }: Volume): boolean {
   return (secret ?? projected ?? downwardAPI) !== undefined;
 }
@@ -46,8 +46,8 @@ export class MemoryFolder {
   }
 
   /**
-   * Checked on every call, so that secrets never land on the underlying disk. @throws Error when the tmpfs cannot be
-   * mounted
+   * Mounts the tmpfs unless it is mounted. This is checked on every call, so that secrets never land on the underlying
+   * disk. @throws Error when the tmpfs cannot be mounted
    */
   async ensureMounted(): Promise<void> {
     if (await this.#mounter.isMounted(this.#root)) return;
@@ -59,7 +59,7 @@ export class MemoryFolder {
 
   async #mount(): Promise<void> {
     await makeFolder(this.#root, 0o700);
-    // `noswap` needs Linux 6.3 or later, so it falls back to a plain tmpfs.
+    // Falls back to a plain tmpfs if `noswap` fails, because that option needs Linux 6.3 or later.
     await this.#mounter.tmpfs(this.#root, 'mode=0700,noswap').catch(() => this.#mounter.tmpfs(this.#root, 'mode=0700'));
   }
 }

@@ -39,7 +39,7 @@ export function createMounter(): Mounter {
     async mount({ type, source, target, options }) {
       const how = type === 'bind' ? ['--bind'] : ['-t', type];
       const more = options.length > 0 ? ['-o', options.join(',')] : [];
-      // A pod chooses the source of an NFS volume, which must not be read as an option.
+      // `--` ends the options, because a pod chooses the source of an NFS volume, which must not be read as an option.
       await runWithin(MOUNT_TIMEOUT_MS, 'mount', [...how, ...more, '--', source, target]).catch((error) => {
         if (!(error instanceof TimeoutError)) throw error;
         const problem = `"${source}" could not be mounted within ${MOUNT_TIMEOUT_MS / 1000} s: does its server answer?`;
@@ -81,7 +81,10 @@ export async function hasOtherMounts(mounter: Mounter, target: string, folder: s
   return (await mounter.alike(target)).some((path) => path !== target && path.startsWith(folder + sep));
 }
 
-/** Also detects bind mounts within the same file system. */
+/**
+ * Whether `path` is a mount point. Unlike `Mounter.isMounted`, this also detects bind mounts within the same file
+ * system.
+ */
 export async function isMountPoint(mounter: Mounter, path: string): Promise<boolean> {
   return (await mounter.below(dirname(path))).includes(path);
 }

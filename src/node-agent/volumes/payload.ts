@@ -73,7 +73,7 @@ function tokenFile(
   return credentialFiles([[source.path, token]], mode, context);
 }
 
-/** As in kubelet, the files get mode 0600 if the pod has a common user or an fsGroup. */
+/** As in kubelet, the files get mode 0600 if all containers set the same `runAsUser` or the pod has an fsGroup. */
 function credentialFiles(texts: Iterable<readonly [string, string]>, mode: number, { pod }: FieldContext): Payload {
   const owner = commonUser(pod);
   const isPrivate = owner !== undefined || pod.spec.securityContext?.fsGroup !== undefined;

@@ -74,7 +74,7 @@ export interface PodStorage {
   mounts(request: MountRequest): Promise<Mount[]>;
   /** Returns the container's `volumeDevices`. @throws Error unless each is a claim's block device or a hostPath */
   devices(pod: WantedPod, container: Container): Promise<Device[]>;
-  /** At most 4 KiB; empty when there is none. */
+  /** Returns up to 4 KiB of the termination message of a container's run, or an empty string if there is none. */
   terminationMessage(podUid: string, container: string, attempt: number): Promise<string>;
   /** Whether a node shutdown stopped this run of a container. */
   wasInterrupted?(run: Run): Promise<boolean>;
@@ -87,7 +87,7 @@ export interface PodStorage {
   /** Returns the other paths that the pod can write to: its termination messages and its hosts file. */
   ownFiles(podUid: string): readonly string[];
   logDirectory(pod: { readonly namespace: string; readonly name: string; readonly uid: string }): string;
-  /** Removes log and termination message of one run of a container. */
+  /** Removes the log and the termination message of one run of a container. */
   removeRun(pod: PodRef, container: string, attempt: number): Promise<void>;
   /** Removes everything of a pod, mounts included. */
   remove(pod: { readonly namespace: string; readonly name: string; readonly uid: string }): Promise<void>;
@@ -156,10 +156,11 @@ class DiskStorage implements PodStorage {
     // Volumes built from API objects come first, so that a missing object is reported before anything is mounted. The
     // others are then mounted in parallel.
     const errors: unknown[] = [];
-    // A volume whose object was deleted must not keep the tokens and certificates in the others from being renewed.
+    // Continues after an error, so that one volume with a deleted object does not stop the renewal of tokens and
+    // certificates in the other volumes.
     for (const one of all.filter(({ source }) => !source.outlivesPod))
       await prepare(one).catch((error: unknown) => errors.push(error));
-    // Prefers an error other than a missing object, because only those are retried by a timer.
+    // Prefers an error that is not a MissingObjectError, because a refresh is retried by a timer only for such errors.
     if (errors.length > 0) throw errors.find((error) => !(error instanceof MissingObjectError)) ?? errors[0];
     const mounted = await Promise.allSettled(all.filter(({ source }) => source.outlivesPod).map(prepare));
     const failed = mounted.find((one) => one.status === 'rejected');
@@ -211,7 +212,8 @@ class DiskStorage implements PodStorage {
       mounts.push(await this.#volumeMount(request, volume, mount, mounts.length));
     }
     const taken = new Set(mounts.map(({ containerPath }) => containerPath));
-    // Without this file, the runtime mounts a copy of the node's /etc/hosts.
+    // A hostNetwork pod without host aliases needs no hosts file of its own: the runtime mounts a copy of the node's
+    // /etc/hosts.
     const hasOwnHosts = !pod.spec.hostNetwork || (pod.spec.hostAliases?.length ?? 0) > 0;
     if (hasOwnHosts && !taken.has('/etc/hosts')) mounts.push(await this.#hostsMount(request));
     const messagePath = terminationMessagePath(container);
@@ -235,7 +237,8 @@ class DiskStorage implements PodStorage {
           throw new Error(`${refusal}: only a PersistentVolumeClaim with volumeMode Block can be in volumeDevices`);
         const hostPath = await this.#shownAt(this.#placeOf(pod.metadata.uid, name));
         await expectAnswer(hostPath);
-        // Given a directory, the runtime would grant every device node in it. A hostPath can name any device anyway.
+        // A claim must be a block device: given a directory, the runtime would grant every device node in it. A
+        // hostPath is not checked, because it can name any device anyway.
         if (!volume.hostPath && !(await stat(hostPath)).isBlockDevice())
           throw new Error(`${refusal}: it is not a block device: use a claim with volumeMode Block`);
         return { containerPath: devicePath, hostPath, readOnly: !sourceOf(this.#sources, volume).isWritable(volume) };

@@ -50,7 +50,7 @@ const refreshShare = 0.8;
 const maxAgeMs = 24 * 3_600_000;
 /** The retry delay after a failure to renew a token that is still valid. */
 const retryMs = 30_000;
-/** A corrected clock is noticed within this time. */
+/** The longest timer delay, so that a correction of the clock is noticed within this time. */
 const maxTimerMs = 60_000;
 
 export class PodTokens {
@@ -89,8 +89,8 @@ export class PodTokens {
   }
 
   /**
-   * A token issued in the future is due too, because masters reject it. While the clocks still differ, it is replaced
-   * at a limited rate.
+   * Whether the token must be renewed. That includes a token issued in the future, because masters reject it. While the
+   * clocks still differ, such a token is replaced at a limited rate.
    */
   #isDue({ refreshAtMs, issuedMs, requestedMs = Number.NEGATIVE_INFINITY }: Held): boolean {
     const { clock } = this.#options;
@@ -144,7 +144,7 @@ export class PodTokens {
     if (source.audience && !audiences.includes(source.audience)) return;
     const askedSeconds = source.expirationSeconds ?? defaultSeconds;
     const issuedMs = claims.iat * 1_000;
-    // The API may issue a token with a longer lifetime than requested, which the client should not rely on.
+    // Caps the expiry at the requested lifetime, even if the API issued a token that lasts longer.
     const expiresAtMs = Math.min(claims.exp * 1_000, issuedMs + askedSeconds * 1_000);
     if (expiresAtMs <= this.#options.clock.nowMs()) return;
     tokens.set(keyOf(source), {

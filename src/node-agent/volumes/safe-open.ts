@@ -8,8 +8,8 @@ import { chmod, type FileHandle, mkdir, open, realpath } from 'node:fs/promises'
 import { join, sep } from 'node:path';
 
 /**
- * Opens only a reference to the path, so it neither opens a device nor blocks on a FIFO. Node.js has no constant for
- * it.
+ * An open(2) flag that opens only a reference to the path, so it neither opens a device nor blocks on a FIFO. Node.js
+ * has no constant for it.
  */
 export const O_PATH = 0o10000000;
 

@@ -1,6 +1,6 @@
 /**
- * Reads the Secret that a PersistentVolume refers to. The node authorizer allows only those of the node's own pods'
- * volumes.
+ * Reads the Secret that a PersistentVolume refers to. The node authorizer allows only the Secrets of volumes that this
+ * node's pods use.
  */
 import type { Secret } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';

@@ -1,6 +1,6 @@
 /**
- * containerd caches each sandbox's CNI result in a file that it does not sync. After a power cut the file is empty, and
- * older CNI libraries then fail every attempt to stop the sandbox. A missing file is no problem for them.
+ * containerd caches each sandbox's CNI result in a file that it does not sync. After a power cut the file can be empty,
+ * and older CNI libraries then fail every attempt to stop the sandbox. They tolerate a missing file.
  */
 import { readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -12,7 +12,7 @@ const resultsDirectory = '/var/lib/cni/results';
  */
 export async function removeEmptyCniResults(sandboxId: string, directory = resultsDirectory): Promise<boolean> {
   let found = false;
-  // The names are NETWORK-SANDBOX-INTERFACE.
+  // The file names have the form NETWORK-SANDBOX-INTERFACE.
   for (const name of await readdir(directory).catch(() => [])) {
     if (!name.includes(`-${sandboxId}-`)) continue;
     const file = join(directory, name);

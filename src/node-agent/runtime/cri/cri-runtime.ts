@@ -1,4 +1,4 @@
-/** The runtime over CRI v1 on containerd's unix socket, with containerd's native event stream. */
+/** Implements the runtime interface over CRI v1 on containerd's Unix socket, with containerd's native event stream. */
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
 import * as grpc from '@grpc/grpc-js';
 import {
@@ -38,13 +38,13 @@ import { endTask, strayTaskOf } from './stray-tasks.ts';
 import { watchContainerdEvents } from './watch-events.ts';
 
 const QUERY_TIMEOUT_MS = 10_000;
-/** Creating and starting may wait for disk and CNI. */
+/** The timeout of calls that change state, which may wait for the disk and for CNI. */
 const CHANGE_TIMEOUT_MS = 120_000;
 /** The runtime itself aborts a pull that makes no progress. A large image on a slow link may take hours. */
 const PULL_TIMEOUT_MS = 24 * 60 * 60_000;
 /** The runtime responds only after it has freed the disk space. */
 const REMOVE_IMAGE_TIMEOUT_MS = 2 * 60_000;
-/** How long containerd may take to kill after the grace period. */
+/** How long containerd may take to kill a container after the grace period. */
 const KILL_TIMEOUT_MS = 60_000;
 
 export function createCriRuntime(socket: string, logger: Logger): Runtime {
@@ -137,7 +137,8 @@ class CriRuntime implements Runtime {
     try {
       return await this.#runSandbox(spec);
     } catch (error) {
-      // containerd names the sandbox image when it has failed to pull it.
+      // Only a missing sandbox image is repaired here. containerd's error names that image when it has failed to pull
+      // it.
       if (!(error as Error).message.includes(PAUSE_IMAGE)) throw error;
       this.#logger.warn({ image: PAUSE_IMAGE }, 'the sandbox image is missing: importing it again');
       this.#restoringImage ??= restoreSandboxImage(this.#socket).finally(() => {
@@ -212,7 +213,8 @@ class CriRuntime implements Runtime {
 
   async execSync(id: string, command: readonly string[], timeoutMs: number): Promise<ExecResult> {
     const timeout = BigInt(Math.max(1, Math.ceil(timeoutMs / 1000)));
-    // Slightly longer than the runtime's own timeout, so that its more informative error arrives first.
+    // The deadline is slightly longer than the runtime's own timeout, so that the runtime's more informative error
+    // arrives first.
     return this.#call('ExecSync', timeoutMs + 2_000, (deadline) =>
       this.#runtime.unary(
         RuntimeService.method.execSync,
@@ -342,7 +344,7 @@ class CriRuntime implements Runtime {
     }
   }
 
-  /** Repeats the call if the sandbox's cached CNI results were empty. */
+  /** If the call fails and the sandbox has empty cached CNI results, removes them and repeats the call. */
   async #tearDown(sandboxId: string, call: () => Promise<void>): Promise<void> {
     try {
       await call();
@@ -368,7 +370,7 @@ class CriRuntime implements Runtime {
       .catch((err) => this.#logger.warn({ err }, 'pulled images were not synced to disk'));
   }
 
-  /** Retries the removal once, after killing a task that CRI does not know and that blocked it. */
+  /** If a task that CRI does not know blocks the removal, kills the task and retries once. */
   async #remove(call: () => Promise<unknown>): Promise<void> {
     try {
       await this.#gone(call());

@@ -13,8 +13,8 @@ export class Delays {
   }
 
   /**
-   * Resolves after `delayMs`, up to a tick late. Waiters resume in turns, so that thousands of pods do not delay
-   * heartbeats.
+   * Resolves after `delayMs`, up to a tick late. Waiters resume spread over event loop turns, so that thousands of pods
+   * do not delay heartbeats.
    */
   async wait(delayMs: number): Promise<void> {
     await this.#tick(delayMs);

@@ -13,7 +13,7 @@ const MAX_FILE_BYTES = 1024 ** 3;
 /** Undefined if the path does not exist or leads out of the directory. The caller closes the handle. */
 export function openLog(directory: string, path: string): Promise<FileHandle | undefined> {
   return openInside(directory, path).catch((error: NodeJS.ErrnoException) => {
-    // `openInside` refuses a path with an error that has no code.
+    // The list includes `undefined`, because `openInside` refuses a path with an error that has no code.
     const isBadPath = ['ENOENT', 'ENOTDIR', 'ELOOP', 'ENAMETOOLONG', 'ERR_INVALID_ARG_VALUE', undefined];
     if (isBadPath.includes(error.code)) return undefined;
     throw error;
@@ -29,7 +29,10 @@ export async function copyLog(handle: FileHandle, output: Writable): Promise<voi
   await pipeline(createReadStream(descriptorPath(handle), range), output, { end: false });
 }
 
-/** HTML with one link per entry, as kubelet's file server sends it. `base` precedes each link. */
+/**
+ * Returns a directory listing as HTML with one link per entry, as kubelet's file server does. `base` is prepended to
+ * each link.
+ */
 export async function listLogs(handle: FileHandle, base: string): Promise<string> {
   const lines: string[] = [];
   for await (const entry of await opendir(descriptorPath(handle))) {

@@ -8,7 +8,7 @@ const TIMEOUT_MS = 30_000;
 export const MAX_JOURNAL_BYTES = 64 * 2 ** 20;
 const MAX_ERROR_CHARS = 4_096;
 
-/** The units that have logged; none on a host without journalctl. */
+/** Returns the systemd units that have entries in the journal. The set is empty on a host without journalctl. */
 export async function journalUnits(journalctl: string): Promise<ReadonlySet<string>> {
   const limits = { timeout: TIMEOUT_MS, maxBuffer: MAX_JOURNAL_BYTES };
   try {

@@ -11,7 +11,8 @@ import type { BackupSource } from '../backup-source.ts';
 import { maintain } from '../maintain-job.ts';
 
 /**
- * Two backups of the claim shop/a by a version that predates records. The key derivation is cheap, to keep tests fast.
+ * A repository with two backups of the claim shop/a, written by a version without completion records. The key
+ * derivation is cheap, to keep tests fast.
  */
 const fixture = join(import.meta.dirname, '../../../backup/volumes/testdata/without-records');
 export const production = 'production#1';

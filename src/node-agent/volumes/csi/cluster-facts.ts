@@ -28,7 +28,7 @@ interface Held extends Token {
 const DEFAULT_TOKEN_SECONDS = 3_600;
 /** A token is renewed after this fraction of its lifetime, as in kubelet. */
 const RENEW_AFTER_SHARE = 0.8;
-/** After this wait, the pod gets an event with the cause, and the mount is retried. */
+/** How long to wait for an attachment. After this, the pod gets an event with the cause, and the mount is retried. */
 const ATTACH_TIMEOUT_MS = 10_000;
 const ATTACH_LOOK_MS = 200;
 
@@ -36,7 +36,7 @@ export class ClusterFacts {
   readonly #access: () => Promise<ClusterAccess>;
   readonly #nodeName: string;
   readonly #clock: Clock;
-  /** By pod UID, then by lifetime and audience. */
+  /** The cached tokens, by pod UID and then by lifetime and audience. */
   readonly #tokens = new Map<string, Map<string, Held>>();
   /** The last known CSIDriver objects, used while no master responds. */
   readonly #drivers = new Map<string, CSIDriver | undefined>();
@@ -123,7 +123,8 @@ export class ClusterFacts {
     const key = `${expirationSeconds} ${audience}`;
     const nowMs = this.#clock.nowMs();
     const before = held.get(key);
-    // A renewal time beyond the token's whole lifetime was computed with a wrong clock.
+    // Reuses the cached token, unless it is due or its renewal time is more than a whole lifetime away, which means
+    // that the clock was wrong.
     if (before && before.renewAtMs > nowMs && before.renewAtMs <= nowMs + expirationSeconds * 1_000) return before;
     const token = await (await this.#access()).issueToken({
       namespace: metadata.namespace,

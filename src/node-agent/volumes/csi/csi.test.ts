@@ -69,7 +69,7 @@ beforeEach(async () => {
 });
 afterEach(async () => {
   for (const one of running.splice(0)) one.stop();
-  // Closing connections keep their directory busy for a moment.
+  // Retries, because connections that are still closing keep their directory busy for a moment.
   await eventually(async () => {
     await unmountAll(mounter, folder);
   });

@@ -7,7 +7,7 @@ import { Identity } from '../../../gen/csi/v1/csi_pb.ts';
 import { asRpcError, RpcError } from '../../../lib/grpc/rpc-error.ts';
 import { GrpcClient } from '../../../lib/grpc/service.ts';
 
-/** The same as in kubelet: creating a file system on a large disk is slow. */
+/** The same timeout as in kubelet, because creating a file system on a large disk is slow. */
 export const CALL_TIMEOUT_MS = 120_000;
 const MAX_MESSAGE_BYTES = 16 * 1024 * 1024;
 
@@ -24,7 +24,7 @@ export class DriverSocket {
   readonly #client: GrpcClient<typeof Identity>;
   /**
    * The descriptor of the socket's directory. Socket paths are limited to 107 bytes, so the client connects through
-   * /proc/self/fd.
+   * `/proc/self/fd`.
    */
   readonly #folder: number;
 

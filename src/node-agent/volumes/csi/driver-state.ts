@@ -73,7 +73,10 @@ function usageOf({ usage }: NodeGetVolumeStatsResponse): VolumeUsage | undefined
   };
 }
 
-/** The current message schema lacks this field but preserves it as unknown, so it is decoded with the older schema. */
+/**
+ * Returns the volume condition. The current message schema lacks that field but preserves it as unknown, so it is
+ * decoded with the older schema.
+ */
 function conditionOf(stats: NodeGetVolumeStatsResponse) {
   const bytes = toBinary(NodeGetVolumeStatsResponseSchema, stats);
   return fromBinary(NodeGetVolumeStatsConditionSchema, bytes).volumeCondition;

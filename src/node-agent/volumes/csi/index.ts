@@ -34,7 +34,10 @@ import { Registrations } from './registrations.ts';
 import { Republishing } from './republishing.ts';
 import { VolumeLimits } from './volume-limits.ts';
 
-/** After this wait, the pod gets an event with the cause, and the mount is retried. */
+/**
+ * How long to wait for a master to confirm that a volume is in use. After this, the pod gets an event with the cause,
+ * and the mount is retried.
+ */
 const NOTICE_TIMEOUT_MS = 10_000;
 /** A call may take two minutes, so the pod gets an event about the delay after this long. */
 const SLOW_MS = 15_000;
@@ -58,7 +61,7 @@ export interface CsiOptions {
   readonly logger: Logger;
 }
 
-/** The same interval as in kubelet. */
+/** The interval of volume health checks, the same as in kubelet. */
 const HEALTH_INTERVAL_MS = 60_000;
 
 interface Request {
@@ -180,7 +183,10 @@ export class CsiVolumes {
     });
   }
 
-  /** Never rejects. An unresponsive driver is reported by the operations that need it. */
+  /**
+   * Records a warning on each pod that has an unhealthy volume. Driver errors are ignored here, because the operations
+   * that need the driver report them.
+   */
   async #checkHealth(): Promise<void> {
     const telling = new Set(
       this.#registrations
@@ -206,8 +212,9 @@ export class CsiVolumes {
   }
 
   /**
-   * Reports the volume as in use before its attachment is read. An attachment read after this stays, because detaching
-   * checks `volumesInUse` first, even if the pod has left the API.
+   * Reports the volume as in use, and waits for a master to confirm. Call it before reading the VolumeAttachment:
+   * detaching checks `volumesInUse` first, so a volume that is attached after this stays attached, even if the pod is
+   * deleted from the API.
    *
    * @throws Error when no master confirms the report
    */
@@ -240,7 +247,8 @@ export class CsiVolumes {
           bytes: unitValue(size),
           secrets: await this.#facts.secret(spec.csi?.nodeExpandSecretRef),
         });
-        // Otherwise the claim keeps saying that a pod restart is needed, and this pod runs with the old size.
+        // Updates the claim only if the driver has expanded the file system. Otherwise the claim keeps saying that a
+        // pod restart is needed, and this pod runs with the old size.
         if (hasGrown) await this.#facts.hasGrown(claim, size);
       },
       release: (podUid) => this.#release(podUid),
@@ -281,7 +289,10 @@ export class CsiVolumes {
     };
   }
 
-  /** A mount keeps its label. While an earlier agent's mount lasts, new pods share it and relabel its files. */
+  /**
+   * Adds the SELinux mount label to the volume's record. An existing mount keeps its label. While a mount from an agent
+   * without SELinux support exists, new pods share it without a label, and its files are relabeled.
+   */
   async #withLabel(pod: WantedPod, about: CSIDriver | undefined, volume: Published): Promise<Published> {
     const { seLinux } = this.#options;
     if (!seLinux || volume.isDevice) return volume;
@@ -346,7 +357,8 @@ export class CsiVolumes {
     });
     const published = this.#mounting.publish(publish, async (path, isShared) => {
       if (!changesGroup(use, about, publish.driver.capabilities)) return;
-      // A running pod of the same group keeps the modes that it has set, such as 0700 on a database's directory.
+      // Skips a volume that a pod with the same fsGroup already uses, to keep the modes that pod has set, such as 0700
+      // on a database's directory.
       if (isShared && (await groupOfVolume(path)) === use.fsGroup) return;
       const onlyIfRootDiffers = pod.spec.securityContext?.fsGroupChangePolicy === 'OnRootMismatch';
       await giveToGroup(path, use.fsGroup!, onlyIfRootDiffers);

@@ -18,7 +18,10 @@ export interface PublishRequest {
   readonly driver: Driver;
   readonly capability: Capability;
   readonly isReadOnly: boolean;
-  /** No other pod may use the volume at the same time, not even one that has been removed from the API. */
+  /**
+   * Whether no other pod may use the volume at the same time (ReadWriteOncePod), not even one that has been removed
+   * from the API.
+   */
   readonly isAlone: boolean;
   readonly attributes: Texts;
   /** Added to the attributes in the publish call. */

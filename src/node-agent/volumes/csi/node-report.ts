@@ -48,7 +48,7 @@ export class NodeReport {
     this.#cancelTimer?.();
   }
 
-  /** Never rejects. */
+  /** Writes the report, and schedules the next write. Never rejects. */
   async #run(): Promise<void> {
     const { clock, logger } = this.#options;
     this.#cancelTimer?.();

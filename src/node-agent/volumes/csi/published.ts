@@ -22,7 +22,10 @@ export interface Published {
   readonly isDevice: boolean;
   /** Whether it is an inline volume, which is created and deleted with the pod. */
   readonly isEphemeral: boolean;
-  /** Its `context` mount option, or empty. Absent without SELinux, and in records of earlier versions. */
+  /**
+   * The volume's `context` mount option, or empty if it has none. Absent without SELinux, and in records of earlier
+   * versions.
+   */
   readonly seLinuxLabel?: string;
 }
 
@@ -77,9 +80,9 @@ export class PublishedVolumes {
     return ended.length > 0;
   }
 
-  /** Backup agents such as Velero's expect a directory for every running pod. */
+  /** Creates the pod's directory, because backup agents such as Velero's expect one for every running pod. */
   async addPod(podUid: string): Promise<void> {
-    // Loads the records first, because that removes empty directories.
+    // Loads the records first, because loading them removes empty pod directories.
     await this.#all();
     await mkdir(join(this.#folder.pods, podUid, 'volumes'), { recursive: true, mode: 0o750 });
   }

@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../../../lib/clock.ts';
 
-/** The same interval as in kubelet. */
+/** The republishing interval. */
 export const REPUBLISH_MS = 90_000;
 
 interface Next {
@@ -15,7 +15,7 @@ interface Next {
 export class Republishing {
   readonly #clock: Clock;
   readonly #onDue: (podUid: string) => void;
-  /** By pod, then by volume. */
+  /** The republishing state, by pod UID and then by volume. */
   readonly #pods = new Map<string, Map<string, Next>>();
 
   constructor(clock: Clock, onDue: (podUid: string) => void) {
@@ -23,7 +23,7 @@ export class Republishing {
     this.#onDue = onDue;
   }
 
-  /** An unknown volume is due, as after an agent restart. */
+  /** Whether the volume must be republished now. True for an unknown volume, as after an agent restart. */
   isDue(podUid: string, volume: string): boolean {
     return this.#pods.get(podUid)?.get(volume)?.isDue ?? true;
   }

@@ -8,7 +8,10 @@ import type { Clock } from '../../../lib/clock.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import type { Driver } from './driver.ts';
 
-/** A node cannot watch CSIDrivers through its session, so a period that is set later is noticed within this time. */
+/**
+ * How often the CSIDriver is read again while it sets no update period. A node cannot watch CSIDrivers through its
+ * session.
+ */
 const RECHECK_MS = 300_000;
 const MAX_PERIOD_MS = 24 * 3_600_000;
 const ANSWER_TIMEOUT_MS = 10_000;
@@ -23,7 +26,7 @@ export interface VolumeLimitsOptions {
 
 export class VolumeLimits {
   readonly #options: VolumeLimitsOptions;
-  /** The values cancel the timers. */
+  /** The polled drivers, each with the function that cancels its timer. */
   readonly #followed = new Map<Driver, (() => void) | undefined>();
 
   constructor(options: VolumeLimitsOptions) {
@@ -43,7 +46,7 @@ export class VolumeLimits {
     }
   }
 
-  /** Never rejects. */
+  /** Reads the driver's volume limit if `isDue`, and schedules the next update. Never rejects. */
   async #update(driver: Driver, isDue: boolean): Promise<void> {
     const { about, clock, logger } = this.#options;
     let delayMs = RECHECK_MS;

@@ -45,7 +45,7 @@ export interface LeaseSurroundings {
 }
 
 const LOOK_MS = 1_000;
-/** Generous, because a master normally responds within milliseconds. */
+/** How long a pod waits for the lease. This is generous, because a master normally responds within milliseconds. */
 const GRANT_TIMEOUT_MS = 5_000;
 
 export class VolumeLeases {
@@ -113,13 +113,15 @@ export class VolumeLeases {
   }
 
   /**
-   * Decides whether the pod depends on the lease, and waits for it if so. Call before preparing its volumes. A pod that
-   * is not leased by then keeps its volumes even if the node is lost. @throws Error when the pod has to wait
+   * Decides whether the pod depends on the lease, and waits for the lease if so. Call before preparing its volumes. The
+   * volumes of a pod that starts without the lease do not fail over if the node is lost. @throws Error when the pod has
+   * to wait
    */
   async admit(pod: WantedPod, objects: PodObjects): Promise<void> {
     const { uid, namespace, name } = pod.metadata;
     if (!this.#leases.has(uid)) {
-      // A pod that has the leased condition but no record here lost it when the agent's directory was wiped.
+      // Skips a pod that needs no lease. A pod whose status has the leased condition always needs one: its record here
+      // was lost when the agent's directory was wiped.
       if (!isLeased(pod) && !(this.#areOffered && canAllMove(pod, objects))) return;
       this.#writePod(uid, [`cgroup ${this.#options.cgroupOf(pod)}`, ...this.#options.mountsOf(uid).map(mountsLine)]);
       this.#leases.add(uid);
@@ -161,7 +163,7 @@ export class VolumeLeases {
     return this.#leases.pods.length > 0 ? this.#leases.ask() : undefined;
   }
 
-  /** Whether at least one of the last two requests was granted. */
+  /** Whether the lease was renewed within the last two and a half heartbeat intervals. */
   isFresh(intervalMs: number): boolean {
     return this.#leases.leftMs > leaseMs - 2.5 * intervalMs;
   }
@@ -198,7 +200,7 @@ export class VolumeLeases {
   /** Notifies the pods when the lease becomes usable or unusable. */
   #checkLease(): void {
     const { isUsable } = this.#leases;
-    // The watchdog may have exited with the last pod, just as a new one arrived.
+    // Restarts the watchdog if needed: it may have exited after the last pod was removed, just as a new pod arrived.
     if (isUsable) this.#watch();
     if (isUsable) for (const settle of this.#waiting) settle();
     if (isUsable === this.#wasUsable) return;
@@ -222,8 +224,8 @@ export class VolumeLeases {
       this.#isWatched = true;
       watch(folder, logger, () => {
         this.#isWatched = false;
-        // Restarts it after a delay, in case it cannot run at all. Without a usable lease, no pod is left for it to
-        // stop.
+        // Restarts the watchdog after a delay, so that one that fails at once does not spin. It is not restarted
+        // without a usable lease, because no pod is then left for it to stop.
         clock.setTimer(LOOK_MS, () => this.#leases.isUsable && this.#watch());
       });
     }

@@ -18,7 +18,10 @@ import type { WantedSet } from '../../session/wanted-set.ts';
 import { ensureRequest } from './certificate-request.ts';
 import { PodCertificate } from './pod-certificate.ts';
 
-/** A signer that responds within this time causes no FailedMount event. */
+/**
+ * How long the first volume setup waits for the signer. A signer that responds within this time causes no FailedMount
+ * event.
+ */
 const FIRST_ANSWER_MS = 2_000;
 
 export interface ProjectionNode {
@@ -55,8 +58,9 @@ export class Projections {
   }
 
   /**
-   * The files of the volume's certificate sources. In a `published` volume an unavailable source keeps its files, so
-   * that a deleted bundle does not hold up the rotation of a certificate beside it.
+   * Returns the files of the volume's trust bundle and certificate sources. If the volume was written before
+   * (`published`), an unavailable source keeps its old files, so that a deleted bundle does not block the rotation of a
+   * certificate in the same volume.
    * @throws MissingObjectError
    */
   async filesOf(pod: WantedPod, volume: Volume, published?: Published): Promise<Map<VolumeProjection, SourceFiles>> {
@@ -87,7 +91,7 @@ export class Projections {
     await Promise.all([...held.byStateFile.values()].map((certificate) => certificate.stop()));
   }
 
-  /** Leaves all files for the next agent. */
+  /** Stops all certificate renewals, and leaves their files for the next agent process. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await Promise.all([...this.#pods.keys()].map((podUid) => this.release(podUid)));

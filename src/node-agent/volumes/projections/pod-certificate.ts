@@ -11,14 +11,14 @@ import { answerOf } from './certificate-request.ts';
 import { type CertificateState, type Credential, loadState, saveState } from './certificate-state.ts';
 import { createPodKey, type PodKey } from './pod-key.ts';
 
-/** A corrected clock is noticed within this time. */
+/** The longest sleep, so that a correction of the clock is noticed within this time. */
 const MAX_SLEEP_MS = 60_000;
 /**
  * The minimum time between a signer's decision and the next request. If the clock is ahead, every new certificate looks
  * due.
  */
 const MIN_REQUEST_INTERVAL_MS = 60_000;
-/** The interval doubles with each refusal, up to this. */
+/** The interval between requests doubles with each refusal by the signer, up to this limit. */
 const MAX_REQUEST_INTERVAL_MS = 600_000;
 /** A request that the session has not delivered is read, or created again, at this interval. */
 const CONFIRM_INTERVAL_MS = 10_000;
@@ -69,7 +69,10 @@ export class PodCertificate {
     return this.#firstOutcome.promise;
   }
 
-  /** Adopts what an earlier agent saved, and continues in the background. Idempotent. @throws Error from the file */
+  /**
+   * Loads the state that an earlier agent process saved, and continues in the background. Idempotent. @throws Error
+   * when the state file cannot be read
+   */
   start(): Promise<void> {
     this.#loaded ??= loadState(this.#options.stateFile).then(
       (state) => {

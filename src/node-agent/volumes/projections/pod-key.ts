@@ -42,7 +42,10 @@ const keyTypes = new Map<string, KeyType>([
   ['ED25519', { generate: (done) => generateKeyPair('ed25519', {}, done), digest: null, algorithm: '06032b6570' }],
 ]);
 
-/** An RSA key takes seconds, on the small thread pool that also serves all of the agent's file I/O. */
+/**
+ * RSA keys are generated one at a time, because each takes seconds on the small thread pool that also serves all of the
+ * agent's file I/O.
+ */
 const MAX_PARALLEL_RSA_KEYS = 1;
 const rsaTurns = new Semaphore(MAX_PARALLEL_RSA_KEYS);
 const VERSION_AND_SUBJECT = Buffer.from('0201003000', 'hex');

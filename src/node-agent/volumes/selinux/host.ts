@@ -16,7 +16,7 @@ export interface SeLinux {
 export async function detectSeLinux(root = '/'): Promise<SeLinux | undefined> {
   const read = (path: string) => readFile(join(root, path), 'utf8').catch(() => undefined);
   const [enforce, label] = await Promise.all([read('sys/fs/selinux/enforce'), read('proc/self/attr/current')]);
-  // Every process is "kernel" until a policy is loaded.
+  // Until a policy is loaded, every process has the label "kernel", which has no colon.
   if (enforce === undefined || !label?.includes(':')) return undefined;
   const policy = /^\s*SELINUXTYPE=(\S+)/m.exec((await read('etc/selinux/config')) ?? '')?.[1] ?? 'targeted';
   const contexts = (await read(`etc/selinux/${policy}/contexts/lxc_contexts`)) ?? '';

@@ -6,8 +6,9 @@ const USER = /^\w+$/;
 const LEVEL = /^[\w.,:-]+$/;
 
 /**
- * The `context` to mount the volume with; empty if its files are to be relabeled. That is so with the policy Recursive,
- * and without a level, which the runtime then chooses at random.
+ * Returns the `context` option to mount the volume with, or an empty string if its files are to be relabeled instead.
+ * Files are relabeled with `seLinuxChangePolicy: Recursive`, and when no level is set, because the runtime then chooses
+ * a random level.
  * @param fileContext The policy's label for files of containers, `user:role:type:level`.
  * @throws Error if the containers that mount the volume need different labels, or a label is malformed
  */
@@ -55,7 +56,7 @@ export function storesLabels(mountinfo: string, target: string): boolean {
   );
   const line = mountinfo.split('\n').findLast((one) => one.split(' ')[4] === escaped);
   const [type = '', , options = ''] = line?.split(' - ')[1]?.split(' ') ?? [];
-  // Other nodes may use the same NFS export under other labels.
+  // NFS is never relabeled, because other nodes may use the same export with other labels.
   return !type.startsWith('nfs') && options.split(',').includes('seclabel') && !/(^|,)context=/.test(options);
 }
 

@@ -145,7 +145,7 @@ describe.skipIf(!canMount)('a local directory', () => {
       { name: claimed.persistentVolumeClaim!.claimName, volume: claimed.name, place: mount!.hostPath },
     ]);
     expect(await storageWith().hasVolumes(pod)).toBe(true);
-    // As after a reboot.
+    // Unmounts the volume, as a reboot does.
     await mounter.unmount(mount!.hostPath);
     expect(await storageWith().hasVolumes(pod)).toBe(false);
     await prepare(pod, local);

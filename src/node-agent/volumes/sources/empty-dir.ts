@@ -14,12 +14,12 @@ import { hugePageOptions, isHugePageMedium } from './huge-pages.ts';
 import type { VolumeSource } from './source.ts';
 
 const SET_GROUP = 0o2000;
-/** Kubelet leaves the root of a tmpfs with the kernel's default mode, which has this bit. */
+/** The sticky bit. kubelet leaves the root of a tmpfs with the kernel's default mode, which has this bit. */
 const STICKY = 0o1000;
 
 /**
- * `directoryOf` returns the directory for a pod's disk-backed emptyDirs, which are symlinked from their usual place.
- * One that already exists at the usual place stays there.
+ * `directoryOf` returns the directory for a pod's disk-backed emptyDirs. The volume's path in the pod's directory is
+ * then a symlink into it. An emptyDir that already exists at that path is not moved.
  */
 export function emptyDirSource(mounter: Mounter, directoryOf?: (podUid: string) => string): VolumeSource {
   return {
@@ -31,7 +31,8 @@ export function emptyDirSource(mounter: Mounter, directoryOf?: (podUid: string) 
       const source = volume.emptyDir!;
       const { medium } = source;
       const found = await lstat(place).catch(() => undefined);
-      // An earlier agent version put this huge pages volume on disk, and containers have that directory mounted.
+      // A symlink here is a huge pages volume that an earlier agent version put on disk. It is kept, because containers
+      // have that directory mounted.
       if (found?.isSymbolicLink() && isInMemory(source)) return;
       const isNew = !(await stat(place).catch(() => undefined));
       const isLinked = isNew && directoryOf !== undefined && !isInMemory(source);

@@ -9,7 +9,10 @@ export function isHugePageMedium(medium: string | undefined): medium is string {
   return medium === 'HugePages' || medium?.startsWith(SIZED_MEDIUM) === true;
 }
 
-/** The pod's cgroup limits the pages, so the mount has no size. @throws Error unless one requested page size fits */
+/**
+ * Returns the mount options. They have no size limit, because the pod's cgroup limits the pages. @throws Error unless
+ * exactly one requested page size matches the medium
+ */
 export function hugePageOptions({ spec }: WantedPod, medium: string): string[] {
   const names = [spec, ...spec.containers, ...(spec.initContainers ?? [])].flatMap(({ resources }) =>
     Object.keys({ ...resources?.requests, ...resources?.limits }),

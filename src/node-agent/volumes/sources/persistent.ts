@@ -20,7 +20,7 @@ export interface GrowRequest extends Pick<ShowRequest, 'name' | 'spec' | 'pod'> 
 
 export interface PersistentSource {
   handles(spec: PersistentVolumeSpec): boolean;
-  /** Mounts or symlinks the volume at its place. @throws Error that says what is wrong on this node */
+  /** Mounts or symlinks the volume at `request.place`. @throws Error that says what is wrong on this node */
   show(request: ShowRequest): Promise<void>;
   /** Called again for a volume that the pod already has. Any resulting work runs in the background. */
   refresh?(request: ShowRequest): void;

@@ -10,7 +10,7 @@ import type { WantedPod } from '../../pod/types.ts';
 export interface VolumeRequest {
   readonly pod: WantedPod;
   readonly volume: Volume;
-  /** The volume's place. Its parent directory exists. */
+  /** The volume's path in the pod's directory. Its parent directory exists. */
   readonly place: string;
   readonly context: FieldContext;
   readonly objects: PodObjects;
@@ -23,11 +23,13 @@ export interface VolumeSource {
   /** Whether its content counts toward the pod's ephemeral storage. */
   usesPodDisk(volume: Volume): boolean;
   /**
-   * Whether the data exists independently of the pod. It is then never stored in the pod's directory, and the place is
-   * a symlink or a mount point.
+   * Whether the data exists independently of the pod. It is then never stored in the pod's directory, and the volume's
+   * path there is a symlink or a mount point.
    */
   readonly outlivesPod: boolean;
-  /** Sets up or refreshes the volume at its place, also after a reboot. @throws Error that says what is missing */
+  /**
+   * Sets up or refreshes the volume at `request.place`, also after a reboot. @throws Error that says what is missing
+   */
   prepare(request: VolumeRequest): Promise<void>;
   /**
    * Releases what the source holds for the pod outside the pod's directory. Mounts inside it are removed generically

@@ -74,8 +74,8 @@ export function iscsiSources(options: IscsiOptions): { inline: VolumeSource; per
     await mountForPod(mounter, podsRoot, { pod, place, isReadOnly }, async (at) => {
       if (!isReadOnly) return mount(at, mountOptions);
       await mount(at, [...mountOptions, 'ro']).catch((error) => {
-        // Another pod has it mounted writable, and the kernel requires the same mode for both. This pod's container
-        // mounts are still read-only.
+        // If another pod uses the disk, retries without `ro`: that pod may have it mounted writable, and the kernel
+        // requires the same mode for both. This pod's container mounts are still read-only.
         if (!isShared) throw error;
         return mount(at, mountOptions);
       });

@@ -36,7 +36,7 @@ export class Logins {
   readonly #initiator: Initiator;
   readonly #sys: string;
   readonly #hasMultipath: () => Promise<boolean>;
-  /** By target. */
+  /** Serializes logins and logouts per target. */
   readonly #turns = new KeyedSemaphore();
 
   /** `sys` is /sys, or a test's substitute. `hasMultipath` returns whether multipathd is running. */

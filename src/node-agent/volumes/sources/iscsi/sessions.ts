@@ -52,7 +52,7 @@ async function readSession(sys: string, folder: string, name: string): Promise<S
   return { id, target, portal, interface: ifaceName, isUp: state === 'LOGGED_IN', disks };
 }
 
-/** `device/targetH:C:T/H:C:T:LUN/block/sda` */
+/** Returns a session's disks by LUN, from sysfs paths such as `device/targetH:C:T/H:C:T:LUN/block/sda`. */
 async function disksOf(device: string): Promise<Map<number, string>> {
   const disks = new Map<number, string>();
   for (const target of (await list(device)).filter((name) => name.startsWith('target'))) {

@@ -17,7 +17,9 @@ export class FakeMachine implements Machine {
   readonly interfaces = new Set(['default']);
   /** The exit code with which a login fails, by portal. */
   readonly refusals = new Map<string, number>();
-  /** The number of commands that still run. Later calls never return, which simulates the agent's death. */
+  /**
+   * The number of `iscsiadm` calls that will still run. Later calls never return, which simulates the agent's death.
+   */
   commandsLeft = Number.POSITIVE_INFINITY;
   #onDeath = () => {};
   /** The LUN of every disk. */
