@@ -17,7 +17,7 @@ const own = (labels: Record<string, string>, taints: NonNullable<Node['spec']>['
 });
 const judge = (spec: Partial<WantedPod['spec']>, capacity: NodeCapacity) => admit(testPod(spec), [], capacity);
 
-describe('a pod that does not fit the node', () => {
+describe('pod admission', () => {
   const required = (terms: object[]) => ({
     affinity: { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: terms } } },
   });
@@ -29,21 +29,21 @@ describe('a pod that does not fit the node', () => {
     ['a selector', { nodeSelector: { disk: 'ssd' } }],
     ['an affinity', bySsd],
     ['another name', byName('node-2')],
-  ])('is rejected by %s', (_, spec) => {
+  ])('rejects a pod that does not match the node: %s', (_, spec) => {
     expect(judge(spec, node({ node: own({ disk: 'hdd' }) }))).toEqual({
       reason: 'NodeAffinity',
       message: "Predicate NodeAffinity failed: node(s) didn't match Pod's node affinity/selector",
     });
   });
 
-  it('is admitted if the labels and name match, or the Node is not known yet', () => {
+  it("admits a pod if the node's labels and name match, or the Node is not known yet", () => {
     const capacity = node({ node: own({ disk: 'ssd' }) });
     for (const spec of [{ nodeSelector: { disk: 'ssd' } }, bySsd, byName('node-1')])
       expect(judge(spec, capacity)).toBeUndefined();
     expect(judge({ nodeSelector: { disk: 'ssd' } }, node())).toBeUndefined();
   });
 
-  it('is rejected by NoExecute taints, unless it tolerates them or is static', () => {
+  it('rejects a pod on a node with a NoExecute taint, unless the pod tolerates it or is static', () => {
     const capacity = node({ node: own({}, [{ key: 'bad', effect: 'NoExecute' }]) });
     expect(judge({}, capacity)).toEqual({
       reason: 'TaintToleration',
@@ -55,7 +55,7 @@ describe('a pod that does not fit the node', () => {
     expect(admit(fromFile, [], capacity)).toBeUndefined();
   });
 
-  it('is rejected for features that the host or runtime lacks', () => {
+  it('rejects a pod that needs a feature that the host or runtime lacks', () => {
     const profile = { appArmorProfile: { type: 'RuntimeDefault' } };
     expect(judge({ securityContext: profile }, node())).toEqual({
       reason: 'AppArmor',
@@ -71,7 +71,7 @@ describe('a pod that does not fit the node', () => {
     expect(judge(strict, node({ hasGroupsPolicy: true }))).toBeUndefined();
   });
 
-  it('counts the overhead of its RuntimeClass', () => {
+  it("counts the overhead of the pod's RuntimeClass", () => {
     const capacity = node({
       allocatable: new Map([
         ['pods', 110],

@@ -148,7 +148,7 @@ describe('serviceEnv', () => {
     expect(serviceEnv(services, 'ns', false).get('KUBERNETES_SERVICE_HOST')).toBe('10.1.0.1');
   });
 
-  it("supplies values for references, is overridden by the container's env, and must be known first", () => {
+  it("can be referenced and overridden by the container's env, which fails until the Services are known", () => {
     const container = testContainer('app', {
       env: [
         { name: 'URL', value: 'https://$(KUBERNETES_SERVICE_HOST)' },

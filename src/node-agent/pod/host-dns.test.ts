@@ -10,7 +10,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-test('skips a loopback resolver for its upstream servers, follows file changes, and uses only a configured file', () => {
+test('uses the upstream servers of a loopback resolver, follows file changes, and reads only the configured file if set', () => {
   const [usual, behind] = [join(folder, 'resolv.conf'), join(folder, 'behind.conf')];
   writeFileSync(usual, 'nameserver 127.0.0.53\n');
   const dns = new HostDns(undefined, [usual, behind]);

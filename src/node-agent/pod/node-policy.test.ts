@@ -103,7 +103,7 @@ it("keeps the image's named user when only a group is given", () => {
   expect([security?.runAsUsername, security?.runAsUser]).toEqual(['www', undefined]);
 });
 
-it('protects containers from the OOM killer by their share of the pod-level request', () => {
+it("computes a container's OOM score from its share of the pod-level memory request", () => {
   const containers = [testContainer('app'), testContainer('other')];
   const resources = { requests: { memory: '4Gi' }, limits: { memory: '6Gi' } };
   expect(specOf({}, {}, { containers, resources }).resources.oomScoreAdj).toBe(750);

@@ -126,7 +126,7 @@ it('limits parallel pulls, and merges identical ones', async () => {
   expect(runtime.calls).toEqual(['pull a:1', 'pull b:1']);
 });
 
-describe('while the registry is unavailable', () => {
+describe('an image pull while the registry is unavailable', () => {
   const other = (access: ImageAccess) => ({ name: image, digest: `sha256:${'1'.repeat(64)}`, atMs: 5, access });
   const ofAnn = { secrets: [{ namespace: 'default', name: 'ann', uid: 'ann', hash: '' }] };
 

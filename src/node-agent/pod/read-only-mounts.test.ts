@@ -9,7 +9,7 @@ test.each([
   ['IfPossible', true, true],
   ['IfPossible', false, false],
   ['Enabled', true, true],
-])('%s with support %s: %s', (mode, isSupported, expected) => {
+])('recursiveReadOnly %s with runtime support %s gives %s', (mode, isSupported, expected) => {
   expect(isRecursivelyReadOnly(mount(mode), isSupported)).toBe(expected);
   expect(mountStatuses([mount(mode)], isSupported)).toEqual([
     { name: 'v', mountPath: '/v', readOnly: true, recursiveReadOnly: expected ? 'Enabled' : 'Disabled' },

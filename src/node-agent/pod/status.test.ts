@@ -11,7 +11,7 @@ function status(pod: StatusInput['pod'], observed: Partial<ObservedPod>, more: P
 const condition = (result: ReturnType<typeof status>, type: string) => result.conditions?.find((c) => c.type === type);
 
 describe('podStatus', () => {
-  it('of a pod whose container is being made: Pending, ContainerCreating', () => {
+  it('is Pending with ContainerCreating while the container is being created', () => {
     const result = status(testPod(), { sandboxes: [], ips: [] });
     expect(result).toMatchObject({
       phase: 'Pending',
@@ -24,7 +24,7 @@ describe('podStatus', () => {
     expect(result).not.toHaveProperty('podIP');
   });
 
-  it('of a running pod: Running and Ready, with addresses and container id', () => {
+  it('is Running and Ready, with IPs and container ID, for a running pod', () => {
     const result = status(testPod(), { containers: [runtimeContainer('app', { startedAtMs: 5_000, attempt: 2 })] });
     expect(result).toMatchObject({ phase: 'Running', podIP: '10.0.0.9', podIPs: [{ ip: '10.0.0.9' }] });
     expect(result.containerStatuses?.[0]).toMatchObject({
@@ -43,7 +43,7 @@ describe('podStatus', () => {
     ]);
   });
 
-  it('of a container that could not start has the runtime error, unless there is a termination message', () => {
+  it('has the runtime error for a container that could not start, unless there is a termination message', () => {
     const message = 'exec: "/no/such/program": no such file or directory';
     const failed = ended('app', 128, 1_000, { reason: 'StartError', message });
     const terminated = (left: string) =>
@@ -55,7 +55,7 @@ describe('podStatus', () => {
     expect(terminated('last words')).toMatchObject({ message: 'last words' });
   });
 
-  it('of a rejected pod has the reason and no container statuses', () => {
+  it('has the reason and no container statuses for a rejected pod', () => {
     const ending = { kind: 'over' as const, phase: 'Failed', reason: 'OutOfcpu', message: 'too large', deadlineMs: 0 };
     const result = status(testPod(), { sandboxes: [], ips: [] }, { ending });
     expect(result).toMatchObject({ phase: 'Failed', reason: 'OutOfcpu', message: 'too large' });
@@ -112,7 +112,7 @@ describe('podStatus', () => {
     expect(containerStatuses.map(({ state }) => state?.terminated?.message?.length)).toEqual(Array(6).fill(2048));
   });
 
-  it('of a container in back-off: CrashLoopBackOff, with the last run', () => {
+  it('shows CrashLoopBackOff and the last run for a container in back-off', () => {
     const failed = ended('app', 3, 59_000, { streak: 1 });
     const result = status(testPod(), { containers: [failed], terminationMessages: new Map([[failed.id, 'boom']]) });
     expect(result.phase).toBe('Running');
@@ -152,7 +152,7 @@ describe('podStatus', () => {
     );
   });
 
-  it('with init containers: Pending, PodInitializing, not Initialized', () => {
+  it('is Pending and not Initialized while an init container runs', () => {
     const pod = testPod({ initContainers: [testContainer('init')] });
     const result = status(pod, { containers: [runtimeContainer('init')] });
     expect(result.phase).toBe('Pending');
@@ -166,7 +166,7 @@ describe('podStatus', () => {
     expect(condition(done, 'Initialized')?.status).toBe('True');
   });
 
-  it('with init containers, before there is a sandbox: every container waits as PodInitializing', () => {
+  it('shows all containers as PodInitializing while a pod with init containers has no sandbox', () => {
     const pod = testPod({ initContainers: [testContainer('init'), testContainer('other')] });
     const result = status(pod, { sandboxes: [], ips: [] });
     const all = [...(result.initContainerStatuses ?? []), ...(result.containerStatuses ?? [])];

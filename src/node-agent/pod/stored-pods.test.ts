@@ -53,7 +53,7 @@ test('a projected file gets no setuid or setgid bit', () => {
     expect(volumePayload({ name: 'v', ...source }, context, objects)?.get('name')?.mode).toBe(0o755);
 });
 
-test('no name adds a line to the hosts file', () => {
+test('a host alias or hostname with a line break cannot add a line to the hosts file', () => {
   const hostAliases = [{ ip: '192.0.2.1', hostnames: ['good', 'a\n192.0.2.66 bad'] }];
   const pod = testPod({ hostAliases, hostnameOverride: 'a\n192.0.2.66 bad' });
   const text = hostsFile(pod, ['10.0.0.1'], 'cluster.local');
@@ -62,7 +62,7 @@ test('no name adds a line to the hosts file', () => {
   expect(podHostname(pod)).toBe('web');
 });
 
-test('no search domain or option adds a line to resolv.conf', () => {
+test('a search domain or option with a line break cannot add a line to resolv.conf', () => {
   const bad = 'a\nnameserver 192.0.2.66';
   const dnsConfig = { searches: ['good', bad], options: [{ name: 'ndots', value: bad }, { name: 'edns0' }] };
   const hostDns = { servers: [], searches: [], options: [] };
@@ -76,7 +76,7 @@ test('an event reports a setuid bit that is not applied', () => {
   expect(ignoredFields(testPod({ volumes }))).toEqual([expect.stringContaining('downwardAPI.defaultMode')]);
 });
 
-test('a name with the final line break of a YAML block is applied', () => {
+test('a host alias, search domain or option that ends in a line break, as in a YAML block, is still applied', () => {
   const pod = testPod({
     hostAliases: [{ ip: '192.0.2.1', hostnames: ['db\n', 'cache'] }],
     dnsConfig: { searches: ['example.org\n'], options: [{ name: 'ndots', value: '2\n' }] },

@@ -543,7 +543,7 @@ describe('a resize of pod-level resources', () => {
     expect(changes()).toEqual([]);
   });
 
-  it('stays deferred across a restart of the agent, and an upgrade resizes nothing', async () => {
+  it("stays deferred across an agent restart, and is not triggered by an older agent's status", async () => {
     start(sized('20Mi'));
     await until(() => last()?.phase === 'Running');
     const { resources: _, allocatedResources: __, ...ofOlderAgent } = last()!;

@@ -104,7 +104,7 @@ async function start(count: number, random = () => 0) {
   return { masters, session, warnings, pass, passUntil, hellos };
 }
 
-it('stays with its master while all masters stall', { timeout }, async () => {
+it('a session stays with its master while all masters stall', { timeout }, async () => {
   const { masters, session, pass, hellos } = await start(2);
   for (const master of masters) master.stall();
   await pass(3 * SILENCE_MS);
@@ -115,7 +115,7 @@ it('stays with its master while all masters stall', { timeout }, async () => {
   expect(hellos()).toEqual([1, 0]);
 });
 
-it('leaves a silent master for one that responds', { timeout }, async () => {
+it('a session leaves a silent master for one that responds', { timeout }, async () => {
   const { masters, pass, hellos } = await start(2);
   masters[0]!.stall();
   await pass(SILENCE_MS - 1_000);
@@ -124,7 +124,7 @@ it('leaves a silent master for one that responds', { timeout }, async () => {
   await masters[1]!.dispatcher.until(() => hellos()[1] === 1);
 });
 
-it('replaces a dead connection to a master that can be reached', { timeout }, async () => {
+it('a session replaces a dead connection to a master that is reachable', { timeout }, async () => {
   const { masters, passUntil, hellos } = await start(1);
   const { dispatcher } = masters[0]!;
   masters[0]!.loseConnections();
@@ -133,7 +133,9 @@ it('replaces a dead connection to a master that can be reached', { timeout }, as
   await passUntil(() => dispatcher.heartbeats > before + 2);
 });
 
-it('backs off its timeout for a slow store, and keeps the connection', { timeout }, async () => {
+it('a session doubles its acknowledgement timeout for a slow master, up to a limit, and keeps the connection', {
+  timeout,
+}, async () => {
   const { masters, session, warnings, passUntil } = await start(1);
   const master = masters[0]!;
   const { connections } = master;
@@ -144,7 +146,7 @@ it('backs off its timeout for a slow store, and keeps the connection', { timeout
   expect(master.connections).toBe(connections);
 });
 
-it('stays with an overloaded master until another one has capacity', { timeout }, async () => {
+it('a session stays with an overloaded master until another master has capacity', { timeout }, async () => {
   const { masters, session, pass, hellos } = await start(2);
   for (const { dispatcher } of masters) Object.assign(dispatcher, { overloaded: true, acknowledges: false });
   session.sendPodStatus(testPod(), { phase: 'Running' });
@@ -155,7 +157,9 @@ it('stays with an overloaded master until another one has capacity', { timeout }
   await masters[1]!.dispatcher.until(() => hellos()[1] === 1);
 });
 
-it('leaves an overloaded master only by chance, so that not all nodes move at once', { timeout }, async () => {
+it('a session leaves an overloaded master only with a small probability, so that not all nodes move at once', {
+  timeout,
+}, async () => {
   let chance = 0.5;
   const { masters, session, pass, hellos } = await start(2, () => chance);
   Object.assign(masters[0]!.dispatcher, { overloaded: true, acknowledges: false });
@@ -167,7 +171,7 @@ it('leaves an overloaded master only by chance, so that not all nodes move at on
   await masters[1]!.dispatcher.until(() => hellos()[1] === 1);
 });
 
-it('does not leave a master before it knows whether the masters are overloaded', { timeout }, async () => {
+it('a session does not leave a master before it knows whether the masters are overloaded', { timeout }, async () => {
   const { masters, session, pass, warnings } = await start(2);
   for (const { dispatcher } of masters) Object.assign(dispatcher, { idleIntervalMs: 20_000, acknowledges: false });
   await pass(2_000);
@@ -178,7 +182,7 @@ it('does not leave a master before it knows whether the masters are overloaded',
   expect(warnings).toEqual([]);
 });
 
-it('pauses between heartbeats as long as a master allows, but not while it has something to report', {
+it('a node uses the idle heartbeat interval that a master allows, but not while it has something to report', {
   timeout,
 }, async () => {
   const { masters, session, pass } = await start(2);
@@ -197,7 +201,9 @@ it('pauses between heartbeats as long as a master allows, but not while it has s
   expect(large.nextMs).toBe(0);
 });
 
-it('checks whether masters with idle heartbeats are overloaded before it leaves one', { timeout }, async () => {
+it('a session checks whether masters on the idle heartbeat interval are overloaded before it leaves one', {
+  timeout,
+}, async () => {
   const { masters, session, pass, hellos } = await start(2);
   for (const { dispatcher } of masters) dispatcher.idleIntervalMs = 20_000;
   await pass(2_000);

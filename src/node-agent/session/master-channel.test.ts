@@ -35,7 +35,7 @@ it('MasterChannel returns the same client to all callers while its connection is
   expect(await channel.connect()).toBe(one);
 });
 
-it('MasterChannel reconnects after its connection broke or was distrusted', async () => {
+it('MasterChannel reconnects after its connection broke or was discarded with distrust()', async () => {
   const first = await channel.connect();
   const { failed } = await beat(first);
   const { address } = master;

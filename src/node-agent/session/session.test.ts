@@ -275,7 +275,7 @@ describe('Session', () => {
     ]);
   });
 
-  it('returns to its first choice once that is back', async () => {
+  it('returns to its preferred master once that master is back', async () => {
     const fast = 20;
     const monotonicMs = () => systemClock.monotonicMs() * fast;
     start({ ...systemClock, monotonicMs, setTimer: (ms, run) => systemClock.setTimer(ms / fast, run) });

@@ -85,7 +85,7 @@ test('a revoked node loses its stream and every route, also after a restart, unt
   expect((await restarted.ask('two')).statusCode).toBe(200);
 });
 
-test('a removed master is refused until a list without it arrives', async () => {
+test('a removed master is refused until a revocation list without it arrives', async () => {
   const { revocations, ask } = await start('masters.json');
   revocations.learn([{ name: 'trimast:master:m1', cutoffMs: Number.MAX_SAFE_INTEGER }]);
   expect((await ask('master')).statusCode).toBe(401);
@@ -94,7 +94,7 @@ test('a removed master is refused until a list without it arrives', async () => 
   expect((await (await start('masters.json')).ask('master')).statusCode).toBe(200);
 });
 
-test('tokens are reviewed again after a revocation, those of running requests too', async () => {
+test('after a revocation, tokens are reviewed again, including those of running requests', async () => {
   const { revocations, state, ask } = await start('tokens.json');
   const asPod = (path: string) => ask('none', path, { authorization: 'Bearer token' });
   const running = asPod('/doctor').catch(({ code }) => code);

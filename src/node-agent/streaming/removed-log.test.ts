@@ -34,7 +34,7 @@ test('prints all attempts, including compressed files, and honors tailLines and 
   expect(await read('limitBytes=5')).toBe('0\n1\n2');
 });
 
-test('fails if a compressed file is gone when its turn comes', async () => {
+test('fails if a compressed file is deleted before it is read', async () => {
   symlinkSync('deleted', join(folder, '2.log.20260102-000000001.gz'));
   writeFileSync(join(folder, '2.log'), lines(0, 10));
   await expect(read('')).rejects.toMatchObject({ code: 'ENOENT' });

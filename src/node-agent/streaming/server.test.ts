@@ -586,7 +586,7 @@ describe('SPDY/3.1', () => {
   });
 });
 
-test("port-forward over WebSocket channels: the ports must be valid, and the handshake is the runtime's", async () => {
+test('port-forward over WebSocket channels: rejects invalid ports, and relays the handshake to the runtime', async () => {
   const bad = execSocket('ports=80,none', 'v4.channel.k8s.io', '/portForward/default/web');
   const [, response] = await once(bad, 'unexpected-response');
   expect(JSON.parse(await text(response)).message).toBe(

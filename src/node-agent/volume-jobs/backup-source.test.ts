@@ -91,7 +91,7 @@ describe.skipIf(!canMount)('withBackupSource', () => {
     await expect(driver.transfers.withSnapshot(volumeId, fillDisk, async () => undefined)).rejects.toThrow(NoRoomError);
   });
 
-  test('a pause that is too long fails the backup, unless its policy or leader has no limit', async () => {
+  test('a pause that is too long fails the backup, unless the job allows a longer pause or has no source options', async () => {
     await start('ext4', [96, 64, 1]);
     const withSnapshot = driver.transfers.withSnapshot.bind(driver.transfers);
     vi.spyOn(driver.transfers, 'withSnapshot').mockImplementation((id, around, use, options) =>
@@ -151,7 +151,7 @@ describe.skipIf(!canMount)('withBackupSource', () => {
     expect(await driver.transfers.snapshotShortage(volumeId)).toBeUndefined();
   });
 
-  test('an unused volume is read in place, after replaying the journal that a power cut left', async () => {
+  test('an unused volume is read in place, after its journal is replayed following a power cut', async () => {
     await start();
     const image = join(driver.disk, 'volumes', volumeId, 'image');
     const crashed = join(driver.folder, 'crashed');
@@ -162,7 +162,7 @@ describe.skipIf(!canMount)('withBackupSource', () => {
     await expect(backUp({ consistency: 'snapshot' }, note)).rejects.toThrow('no room for a snapshot');
   });
 
-  test('a pod that needs an unused volume gets it, and the backup fails', async () => {
+  test('a pod can mount an unused volume during its backup, which then fails', async () => {
     await start();
     await driver.unmount(volumeId);
     let mounting: Promise<string> | undefined;
@@ -175,14 +175,14 @@ describe.skipIf(!canMount)('withBackupSource', () => {
     await writeFile(join(await mounting!, 'note'), 'writable');
   });
 
-  test("the backup of an unused volume fails if the image is written behind the driver's back", async () => {
+  test('the backup of an unused volume fails if another process writes to the image', async () => {
     await start();
     await driver.unmount(volumeId);
     const write = () => run('debugfs', ['-w', '-R', 'mkdir new', join(driver.disk, 'volumes', volumeId, 'image')]);
     await expect(backUp({}, write)).rejects.toThrow('was written during it');
   });
 
-  test('a live backup reads between the hooks, cannot write, and follows no link', async () => {
+  test('a live backup reads between the hooks, cannot write, and follows no symlink', async () => {
     await start();
     writeFileSync(join(driver.folder, 'outside'), 'of the node');
     symlinkSync(driver.folder, join(place, 'link'));

@@ -103,7 +103,7 @@ test.each([0, 1, 2])('a source that stops within frame %i fails the move', async
   await expect(move({ frames })).rejects.toThrow('ended the transfer early');
 });
 
-test('only the node that the seal names gets the image, and only from the source node that the job names', async () => {
+test("the image goes only to the node that the volume is sealed for, and comes only from the job's source node", async () => {
   await expect(move({ sealedFor: 'n3' })).rejects.toThrow('HTTP 403');
   await expect(move({ nodeName: 'n3' })).rejects.toThrow('the certificate belongs to "system:node:n1"');
 });

@@ -80,7 +80,7 @@ describe.each(programs.map((program, index) => ({ program, name: index === 0 ? '
       expect(String(repo.restoredFile('file'))).toBe('good');
     });
 
-    test('a rehearsal and a second cluster change nothing until one takes over, which stops the former owner', async () => {
+    test('a restore rehearsal or a second cluster changes nothing until it takes over, which stops the former owner', async () => {
       await repo.create().maintain();
       for (const _ of [1, 2]) await repo.backUp();
       const [files, ids] = [repo.files(), await repo.backupIds()];
@@ -98,7 +98,7 @@ describe.each(programs.map((program, index) => ({ program, name: index === 0 ? '
       expect(await repo.backupIds()).toEqual(ids);
     });
 
-    test('backups without records are unverified, restorable, and expire only after verified ones', async () => {
+    test('backups without completion records are unverified, restorable, and expire only once verified ones replace them', async () => {
       repo.create({ withBackups: true });
       const old = ['1298a50e', '30c436b4'];
       expect(await repo.maintain({ cluster: rehearsal, wasWriting: true, claims: ['uid-a'] })).toMatchObject({
@@ -176,7 +176,7 @@ describe.each(programs.map((program, index) => ({ program, name: index === 0 ? '
       return { ...repo.context, folder, disks: { roomBytes: async () => roomBytes, add } } as never;
     };
 
-    test('vanished data is damage, and nothing is pruned until its record is forgotten', async () => {
+    test('a backup whose data has vanished is reported as damage, and nothing is pruned until its record is forgotten', async () => {
       await repo.create().maintain();
       const { snapshot } = await repo.backUp({ source: { directory: 'a,b' } }, { consistency: 'live' });
       const { record } = (await repo.catalog()).backups[0]!;
@@ -225,7 +225,7 @@ describe.each(programs.map((program, index) => ({ program, name: index === 0 ? '
       expect({ damage, problem }).toEqual({ damage: undefined, problem: 'timeout' });
     });
 
-    test('an expected backup that is gone with its record is damage', async () => {
+    test('an expected backup is reported as damage if its completion record, or both record and data, are gone', async () => {
       await repo.create().maintain();
       const { snapshot } = await repo.backUp();
       const order = { keep, prune: true, claims: ['uid-a'], expected: [snapshot] };

@@ -8,7 +8,7 @@ it('builds read-only mount arguments from the mount that containerd returns', ()
   expect(mountArguments(layer, '/v')).toEqual(['-o', 'ro,rbind', '/a', '/v']);
 });
 
-it('makes layer paths relative to their common directory, so that they fit', () => {
+it('makes layer paths relative to their common directory, to shorten the mount options', () => {
   const options = ['index=off', 'lowerdir=/s/snapshots/12/fs:/s/snapshots/1/fs:/s/snapshots/3/fs'];
   expect(shortenLayers({ type: 'overlay', source: 'overlay', options })).toEqual({
     type: 'overlay',

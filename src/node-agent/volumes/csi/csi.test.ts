@@ -190,8 +190,8 @@ async function shownTo(storage: PodStorage, pod: WantedPod): Promise<string> {
 
 const methods = (driver: FakeDriver) => driver.calls.map(({ method }) => method.replace(/^node|Volume$/g, ''));
 
-describe.skipIf(!canMount)('a driver', () => {
-  it('is reported to the cluster when its socket appears, and removed when it disappears', async () => {
+describe.skipIf(!canMount)('CSI volumes', () => {
+  it('a driver is reported to the cluster when its socket appears, and removed when it disappears', async () => {
     await startAgent();
     const driver = await startDriver({ segments: { 'example.com/rack': 'r1' }, maxVolumes: 7 });
     const entry = { name, nodeID: 'one', topologyKeys: ['example.com/rack'], allocatable: { count: 7 } };
@@ -205,7 +205,7 @@ describe.skipIf(!canMount)('a driver', () => {
     await eventually(() => expect(drivers()).toEqual([]));
   });
 
-  it('is queried for its volume limit again if its CSIDriver sets an update period', async () => {
+  it('a driver is queried for its volume limit again if its CSIDriver sets an update period', async () => {
     put('csidrivers', { metadata: { name }, spec: { nodeAllocatableUpdatePeriodSeconds: 60 } } as CSIDriver);
     await startAgent();
     const driver = await startDriver({ maxVolumes: 7 });
@@ -215,7 +215,7 @@ describe.skipIf(!canMount)('a driver', () => {
     await eventually(() => expect(drivers()?.[0]?.allocatable).toEqual({ count: 5 }));
   });
 
-  it('applies fsGroup to an inline volume with an fsType', async () => {
+  it('fsGroup is applied to an inline volume with an fsType', async () => {
     put('csidrivers', { metadata: { name }, spec: { volumeLifecycleModes: ['Ephemeral'] } } as CSIDriver);
     const storage = await startAgent();
     await startDriver();
@@ -225,7 +225,7 @@ describe.skipIf(!canMount)('a driver', () => {
     expect((await stat(await shownTo(storage, pod))).gid).toBe(1234);
   });
 
-  it('keeps an emptyDir where backup agents look, counts it there, and removes it with the pod', async () => {
+  it('an emptyDir is stored and measured where backup agents look for it, and is removed with the pod', async () => {
     const storage = await startAgent();
     const scratch = { name: 'data', emptyDir: {} };
     const pod = podOf('uid-1');
@@ -240,7 +240,7 @@ describe.skipIf(!canMount)('a driver', () => {
     expect(await readdir(join(folder, 'kubelet/pods'))).toEqual([]);
   });
 
-  it('stages a volume once, publishes it to each pod, and undoes both, also after an agent restart', async () => {
+  it('a volume is staged once and published to each pod, and both are undone, also after an agent restart', async () => {
     const storage = await startAgent();
     const driver = await startDriver();
     await mkdir(driver.folderOf('vol'));
@@ -263,7 +263,7 @@ describe.skipIf(!canMount)('a driver', () => {
     expect(await readdir(join(folder, `kubelet/plugins/kubernetes.io/csi/${name}`))).toEqual([]);
   });
 
-  it('is not called to publish a ReadWriteOncePod volume to a second pod until the first has released it', async () => {
+  it('a ReadWriteOncePod volume is not published to a second pod until the first has released it', async () => {
     const storage = await startAgent();
     const driver = await startDriver();
     await mkdir(driver.folderOf('vol'));
@@ -276,7 +276,7 @@ describe.skipIf(!canMount)('a driver', () => {
     expect(methods(driver)).toEqual(['Stage', 'Publish', 'Unpublish', 'Unstage', 'Stage', 'Publish']);
   });
 
-  it('that fails, hangs or is missing produces a clear error, and blocks no other volume', async () => {
+  it('a driver that fails, hangs or is missing produces a clear error, and blocks no other volume', async () => {
     const storage = await startAgent();
     const pod = podOf('uid-1');
     await expect(prepare(storage, pod)).rejects.toThrow(
@@ -299,7 +299,7 @@ describe.skipIf(!canMount)('a driver', () => {
     await hanging;
   });
 
-  it("receives secrets, pod info and tokens, and the volume gets the pod's fsGroup", async () => {
+  it("a driver receives secrets, pod info and tokens, and the volume gets the pod's fsGroup", async () => {
     const about: CSIDriver = {
       metadata: { name },
       spec: {
@@ -334,7 +334,7 @@ describe.skipIf(!canMount)('a driver', () => {
     expect((await stat(driver.folderOf('vol'))).gid).toBe(4000);
   });
 
-  it('applies the fsGroup of each new pod, but keeps the modes if a pod with that group uses the volume', async () => {
+  it("each new pod's fsGroup is applied, but file modes are kept if a pod with that group already uses the volume", async () => {
     const storage = await startAgent();
     const driver = await startDriver();
     const [file, outside] = [join(driver.folderOf('vol'), 'file'), join(folder, 'outside')];
@@ -363,7 +363,7 @@ describe.skipIf(!canMount)('a driver', () => {
       put('csidrivers', { metadata: { name }, spec: { attachRequired: false, seLinuxMount: true } } as CSIDriver);
     });
 
-    it('mounts with the label of the pod, and holds back a pod with another label until the first is gone', async () => {
+    it("a volume is mounted with the pod's label, and a pod with another label waits until the first is gone", async () => {
       const storage = await startAgent(seLinux);
       const driver = await startDriver();
       await mkdir(driver.folderOf('vol'));
@@ -375,7 +375,7 @@ describe.skipIf(!canMount)('a driver', () => {
       await prepare(storage, other);
     });
 
-    it('shares a mount that was created without SELinux support', async () => {
+    it('a new pod shares a mount that was created without SELinux support', async () => {
       const earlier = await startAgent();
       const driver = await startDriver();
       await mkdir(driver.folderOf('vol'));
@@ -386,7 +386,7 @@ describe.skipIf(!canMount)('a driver', () => {
     });
   });
 
-  it('applies fsGroup to a ReadWriteOncePod volume by default', async () => {
+  it('fsGroup is applied to a ReadWriteOncePod volume by default', async () => {
     const storage = await startAgent();
     const driver = await startDriver();
     await mkdir(driver.folderOf('vol'));
@@ -395,7 +395,7 @@ describe.skipIf(!canMount)('a driver', () => {
     expect((await stat(driver.folderOf('vol'))).gid).toBe(4000);
   });
 
-  it('mounts a claim that a pod lists twice both read-only and writable', async () => {
+  it('a claim that a pod lists twice is mounted both read-only and writable', async () => {
     const storage = await startAgent();
     const driver = await startDriver();
     await mkdir(driver.folderOf('vol'));
@@ -410,7 +410,7 @@ describe.skipIf(!canMount)('a driver', () => {
     await writeFile(join(writable!.hostPath, 'file'), '');
   });
 
-  it("finds every pod in kubelet's directory, and volumes under kubelet's keys", async () => {
+  it("every pod has a directory below kubelet's, and volume records use kubelet's field names", async () => {
     const storage = await startAgent();
     const driver = await startDriver();
     await mkdir(driver.folderOf('vol'));
@@ -426,7 +426,7 @@ describe.skipIf(!canMount)('a driver', () => {
     expect(await readdir(join(folder, 'kubelet/pods'))).toEqual([]);
   });
 
-  it('gets a volume once it is attached, which the node reports as in use until all pods release it', async () => {
+  it('a volume is mounted once it is attached, and is reported as in use until all pods release it', async () => {
     put('csidrivers', { metadata: { name }, spec: {} } as CSIDriver);
     const storage = await startAgent();
     const driver = await startDriver();
@@ -443,7 +443,7 @@ describe.skipIf(!canMount)('a driver', () => {
     await eventually(() => expect(inUse).toEqual([]));
   });
 
-  it('is not called before a master knows that the volume is in use, nor while it is being detached', async () => {
+  it('a driver is not called before a master knows that the volume is in use, nor while the volume is being detached', async () => {
     put('csidrivers', { metadata: { name }, spec: {} } as CSIDriver);
     const attachment = attachmentName({ driver: name, volumeHandle: 'vol' }, 'node-1');
     const metadata = { name: attachment, deletionTimestamp: new Date(0).toISOString() };
@@ -464,7 +464,7 @@ describe.skipIf(!canMount)('a driver', () => {
     expect(methods(driver)).toEqual(['Stage', 'Publish']);
   });
 
-  it('expands the file system after its volume, and updates the claim', async () => {
+  it('the file system is expanded after its volume, and the claim is updated', async () => {
     const claim: PersistentVolumeClaim = {
       metadata: { namespace: 'default', name: 'mine' },
       status: { phase: 'Bound', capacity: { storage: '1Gi' } },
@@ -492,7 +492,7 @@ describe.skipIf(!canMount)('a driver', () => {
     expect(grown.status?.conditions).toBeUndefined();
   });
 
-  it('is called to republish a volume if it sets requiresRepublish', async () => {
+  it('a volume is republished if its driver sets requiresRepublish', async () => {
     const spec = { attachRequired: false, requiresRepublish: true, tokenRequests: [{ audience: 'vault' }] };
     put('csidrivers', { metadata: { name }, spec } as CSIDriver);
     const storage = await startAgent();
@@ -514,7 +514,7 @@ describe.skipIf(!canMount)('a driver', () => {
     });
   });
 
-  it('reports the usage and health of a volume, and the pod gets an event for a problem', async () => {
+  it('a driver reports the usage and health of a volume, and the pod gets an event for a problem', async () => {
     const storage = await startAgent();
     const nodeCan = [NodeCapability.STAGE_UNSTAGE_VOLUME, NodeCapability.GET_VOLUME_STATS, 4 as NodeCapability];
     const driver = await startDriver({ nodeCan });
@@ -529,7 +529,7 @@ describe.skipIf(!canMount)('a driver', () => {
     await eventually(() => expect(problems).toEqual(['uid-1 Volume data: a disk is missing']));
   });
 
-  it('creates an inline volume only if it declares the Ephemeral lifecycle mode', async () => {
+  it('an inline volume is created only if its driver declares the Ephemeral lifecycle mode', async () => {
     const storage = await startAgent();
     const driver = await startDriver();
     const pod = podOf('uid-1', { volumes: [{ name: 'data', csi: { driver: name } }] });

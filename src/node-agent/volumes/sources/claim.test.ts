@@ -69,7 +69,7 @@ async function mountsOf(pod: WantedPod, container: Container = pod.spec.containe
   return storage.mounts(request);
 }
 
-it('gives a container no device from a directory', async () => {
+it('refuses a directory volume in volumeDevices', async () => {
   const container = testContainer('app', { volumeDevices: [{ name: 'data', devicePath: '/dev/data' }] });
   const scratch = podOf('uid-1', { containers: [container], volumes: [{ name: 'data', emptyDir: {} }] });
   await prepare(scratch, {});
