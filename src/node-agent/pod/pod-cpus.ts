@@ -66,7 +66,10 @@ export class PodCpus {
         this.#applied.set(id, cpus);
       } catch (err) {
         if (err instanceof RuntimeError && err.code === 'not-found') continue;
-        context.logger.warn({ err, pod: this.#pod.name, container: name, cpus }, 'container not moved to its CPUs');
+        context.logger.warn(
+          { err, pod: this.#pod.name, container: name, cpus },
+          'cannot update the cpuset of the container, will retry',
+        );
         isDone = false;
       }
     }

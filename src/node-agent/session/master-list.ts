@@ -52,7 +52,7 @@ export class MasterList {
     } catch (error) {
       this.#logger?.warn(
         { reason: (error as Error).message },
-        'the list of masters could not be kept for the next start',
+        'the list of masters could not be saved for the next start',
       );
     }
     this.#notify();

@@ -508,7 +508,7 @@ export class Session {
         return;
       }
       this.#returnMs = Math.min(2 * this.#returnMs, MAX_RETURN_MS);
-      logger.debug({ master: home }, 'session returns to its first choice');
+      logger.debug({ master: home }, 'reconnecting to the preferred master');
       const stream = this.#stream;
       this.#stream = undefined;
       this.#isWelcome = false;

@@ -44,7 +44,7 @@ export interface HostShutdownOptions {
 export async function stopPodsOnHostShutdown(options: HostShutdownOptions): Promise<void> {
   const { socket, podsRoot, nodeAddress, logger } = options;
   if (!(await isHostShuttingDown())) return;
-  logger.info('the host shuts down: stopping pods');
+  logger.info('the host is shutting down: stopping pods');
   const runtime = createCriRuntime(socket, logger);
   try {
     options.onShutdown?.();

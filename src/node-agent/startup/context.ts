@@ -26,7 +26,7 @@ export interface StartContext {
 }
 
 export function createContext(config: AgentConfig, masters: MasterList, logger: Logger): StartContext {
-  if (config.runtime.kind !== 'containerd') throw new Error('not a node with containerd');
+  if (config.runtime.kind !== 'containerd') throw new Error("this node's runtime is not containerd");
   const certificates = reloading(config.tls, logger);
   const started = Promise.withResolvers<NodeAgent>();
   let current: NodeAgent | undefined;

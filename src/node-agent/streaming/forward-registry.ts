@@ -50,7 +50,9 @@ export class RegistryForwarder {
 
   /** Returns the first reachable master. @throws Error */
   async #find(signal: AbortSignal): Promise<string> {
-    let reason: unknown = new Error('this node does not know any ("imageRegistries")');
+    let reason: unknown = new Error(
+      'this node knows no master address (see "imageRegistries" in the agent\'s configuration)',
+    );
     for (const address of this.#addresses()) {
       try {
         await reach(address, reachMs, this.#clock, signal);

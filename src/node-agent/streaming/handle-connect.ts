@@ -20,7 +20,7 @@ export async function handleConnect(
   upgrade: UpgradeRequest,
 ): Promise<void> {
   if (upgrade.request.headers.upgrade?.toLowerCase() !== tcpProtocol) {
-    throw new ApiError('BadRequest', `a connection to a pod is an upgrade to ${tcpProtocol}`);
+    throw new ApiError('BadRequest', `a connection to a pod needs the header "Upgrade: ${tcpProtocol}"`);
   }
   if (!pod?.podIp) throw new ApiError('ServiceUnavailable', `pod "${name}" has no address on this node`);
   const { podIp: host } = pod;

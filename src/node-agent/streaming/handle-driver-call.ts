@@ -30,7 +30,8 @@ export async function handleDriverCall(
   const method = [Identity, Controller]
     .find(({ typeName }) => typeName === service)
     ?.methods.find((one): one is DescMethodUnary => one.methodKind === 'unary' && one.name === methodName);
-  if (!method) throw new ApiError('NotFound', `drivers have no call "${service}/${methodName}"`);
+  if (!method)
+    throw new ApiError('NotFound', `"${service}/${methodName}" is not a CSI call that can be forwarded to a driver`);
   const input = fromBinary(method.input, await bodyOf(request));
   try {
     const answer = await driverOf(findDriver, name).call(method, input);
@@ -59,7 +60,10 @@ async function bodyOf(request: IncomingMessage): Promise<Buffer> {
   for await (const chunk of request) {
     bytes += (chunk as Buffer).length;
     if (bytes > maxRequestBytes)
-      throw new ApiError('RequestEntityTooLarge', `a call of a driver has at most ${maxRequestBytes} bytes`);
+      throw new ApiError(
+        'RequestEntityTooLarge',
+        `the request to the CSI driver is larger than ${maxRequestBytes} bytes`,
+      );
     chunks.push(chunk as Buffer);
   }
   return Buffer.concat(chunks);

@@ -20,7 +20,7 @@ export async function handleLogEvents(
   response: ServerResponse,
 ): Promise<void> {
   if (request.method !== 'POST') throw new ApiError('MethodNotAllowed', 'events must be sent with POST');
-  if (!take) throw new ApiError('ServiceUnavailable', 'this node sends no logs');
+  if (!take) throw new ApiError('ServiceUnavailable', 'this node does not ship logs');
   const lines = (await bodyOf(request, maxBytes)).toString().split('\n');
   try {
     await take(

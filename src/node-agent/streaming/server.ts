@@ -187,7 +187,7 @@ export async function startStreamingServer(options: StreamingServerOptions): Pro
           response,
         );
       } else if (route.kind === 'host') {
-        if (!options.hostPages) throw new ApiError('NotFound', 'this node has no host of its own');
+        if (!options.hostPages) throw new ApiError('NotFound', 'this is a hollow node: it has no host to inspect');
         const body = JSON.stringify(await options.hostPages[route.what]());
         response.writeHead(200, { 'content-type': 'application/json' }).end(body);
       } else if (route.kind === 'node') {

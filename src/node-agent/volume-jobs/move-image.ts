@@ -22,7 +22,7 @@ const idleTimeoutMs = 120_000;
  */
 export async function serveImage(disks: Transfers, id: string, request: IncomingMessage, response: ServerResponse) {
   const caller = String((request.socket as TLSSocket).getPeerCertificate().subject?.CN);
-  if (!caller.startsWith(nodePrefix)) throw new ApiError('Forbidden', 'only nodes fetch volumes');
+  if (!caller.startsWith(nodePrefix)) throw new ApiError('Forbidden', 'only nodes may fetch volume images');
   const { image, record } = await disks.sealedFor(id, caller.slice(nodePrefix.length)).catch((cause: Error) => {
     throw new ApiError('Forbidden', cause.message, undefined, { cause });
   });

@@ -289,7 +289,7 @@ class InMemoryRuntime implements HollowRuntime {
       this.#usedIps.add(ip);
       return ip;
     }
-    throw new RuntimeError('failed', 'no address is left in the range of the node');
+    throw new RuntimeError('failed', "the node's pod CIDR has no free address");
   }
 }
 

@@ -69,7 +69,9 @@ export function iscsiSources(options: IscsiOptions): { inline: VolumeSource; per
         // node.
         if (isShared || !error.message.includes('already mounted')) throw error;
         const what = `LUN ${target.lun} of iSCSI target "${target.name}"`;
-        throw new Error(`${what} is in use on another node: its pods there have to end first`, { cause: error });
+        throw new Error(`${what} is in use on another node: the pods that use it there must stop first`, {
+          cause: error,
+        });
       });
     await mountForPod(mounter, podsRoot, { pod, place, isReadOnly }, async (at) => {
       if (!isReadOnly) return mount(at, mountOptions);

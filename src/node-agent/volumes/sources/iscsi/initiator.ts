@@ -134,7 +134,7 @@ const reasons: ReadonlyMap<number, string> = new Map([
   [11, noAnswer],
   [12, 'the kernel of this node has no iSCSI (module iscsi_tcp)'],
   [18, noDaemon],
-  [19, "it refuses the login. Compare the volume's iqn with the names that are served there"],
+  [19, "it refuses the login. Compare the volume's iqn with the target names that the portal serves"],
   [20, noDaemon],
   [23, 'this node cannot resolve the name of the portal'],
   [24, "it refuses this node's name or password: compare the volume's secretRef and initiatorName with its settings"],
