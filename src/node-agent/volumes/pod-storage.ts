@@ -66,8 +66,8 @@ export interface PodStorage {
   /** Returns the current content of a file that the agent wrote into a volume, or undefined if it is missing. */
   written(podUid: string, volume: string, path: string): Promise<string | undefined>;
   /**
-   * Returns a file in a volume, for `fileKeyRef`, or undefined if it is missing. @throws Error when the path leads out
-   * of the volume.
+   * Returns the text of a file in a volume, for `fileKeyRef`, or undefined if the file is missing.
+   * @throws Error when the path leads out of the volume.
    */
   volumeFile(pod: WantedPod, volume: string, path: string): Promise<string | undefined>;
   /** Returns one container's mounts, and creates its termination message file and the pod's hosts file. */
