@@ -27,7 +27,7 @@ const leaderChance = 0.7;
 const slowSyncMs = [20, 400] as const;
 const allSlowSyncsMs = [50, 250, 400] as const;
 const roundTripsMs = [40, 150] as const;
-/** Typical of tunnels and VPNs. */
+/** Path MTUs that are typical of tunnels and VPNs. */
 const pathMtusBytes = [1_280, 1_400, 1_450] as const;
 /** The smallest cluster that keeps its quorum without one master. */
 export const mastersForFailover = 3;
@@ -153,7 +153,7 @@ const faults: Record<FaultKind, (context: FaultContext) => Promise<Injected>> = 
 
   async 'power-off'(context) {
     const master = await leaderOrAny(context, 1);
-    // Disconnected first, so that its peers see no connection close.
+    // Disconnects the master before killing it, so that its peers do not see its connections close.
     await context.target.shape(master, { disconnected: true });
     await context.target.kill(master);
     return {
@@ -214,7 +214,8 @@ async function shaped(context: FaultContext, shape: LinkShape): Promise<Injected
   ].filter(Boolean);
   return {
     detail: `${hit.length === masters.length ? 'every master' : hit.join(', ')}: ${what.join(', ')}`,
-    // TCP hardly makes progress under heavy loss.
+    // Packet loss on at least half of the masters counts as a loss of quorum, because TCP hardly makes progress under
+    // it.
     breaksQuorum: shape.lossPercent !== undefined && hit.length * 2 >= masters.length,
     heal: async () => {
       await Promise.all(hit.map((master) => context.target.shape(master, undefined)));

@@ -8,7 +8,7 @@ export interface Leading {
   endMs: number;
 }
 
-/** A master did not respond, so its role is unknown. */
+/** A period in which a master did not respond, so that its role is unknown. */
 export interface Unreachable {
   readonly master: string;
   readonly startMs: number;

@@ -89,7 +89,7 @@ function countFailures(operations: readonly RecordedOperation[]): FailureCount[]
   const counts = new Map<string, FailureCount>();
   for (const { outcome, reason: message = '' } of operations) {
     if (outcome === 'done') continue;
-    // Messages for one cause differ in the request and in times.
+    // Strips the request and the times from the message, so that failures with the same cause are counted together.
     const reason = message.replace(/^[A-Z]+ \S+: | \(\d{4}-\S+\)|\. Resolution note: $| after [\d.]+s,.*/g, '');
     const key = `${outcome} ${reason}`;
     counts.set(key, { outcome, reason, count: (counts.get(key)?.count ?? 0) + 1 });

@@ -12,7 +12,7 @@ export interface FaultRecord {
   healMs: number;
   /** The time when healing finished. */
   endMs: number;
-  /** It left no healthy majority, so writes could not be expected. */
+  /** Whether the fault left no healthy majority, so that writes could not be expected to succeed. */
   breaksQuorum?: boolean;
 }
 
@@ -26,8 +26,8 @@ export interface NemesisOptions {
   readonly signal: AbortSignal;
   readonly leader: () => Promise<string | undefined>;
   /**
-   * Waits, for a bounded time, until a write succeeds. A fault that leaves a quorum is held that long, since healing it
-   * sooner would hide a cluster that cannot recover by itself.
+   * Waits, for a bounded time, until a write succeeds. A fault that leaves a quorum is not healed before then, because
+   * healing it sooner would hide a cluster that cannot recover on its own.
    */
   readonly untilWritable?: () => Promise<void>;
   /** Like `untilWritable`, for watches: waits, for a bounded time, until each watch is current or has been closed. */

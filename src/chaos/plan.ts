@@ -17,7 +17,7 @@ export interface PlannedFault {
 export interface PlanOptions {
   readonly seed: number;
   readonly durationMs: number;
-  /** A kind that is named twice comes twice as often. */
+  /** A kind that is listed twice is injected twice as often. */
   readonly faults: readonly FaultKind[];
   /** Mean time from one fault to the next. */
   readonly everyMs: number;

@@ -23,12 +23,18 @@ export interface PodConnection {
 export interface PodClient {
   /** Resolves when the pod has connected once. @throws Error when it does not */
   start(): Promise<void>;
-  /** Times are milliseconds since `sinceMs`, a wall-clock time, by the clock of the pod's node. */
+  /**
+   * Returns the pod's connections since the wall-clock time `sinceMs`. Their times are relative to `sinceMs`, and come
+   * from the clock of the pod's node.
+   */
   connections(sinceMs: number): Promise<PodConnection[]>;
   cleanUp(): Promise<void>;
 }
 
-/** Creates and removes `namespace`. The image needs `sh`, `nc` and `sleep`, as busybox has them. */
+/**
+ * Returns a client that creates `namespace` at the start and deletes it at cleanup. The image must contain `sh`, `nc`
+ * and `sleep`, as busybox does.
+ */
 export function podClient(access: ClusterAccess, namespace: string, image: string): PodClient {
   const withClient = async <T>(work: (client: HttpClient) => Promise<T>): Promise<T> => {
     const client = new HttpClient(access);

@@ -30,7 +30,7 @@ export interface ChaosOptions extends PlanOptions {
   readonly maxGapMs?: number;
   /** The longest time for which a watch may lack an acknowledged write. Without it, that is not checked. */
   readonly maxStaleMs?: number;
-  /** Faults that the caller left out because the target lacks them, for the report. */
+  /** Fault kinds that the caller left out because the target cannot inject them. They are listed in the report. */
   readonly unavailable?: readonly SkippedFault[];
   readonly signal?: AbortSignal;
   readonly onFault?: (fault: FaultRecord) => void;
@@ -105,7 +105,7 @@ export async function runChaos(
   try {
     await nemesis.run();
     await waitUntil(aborted, () => nowMs() >= options.durationMs);
-    // An outage at the end is followed until it is over or exceeds the limit.
+    // If writes are failing at the end of the run, waits until they recover or the gap exceeds the limit.
     await untilWritable();
   } finally {
     await Promise.all(sides.map((side) => side.stopWork()));
@@ -152,7 +152,10 @@ function faultsNotRun(options: ChaosOptions, done: readonly FaultRecord[]): Skip
   return [...(options.unavailable ?? []), ...missed.map((kind) => ({ kind, reason }))];
 }
 
-/** Returns warnings instead of throwing: a cluster that is still down must not cost the user the report. */
+/**
+ * Removes the test data. Returns warnings instead of throwing, so that the user gets the report even if the cluster is
+ * still down.
+ */
 async function cleanUp(accesses: readonly Pick<StoreAccess, 'name' | 'cleanUp'>[]): Promise<string[]> {
   const warnings: string[] = [];
   for (const access of accesses) {
@@ -190,7 +193,10 @@ class Side {
     this.#workload.start();
   }
 
-  /** Waits for a write that starts from now on. An earlier one proves nothing, but it restarts the gap. */
+  /**
+   * Waits until a write that began after this call is acknowledged, or until no write has been acknowledged for
+   * `maxGapMs`.
+   */
   untilWritable(maxGapMs: number, signal: AbortSignal): Promise<void> {
     const sinceMs = this.history.nowMs();
     return waitUntil(signal, () => {
@@ -199,7 +205,10 @@ class Side {
     });
   }
 
-  /** Waits until every watch has the latest write or has been ended, or until the limit is clearly exceeded. */
+  /**
+   * Waits until every watch has delivered the latest write or has been reopened, or until that write is older than
+   * `maxStaleMs`.
+   */
   async untilWatchesReact(maxStaleMs: number | undefined, signal: AbortSignal): Promise<void> {
     const last = this.history.operations.findLast((one) => isAcknowledgedWrite(one) && one.revision !== undefined);
     if (maxStaleMs === undefined || !last) return;

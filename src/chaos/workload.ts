@@ -79,7 +79,8 @@ export class Workload {
     let dueMs = performance.now() + prng.float() * pauseMs;
     while (!this.#stopped) {
       await sleep(dueMs - performance.now());
-      // After a slow response the schedule restarts from now. Missed operations are skipped.
+      // Schedules the next operation. After a slow response, missed operations are skipped instead of being sent in a
+      // burst.
       dueMs = Math.max(dueMs, performance.now() - pauseMs) + pauseMs * (0.5 + prng.float());
       const answered = await this.#step(name, store, prng, seen);
       if (!answered) await sleep(refusedPauseMs);

@@ -8,17 +8,21 @@ import { laterEpoch } from './offline/later-than-all.ts';
 import { revisionBump } from './offline/state-folder.ts';
 
 const concurrentReads = 8;
-/** An epoch this far above all lower ones was derived from the clock. Other epochs were incremented. */
+/**
+ * An epoch that exceeds all lower epochs by more than this is assumed to be derived from the clock instead of
+ * incremented.
+ */
 const clockEpochGap = 1_000;
 
 export interface LineBackup extends NamedBackup {
-  /** A string says why the manifest could not be read. */
+  /** The epoch in the backup's manifest, or a string that says why the manifest could not be read. */
   readonly epoch: number | 'damaged' | 'denied' | 'unavailable';
 }
 
 /**
- * Reads only the manifests. `known` caches the epochs by name, and keeps only those of `backups`. The backups in
- * `reread` are read despite the cache, but only damage overrides it.
+ * Reads each backup's epoch from its manifest. `known` caches the epochs by name, and is pruned to the names in
+ * `backups`. Backups in `reread` are read even if cached, but the result replaces the cached epoch only if the backup
+ * is damaged.
  */
 export async function readEpochs(
   target: Pick<BackupTarget, 'read'>,
@@ -53,7 +57,7 @@ async function readEpoch(target: Pick<BackupTarget, 'read'>, name: string): Prom
   }
 }
 
-/** Whether the cluster at `own` schedules by this backup, and may expire it. Pure. */
+/** Whether the backup counts for the schedule and retention of the cluster whose epoch and revision are `own`. Pure. */
 export function isOwnBackup(backup: LineBackup, own: { readonly epoch: number; readonly revision: number }): boolean {
   // Backups must expire even if the credentials cannot read them, so the revision decides. A restore raises the
   // revision by at least `revisionBump`.
@@ -62,13 +66,16 @@ export function isOwnBackup(backup: LineBackup, own: { readonly epoch: number; r
   return backup.epoch === own.epoch;
 }
 
-/** Names the damaged backups that are older than the newest `keep` of `own`, if there are that many. Pure. */
+/**
+ * Returns the names of the damaged backups that are older than the newest `keep` backups in `own`. Returns none if
+ * `own` has fewer than `keep`. Pure.
+ */
 export function expiredDamaged(damaged: readonly LineBackup[], own: readonly LineBackup[], keep: number): string[] {
   const oldestKeptAt = own.map(({ takenAt }) => takenAt).sort()[own.length - keep];
   return damaged.flatMap(({ name, takenAt }) => (oldestKeptAt !== undefined && takenAt < oldestKeptAt ? name : []));
 }
 
-/** The newest backup of each line, the highest revision first. Pure. */
+/** Returns the backup with the highest revision of each epoch, in descending order of revision. Pure. */
 export function newestOfLines(backups: readonly LineBackup[]): LineBackup[] {
   const sorted = backups
     .filter(({ epoch }) => typeof epoch === 'number')
@@ -77,14 +84,15 @@ export function newestOfLines(backups: readonly LineBackup[]): LineBackup[] {
 }
 
 /**
- * Returns the newest backup of each line that `epoch` did not replace: a later line, or one that continued in parallel.
- * Pure.
+ * Returns the newest backup of each epoch that competes with `epoch`: a later epoch, or an earlier one that still wrote
+ * backups after `epoch` began. Pure.
  */
 export function rivalLines(backups: readonly LineBackup[], epoch: number): LineBackup[] {
   const lower = backups.flatMap((one) => (typeof one.epoch === 'number' && one.epoch < epoch ? one.epoch : []));
   const isFromClock = lower.every((one) => epoch - one > clockEpochGap);
   const [firstAt] = backups.flatMap((one) => (one.epoch === epoch ? one.takenAt : [])).sort();
-  // The line's first backups may have expired, so a clock-derived epoch is a better estimate of its start.
+  // The first backups of `epoch` may have expired, so an epoch that was derived from the clock also serves as its start
+  // time.
   const isAfterStart = ({ takenAt }: LineBackup) =>
     (firstAt !== undefined && takenAt > firstAt) || (isFromClock && laterEpoch(Date.parse(takenAt)) > epoch);
   const isRival = (one: LineBackup) =>

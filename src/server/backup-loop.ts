@@ -57,7 +57,10 @@ export function startBackupLoop(
   const status: BackupLoopStatus = {};
   const { clusterId, epoch = 1 } = source.identity;
   const epochs = new Map<string, number>();
-  /** The backups that count. Each survey reads their manifests again, to notice damage. */
+  /**
+   * The names of the backups that count for the schedule and retention. Each survey rereads their manifests to detect
+   * damage.
+   */
   let counted = new Set<string>();
   let cancel = () => {};
   let hasWarned = false;
@@ -113,7 +116,8 @@ export function startBackupLoop(
   const plan = async (): Promise<number> => {
     const { past, own, damaged } = await survey();
     const lastMs = own.length === 0 ? undefined : Math.max(...own.map(({ takenAt }) => Date.parse(takenAt)));
-    // A restored cluster may have the `notBefore` of the original.
+    // `notBefore` applies only while the destination has no backups of this cluster, because a restored cluster may
+    // have inherited it from the original.
     const notBefore = past.length === 0 ? options.notBefore : undefined;
     if (lastMs !== undefined) status.lastAt = new Date(lastMs).toISOString();
     else if (damaged.length > 0) delete status.lastAt;

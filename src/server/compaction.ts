@@ -138,8 +138,9 @@ export function targetBySize(revision: number, compactedRevision: number, usage:
   const { bytes, liveBytes, historyBytes, quotaBytes, alarm } = usage;
   if (historyBytes === 0 || revision <= compactedRevision) return undefined;
   const newest = Math.max(compactedRevision + 1, revision - 1);
-  // The alarm blocks writes, so all history is compacted if that can clear it. Otherwise some history stays: Leases are
-  // still renewed, and compacting every second would expire the lists that users need to find objects to delete.
+  // The no-space alarm blocks writes, so all history is compacted if that can clear the alarm. Otherwise some history
+  // is kept: Leases are still renewed, and compacting every second would expire the lists that users need to find
+  // objects to delete.
   const mayEndAlarm = bytes - historyBytes < quotaBytes;
   if (alarm) return mayEndAlarm || historyBytes > quotaBytes * historyPartWhenFull ? newest : undefined;
   const wanted = Math.max(minHistoryBytes, liveBytes * historyPartOfLive);

@@ -25,9 +25,9 @@ export interface MasterConfig {
   readonly memberId: number;
   /**
    * Allows bootstrapping a new cluster; `up` and `trimast init` set it. A master without data bootstraps together with
-   * all `members`, once each of them responds and none has data. If one has data, this master has lost its disk and
-   * rejoins instead. Absent means true, as in files of earlier versions. Once the cluster exists, `join` should replace
-   * this field.
+   * all `members`, once each of them responds and none has data. If another member has data, this master has lost its
+   * disk and rejoins instead. Absent means true, as in files of earlier versions. Once the cluster exists, `join`
+   * should replace this field.
    */
   readonly found?: boolean;
   /**
@@ -66,7 +66,7 @@ export interface MasterConfig {
   readonly serviceAccountKeyFile: string;
   readonly network: {
     readonly podCidr: string;
-    /** Nodes get their ranges from these once `podCidr` is used up. */
+    /** Additional pod ranges, from which nodes get their ranges once `podCidr` is used up. */
     readonly additionalPodCidrs?: readonly string[];
     /** The prefix length of each node's range within `podCidr`. */
     readonly nodeCidrMaskSize: number;
@@ -86,7 +86,7 @@ export interface MasterConfig {
   /** The cloud provider: a program that serves `trimast.cloud.v1`. */
   readonly cloud?: CloudConfig;
   readonly nodeLifecycle?: {
-    /** A node is not ready this long after its last heartbeat; default 10,000. */
+    /** A node becomes NotReady this long after its last heartbeat. Default 10,000. */
     readonly graceMs?: number;
     /**
      * Pods are evicted from a node that has been NotReady for this long. Default 5 minutes, as in Kubernetes'
@@ -156,7 +156,7 @@ export interface BackupConfig {
   readonly keepManual?: boolean;
   /** A backup to a directory fails instead of leaving less free space than this. Default 0. */
   readonly minFreeBytes?: number;
-  /** RFC 3339. The first backup waits until then. */
+  /** The time, in RFC 3339 format, before which the first backup is not taken. */
   readonly notBefore?: string;
   /** Default zstd. */
   readonly compression?: Compression;

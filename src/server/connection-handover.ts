@@ -1,10 +1,10 @@
 /**
- * Keeps Service connections open when the virtual address moves.
+ * Keeps Service connections open when the virtual IP moves to another master.
  *
- * Only the previous holder has the conntrack entries that lead those connections to their pods, and it goes on
- * translating them without the address. So the new holder sends it every TCP segment that belongs to no connection of
- * its own. Replies go from there straight to the client. Once the previous holder's machine stops answering, the rule
- * is removed, and clients get a reset instead of a timeout.
+ * Only the previous holder of the virtual IP has the conntrack entries that map existing connections to their pods, and
+ * it keeps translating them after it has lost the address. The new holder therefore forwards to it every TCP segment
+ * that belongs to no local connection. Replies go from the previous holder directly to the client. Once the previous
+ * holder's machine stops responding, the rule is removed, so that clients get a reset instead of a timeout.
  */
 import { lookup } from 'node:dns/promises';
 import { connect, isIPv6 } from 'node:net';
@@ -18,8 +18,9 @@ const handoverMs = 10 * 60_000;
 const probeIntervalMs = 1_000;
 const probeTimeoutMs = 700;
 /**
- * The previous holder routes an unknown segment back to the virtual IP. Only segments with a higher hop limit are
- * forwarded, and they get this one, so a returning segment is reset here instead of looping.
+ * Prevents forwarding loops: the previous holder routes a segment that it does not know back to the virtual IP. Only
+ * segments with a higher hop limit are forwarded, and their limit is set to this value, so a returning segment is
+ * answered with a reset instead of being forwarded again.
  */
 const hopLimit = 8;
 
@@ -28,7 +29,10 @@ export interface Handover {
   readonly address: string;
   /** The previous holder's API listener. Undefined if no other master is known to have led. */
   readonly previous: { readonly host: string; readonly port: number } | undefined;
-  /** The masters' own ports. Their clients must reconnect at once, because the process there may be gone or frozen. */
+  /**
+   * The masters' own ports, which are not forwarded. Their clients must reconnect at once, because the previous
+   * holder's process may be dead or frozen.
+   */
   readonly ownPorts: readonly number[];
 }
 
@@ -76,7 +80,10 @@ export async function takeOverConnections(handover: Handover, context: HandoverC
   }
 }
 
-/** Undefined if the host has no address of that family, or DNS is slow. */
+/**
+ * Resolves a host name. Returns undefined if the host has no address of that family, or if the lookup takes over 200
+ * ms.
+ */
 async function resolve(host: string, family: 4 | 6, { clock, signal }: HandoverContext): Promise<string | undefined> {
   const found = await Promise.race([lookup(host, { family }).catch(() => undefined), delay(clock, 200, signal)]);
   return found && found.family === family ? found.address : undefined;

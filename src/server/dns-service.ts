@@ -19,7 +19,7 @@ export async function ensureDnsService(
   try {
     await ensureObject(client, resources.services, dnsService(network.serviceCidr));
   } catch (error) {
-    // DNS works for pods without the Service, which exists only for users and tools.
+    // Only warns: DNS works for pods without the Service, which exists only for users and tools.
     logger.warn({ err: error }, 'the Service kube-dns could not be created');
   }
 }

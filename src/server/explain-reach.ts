@@ -11,7 +11,7 @@ import type { ApiClient, ObjectKey } from '../client/types.ts';
 import { type Explanation, explain, UnknownTargetError } from '../network/explain/explain.ts';
 import { type NetworkResource, NetworkView, type ToldObject } from '../network/view.ts';
 
-/** The limit of backend pods that are examined. */
+/** The maximum number of backend pods that are examined. */
 const maxPods = 20;
 const serviceLabel = 'kubernetes.io/service-name';
 

@@ -72,7 +72,8 @@ export async function keepKubernetesService(
   const writeSoon = () => {
     writing = writing.then(write).catch(onFailure);
   };
-  // Names are resolved apart from the writes, so that slow DNS does not delay the withdrawal of a dead master.
+  // Host names are resolved separately from the writes, so that slow DNS does not delay the withdrawal of a dead
+  // master's endpoint.
   let resolving = Promise.resolve();
   const resolveSoon = () => {
     const update = async () => {
@@ -98,10 +99,10 @@ export async function keepKubernetesService(
 export async function ensureKubernetesService(client: ApiClient, config: ServiceConfig): Promise<void> {
   const initial = planKubernetesService(config);
   await ensure(client, resources.services, initial.service, (present) => present);
-  // While no name resolves, the endpoints that an earlier leader wrote are kept.
+  // If no master's host name resolves, the endpoints that an earlier leader wrote are kept.
   const isKnown = initial.slice.endpoints.length > 0;
   let wanted = initial;
-  // The slice comes first, because the nodes route by it.
+  // The EndpointSlice is written before the Endpoints, because the nodes route by it.
   await ensure(client, endpointSlices, initial.slice, (present) => {
     wanted = planKubernetesService(config, present);
     const { endpoints, ports } = wanted.slice;
@@ -121,7 +122,7 @@ function apiHosts({ members, network, apiNames = [] }: ServiceConfig): string[] 
 }
 
 interface ServiceConfig {
-  /** Without `ready`, a master's endpoint keeps its present condition, and a new one is ready. */
+  /** If `ready` is undefined, an existing endpoint keeps its condition, and a new endpoint is ready. */
   readonly members: readonly { readonly apiAddress: string; readonly ready?: boolean | undefined }[];
   readonly network: MasterConfig['network'];
   readonly apiNames?: readonly string[] | undefined;
@@ -144,10 +145,11 @@ export function planKubernetesService(
     .flatMap(({ host }) => (addresses ? (addresses.get(host) ?? []) : host))
     .filter((host) => !isLoopback(host));
   const clusterIP = firstServiceAddress(config);
-  // A slice has one family, that of the first master; names may have addresses of both.
+  // An EndpointSlice has only one IP family, so the family of the first master's address is used.
   const isSix = found.length > 0 ? isIPv6(found[0]!) : isIPv6(clusterIP);
   const hosts = [...new Set(found.filter((host) => isIPv6(host) === isSix))].sort();
-  // A Service has only one target port, although rootless masters share an address and differ by port.
+  // Uses the first master's port, because a Service has only one target port. Masters of a rootless cluster do have
+  // different ports.
   const { port } = places[0]!;
   const withdrawn = withdrawnHosts(config, hosts, present);
   const listed = (isWithdrawn: boolean) =>
@@ -195,8 +197,8 @@ export function planKubernetesService(
 }
 
 /**
- * The hosts whose endpoints are not ready; never all of them. They stay listed, because agents and the node autoscaler
- * learn from the slice which machines are masters.
+ * Returns the hosts whose endpoints are marked not ready, or none if that would be all of them. Such hosts stay listed,
+ * because agents and the node autoscaler learn from the EndpointSlice which machines are masters.
  */
 function withdrawnHosts(config: ServiceConfig, hosts: readonly string[], present?: EndpointSlice): ReadonlySet<string> {
   const wasReady = (address: string) =>

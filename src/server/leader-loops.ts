@@ -16,9 +16,14 @@ import type { Leadership, Proposer } from '../raft/types.ts';
 
 /** The pause after a failover, in which the requests that clients have queued are served. */
 export const takeoverPauseMs = 300;
-/** The delay before a follower prepares after a leader change, which is a busy time. */
+/**
+ * The delay before a follower calls the loops' `prepare` after a leader change, because masters are busy right after
+ * one.
+ */
 export const preparePauseMs = 3_000;
-/** The shorter delay after this master's own start, because a rolling restart may stop the leader next. */
+/**
+ * The shorter delay before `prepare` after this master's own start, because a rolling restart may stop the leader next.
+ */
 export const firstPreparePauseMs = 200;
 
 export interface LeaderLoop {

@@ -10,7 +10,7 @@ export interface Reign {
   readonly term: number;
   readonly leaderId: number;
   readonly fromMs: number;
-  /** Undefined while it is still the leader. */
+  /** Undefined while this member is still the leader. */
   readonly untilMs?: number | undefined;
 }
 
@@ -21,7 +21,7 @@ export interface History {
   readonly reigns: readonly Reign[];
 }
 
-/** The limit of entries. The oldest are dropped first. */
+/** The maximum number of entries. The oldest are dropped first. */
 export const maxReigns = 200;
 
 export class LeadershipHistory {

@@ -20,7 +20,10 @@ import { additionalRangeProblem } from './pod-ranges.ts';
 
 export { ConfigError, resolveApiServerConfig };
 
-/** `onUnknown` gets a sentence for each field that this version does not know. @throws ConfigError */
+/**
+ * Calls `onUnknown` with a warning for each field that this version does not know.
+ * @throws ConfigError
+ */
 export function loadMasterConfig(file: string, onUnknown: (message: string) => void = () => undefined): MasterConfig {
   const config = resolveMasterConfig(readConfig(file, masterFields, onUnknown), dirname(resolve(file)), file);
   const { epoch } = readEpoch(config);

@@ -190,8 +190,8 @@ async function start(
     beginAnew();
   }
   if (rebuild?.phase === 'fill' && rebuild.address === undefined) {
-    // An operator has already admitted this master. A rejoin request would undo a pending replacement, or promote a
-    // learner.
+    // An operator has already admitted this master, so only its address is recorded. A rejoin request would undo a
+    // pending replacement, or promote a learner.
     rebuild = { ...rebuild, address: self.raftAddress };
     writeRebuild(config.dataDir, rebuild);
   }
@@ -210,8 +210,8 @@ async function start(
     founders: disk.founders,
     signal,
     async beforeServing() {
-      // If this master only lost its disk, its former peers connect during this pause and report that. Clients must not
-      // see an empty cluster before then.
+      // Pauses before serving a new single-master cluster. If this master has only lost its disk, its former peers
+      // connect during the pause and reveal that, before clients can see an empty cluster.
       if (beginsAlone) await new Promise((resolve) => setTimeout(resolve, aloneMs));
       await standIn?.close();
       standIn = undefined;

@@ -1,4 +1,4 @@
-/** What `trimast doctor` measures on a master. It reads only local state, so it works without a leader. */
+/** Supplies the facts that `trimast doctor` checks on a master. It needs no quorum, so it works without a leader. */
 import { basename, dirname, join } from 'node:path';
 import type { Node } from '../api/generated/types/core-v1.ts';
 import { openTarget, parseBackupName } from '../backup/index.ts';
@@ -42,7 +42,10 @@ export function masterHost(config: MasterConfig, nodes: () => Promise<readonly N
   };
 }
 
-/** Where `backup create` writes: beside `master/` on a machine, and beside `data/` in a cluster of `trimast up`. */
+/**
+ * Returns the default directory of `backup create`: beside `master/` on a machine, and beside `data/` in a cluster of
+ * `trimast up`.
+ */
 function defaultBackupsDir(dataDir: string): string {
   const parent = dirname(dataDir);
   return join(basename(parent) === 'data' ? dirname(parent) : parent, 'backups');

@@ -38,7 +38,7 @@ interface Sealed {
   readonly bearer?: string | undefined;
 }
 
-/** What the registry needs to act for a user. */
+/** The dependencies that the registry needs to act on behalf of a user. */
 interface Acting {
   readonly api: WritingApi;
   readonly client: ApiClient;

@@ -26,7 +26,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.stop());
 
-/** Runs an upkeep pass with an audit, as a new leader does. */
+/** Runs the registry's upkeep once, including a disk audit, as a new leader does. */
 async function lead(store: ConstructorParameters<typeof Upkeep>[0]['store'] = registry.store): Promise<void> {
   const { nodes, pods, holdings } = registry;
   const more = { clock: systemClock, logger: silentLogger, signal: AbortSignal.abort() };
@@ -68,7 +68,7 @@ describe('after a restore', () => {
     await lead();
     await restore();
     await must('DELETE', `/v2/team/old/manifests/${old}`);
-    // The restored record has the hold of the first push.
+    // Clears the hold that the first push placed on the restored blob record, which would otherwise protect the layer.
     await registry.holdings.catalog.changeBlob('team', digestOf('base'), (spec) => ({ ...spec!, holds: [] }));
     await lead();
     expect(['old config', 'new config', 'base', 'top'].map((one) => filesOf(one).length)).toEqual([0, 2, 2, 2]);

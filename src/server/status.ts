@@ -32,7 +32,7 @@ export interface MasterStatus {
   readonly problem?: string;
   /** Warnings, such as a slow disk or bad links to peers. */
   readonly warnings?: readonly string[];
-  /** Says what fills the store, from 80 % of its limit. It also appears in `warnings`. */
+  /** A description of what fills the store, present from 80 % of its limit. It also appears in `warnings`. */
   readonly spaceWarning?: string;
   /** The known problems of replicas, by member ID. */
   readonly problems: Readonly<Record<string, string>>;

@@ -13,8 +13,8 @@ import { type Handover, takeOverConnections } from './connection-handover.ts';
 const lifeSeconds = 2;
 const renewMs = 500;
 /**
- * The number of rounds in which the address is announced. A packet may be lost, and the old holder may briefly still
- * respond.
+ * The number of renewals after which the address is announced to the neighbors. A packet may be lost, and the old
+ * holder may briefly still respond.
  */
 const announcedRounds = 5;
 
@@ -73,7 +73,10 @@ export async function holdVirtualAddress(options: VirtualAddressOptions): Promis
   );
 }
 
-/** After a quick re-election this host still has the address, and the route to it then names the loopback link. */
+/**
+ * Returns the network interface for the address. After a quick re-election this host still has the address and the
+ * route names the loopback interface, so the interface that holds the address is used instead.
+ */
 async function linkFor(address: string): Promise<string> {
   const routed = await deviceFor(address);
   if (routed !== 'lo') return routed;

@@ -7,13 +7,16 @@ import type { CheckResult } from './check-history.ts';
 
 /** The endpoint whose clients must be moved to a serving master. Every other endpoint is a single master. */
 const balancedWay = 'lb';
-/** These separate masters from each other but not from their clients, so a master can always end its watches. */
+/**
+ * The faults that separate masters from each other but not from their clients, so that an isolated master can still
+ * close its watches.
+ */
 export const peerFaults: readonly FaultKind[] = ['partition', 'one-way-loss', 'mtu-black-hole'];
 
 /**
- * A watch through the load balancer must deliver every write within the limit, not counting faults that left no quorum
- * or dropped its packets. A watch on one master must deliver it or end, while that master may be cut off from its
- * peers.
+ * A watch through the load balancer must deliver every write within `maxStaleMs`, not counting faults that left no
+ * quorum or dropped its packets. A watch on a single master is checked only during `peerFaults`, and must deliver the
+ * write or be closed within that limit.
  */
 export function checkFreshness(
   operations: readonly RecordedOperation[],
@@ -40,7 +43,10 @@ export function checkFreshness(
   };
 }
 
-/** Whether the watch has delivered `revision`, or else was ended after `sinceMs` by the one master that it leads to. */
+/**
+ * Whether the watch has delivered `revision`. A watch on a single master also counts if it was reopened after
+ * `sinceMs`.
+ */
 export function hasReacted({ via, arrivals, streams }: WatchTimes, revision: number, sinceMs: number): boolean {
   if ((arrivals.at(-1)?.revision ?? 0) >= revision) return true;
   return via !== balancedWay && (streams.at(-1)?.startMs ?? 0) > sinceMs;

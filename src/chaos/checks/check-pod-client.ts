@@ -10,10 +10,16 @@ export const withdrawalLimitMs = 5_000;
 const inFlightMs = 1_000;
 const maxFindings = 5;
 const cleanFaults: readonly FaultKind[] = ['restart', 'rolling-restart', 'clock'];
-/** These drop the pod's own packets, slow the election, or end a master at an unknown moment. */
+/**
+ * The faults that excuse failed connections until they are healed. They drop the pod's own packets, slow the election,
+ * or make a master exit at an unknown moment.
+ */
 const lastingFaults: readonly FaultKind[] = ['loss', 'delay', 'link-delay', 'disk-slow-all', 'disk-full', 'disk-error'];
 
-/** Without injected faults, the user causes them, and the first failure of each series counts as the start of one. */
+/**
+ * Checks that connections failed only around a fault. If `faults` is empty, the user is assumed to cause faults by
+ * hand, and the first failure of each series counts as the start of a fault.
+ */
 export function checkPodClient(connections: readonly PodConnection[], faults: readonly FaultRecord[]): CheckResult {
   const name = 'pods reach the API';
   if (connections.length === 0) return { name, ok: false, detail: 'the pod reported no connection', findings: [] };

@@ -1,7 +1,7 @@
 /** One write in ten is padded beyond the size of a packet. Small writes alone would pass an MTU black hole. */
 const padding = 'x'.repeat(2_000);
 
-/** Values end in a serial number. */
+/** Returns the padding for one value in ten, chosen by the serial number at the end of the value. */
 export function paddingFor(value: string): string {
   return value.endsWith('0') ? padding : '';
 }

@@ -1,7 +1,7 @@
 /**
- * Logs every change to some kinds in one namespace by watching all masters at once. The first report of a change
- * counts, so the log continues while a master is down, and has the earliest time at which a client could see the
- * change.
+ * Logs every change to objects of the given kinds in one namespace, by watching all masters at once. Only the first
+ * report of a change is recorded, so the log continues while a master is down, and has the earliest time at which a
+ * client could see the change.
  */
 import type { GroupVersionResource, TypedObject } from '../../api/types.ts';
 import type { ApiClient } from '../../client/types.ts';
@@ -113,7 +113,8 @@ export class ObjectLog {
   }
 
   #recordChange(kind: Kind, teller: string, revision: number, isGone: boolean, object: TypedObject): void {
-    // Changes of one transaction share a revision.
+    // Skips changes that are already recorded. Changes of one transaction share a revision, so the latest revision is
+    // accepted again, but only from the master that first reported it.
     if (revision < kind.revision || (revision === kind.revision && teller !== kind.teller)) return;
     Object.assign(kind, { revision, teller });
     const name = object.metadata!.name!;

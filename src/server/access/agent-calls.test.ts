@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { Authorizer } from '../../apiserver/types.ts';
 import { authorizeAgentCall } from './agent-calls.ts';
 
-/** A user's groups are its verbs on `nodes/proxy`. */
+/** A fake authorizer that treats each of the user's groups as a permission of the form `VERB RESOURCE`. */
 const authorizer: Authorizer = {
   authorize: ({ user, verb, resource }) =>
     user.groups.includes(`${verb} ${resource?.resource}`) ? { allowed: true } : { allowed: false, reason: '' },

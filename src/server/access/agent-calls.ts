@@ -1,4 +1,7 @@
-/** `nodes/proxy` applies the agent's own access rules to the caller, because the agent sees only the master. */
+/**
+ * Applies the agent's own access rules to callers of `nodes/proxy`. The master must do this, because the agent sees
+ * only the master's identity.
+ */
 import { ApiError, isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
 import type { AgentCall } from '../../apiserver/proxy/index.ts';
@@ -20,7 +23,8 @@ export async function authorizeAgentCall(authorizer: Authorizer, call: AgentCall
   const needed = access
     ? { verb: access.verb, resource: resources.nodes, subresource: 'proxy', name: node, path: '' }
     : everything;
-  // Only exec and similar routes need more than the request's own verb.
+  // The caller is already authorized for the request's verb. Only routes that need `create`, such as exec, and routes
+  // for administrators are checked again.
   if (access && access.verb !== 'create') return;
   if ((await authorizer.authorize({ user, ...needed })).allowed) return;
   const why = access ? 'that needs the verb "create" on nodes/proxy' : 'only cluster administrators may do that';

@@ -1,6 +1,7 @@
 /**
- * Applies the gate to the etcd port. The caller is identified once per connection, so a call has no extra cost unless
- * it is for administrators or audit is on. The audit log records the decision, not the call's result or keys.
+ * Applies the gate (revocation, access rules and audit) to the etcd port. The caller is identified once per connection,
+ * so a call has no extra cost unless it is for administrators or audit is on. The audit log records the decision, not
+ * the call's result or keys.
  */
 import { ApiError } from '../../api/status.ts';
 import { endTrail, type Gate } from '../../apiserver/gate/index.ts';
@@ -46,7 +47,8 @@ export function etcdEntrance(gate: Gate): EtcdEntrance {
         if (!(error instanceof ApiError)) throw error;
         const info = { kind: 'other', verb: 'connect', path: '/etcd' } as const;
         endTrail(gate.audit({ user, info, source: socket.remoteAddress }), error);
-        // The etcd server itself refuses other organizations, with etcd's error text.
+        // Refuses only revoked or expired certificates here. The etcd server itself refuses certificates of other
+        // organizations, with etcd's error text.
         return error.reason === 'Unauthorized' ? error.message : undefined;
       }
     },

@@ -1,4 +1,7 @@
-/** Applies the gate to every call on the gRPC port, before its handler runs. */
+/**
+ * Applies the gate (revocation, access rules, limits and audit) to every call on the gRPC port, before its handler
+ * runs.
+ */
 import type { TLSSocket } from 'node:tls';
 import * as grpc from '@grpc/grpc-js';
 import { ApiError } from '../../api/status.ts';
@@ -86,7 +89,8 @@ export class GrpcEntrance {
     if (path === membershipQuestion && user.name.startsWith(identities.masterUserPrefix))
       return this.#gate.enter({ ...call, user: { name: user.name, groups: user.groups } }, rule);
     if (rule !== 'rbac') return this.#gate.enter(call, rule, socket);
-    // The handler's API client applies limits and audit to the call, as for any API request.
+    // Only checks that the credential is still valid. The handler's API client applies limits and audit to the call, as
+    // for any API request.
     try {
       this.#gate.admit(user, socket);
       return undefined;

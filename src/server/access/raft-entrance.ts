@@ -37,7 +37,7 @@ export function guardRaftPort(
     const endMs = clock.monotonicMs() + leaseMs;
     raft.readBarrier({ signal, timeoutMs: renewEveryMs }).then(
       () => raft.refusePeers(removed(), endMs - clock.monotonicMs()),
-      // Without a quorum the lease expires.
+      // If the read fails, for example without a quorum, the lease is left to expire.
       () => undefined,
     );
   };

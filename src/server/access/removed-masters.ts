@@ -21,9 +21,9 @@ export function isAdmittedMaster(
 }
 
 /**
- * Revokes a master's certificate. Call it before the removal: the record has no effect while the master is a member,
- * and a master that removes itself cannot write afterwards. A failure does not stop the removal, which the cluster may
- * need in order to recover.
+ * Revokes a master's certificate. Call it before removing the master: the revocation has no effect while the master is
+ * a member, and a master that removes itself cannot write afterwards. A failure is only logged, because the cluster may
+ * need the removal in order to recover.
  */
 export async function revokeMaster(
   revocations: Pick<Revocations, 'revoke'>,

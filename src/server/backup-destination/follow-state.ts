@@ -1,6 +1,7 @@
 /**
- * Keeps state and volume backups on one destination. While both use one bucket, a change of the state backups'
- * endpoint, region, CA or keys reaches the volume backups too, once the result has opened their repository.
+ * Keeps the S3 settings of volume backups in sync with those of state backups. While both use the same bucket, a change
+ * of the state backups' endpoint, region, CA or keys is applied to volume backups too, after a probe has found the
+ * volume repository with the new settings.
  */
 import type { Secret } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';

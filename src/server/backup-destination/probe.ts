@@ -12,7 +12,7 @@ export async function tryWriting(bucket: Bucket): Promise<void> {
   const name = `trimast-probe-${randomBytes(6).toString('hex')}`;
   await target.list();
   await target.write(name, probeContent());
-  // Credentials without delete permission can still take backups, and expiry reports its own failure.
+  // Ignores a denied delete: such credentials can still take backups, and expiring old backups reports its own failure.
   await target.remove(name).catch((error: unknown) => (isDenied(error) ? undefined : Promise.reject(error)));
 }
 

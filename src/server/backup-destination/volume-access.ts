@@ -5,7 +5,9 @@ import { backupGroup, type VolumeBackupPolicy } from '../../api/volume-backups/t
 import type { S3Settings } from '../../backup/s3/credentials.ts';
 import { caKey } from '../../backup/volumes/repository.ts';
 
-/** The Secret's annotation with the {@link Fingerprints} of the last seen state backup settings. */
+/**
+ * The Secret's annotation that holds the {@link Fingerprints} of the state backups' settings as they were last seen.
+ */
 export const stateAccessAnnotation = `${backupGroup}/state-access`;
 
 export interface Bucket {

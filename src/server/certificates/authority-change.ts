@@ -79,14 +79,17 @@ export function waitingFor(
   });
 }
 
-/** Returns the rotation's next state, once all members have completed the current step. */
+/**
+ * Returns the rotation's next state, or the same state while `keepOld` pauses it. Call it once all members have
+ * completed the current step.
+ */
 export function nextStep(change: AuthorityChange, nowMs: number): AuthorityChange {
   if (change.step === 'issue' && change.keepOld) return change;
   return { ...change, step: following[change.step], sinceMs: nowMs };
 }
 
 /**
- * Rolls a rotation back by dropping the new CAs as if they were the old ones. Valid only while they have signed
+ * Rolls a rotation back by dropping the new CAs as if they were the old ones. Valid only while the new CAs have signed
  * nothing.
  */
 export function takeBack(

@@ -138,8 +138,8 @@ export class CertificateApi {
     const busy = change !== undefined && change.step !== 'done';
     const againMs = busy ? busyPauseMs : Math.min(quietPauseMs, (days * 86_400_000) / 20);
     const instructions = instructionsOf(change, record.signedBy);
-    // Requests renewal only if this master already signs with the new CA. Otherwise the member would get the old CA
-    // again.
+    // Requests renewal only if this master already signs with the new CA. Otherwise the member would get another
+    // certificate from the old CA.
     const replaced = instructions.renew && this.#options.signing?.certificate.fingerprint256 === change?.signer;
     const asked = madeAtMs(record.beginsMs, record.endsMs) < registry.renewBeforeMs;
     return { ...instructions, renew: replaced || asked, againMs };

@@ -109,7 +109,7 @@ export class CertificateRegistry {
   get renewBeforeMs(): number {
     const found = this.#store.get(renewalKey);
     const orderedMs = found ? Number(Buffer.from(found.value).toString('latin1')) : 0;
-    // No new certificate could satisfy a request that is dated in the future.
+    // Ignores a renewal request that is dated in the future, because no new certificate could satisfy it.
     return isFromFuture(orderedMs, Date.now()) ? 0 : orderedMs;
   }
 

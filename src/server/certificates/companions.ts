@@ -1,4 +1,4 @@
-/** The client certificates that are stored beside a master's own, and which that master renews. */
+/** The client certificates that a master renews along with its own certificate, and stores in the same directory. */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { TlsFiles } from '../../lib/grpc/service.ts';

@@ -72,7 +72,7 @@ export class CertificateLoop {
     this.#options.onAlarm(name, `the certificate of ${kind} ${name} ${when} and was not renewed: see "trimast certs"`);
   }
 
-  /** Republishes the authentication info from the bootstrap when the CAs have changed. */
+  /** Updates the `extension-apiserver-authentication` ConfigMap when the CAs have changed. */
   async #publish(): Promise<void> {
     const { clientCaPem, frontCaPem } = this.#authorities();
     const all = clientCaPem + frontCaPem;
@@ -90,7 +90,8 @@ export class CertificateLoop {
 }
 
 /**
- * Whether the record belongs to a deleted node or a vanished load balancer. A live member would have renewed by now.
+ * Whether the record of a member that is no longer expected can be deleted: a live member would have renewed this
+ * certificate by now.
  */
 function isGone({ beginsMs, endsMs }: CertificateRecord): boolean {
   return Date.now() > endsMs - (endsMs - beginsMs) * alarmShare;

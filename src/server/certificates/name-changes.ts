@@ -10,7 +10,10 @@ export interface NameChanges {
   readonly surplus: readonly string[];
 }
 
-/** A name that is neither wanted nor retired stays: an operator may have issued the certificate with it. */
+/**
+ * Returns the names to add and to remove. A name that is neither wanted nor retired is kept, because an operator may
+ * have issued the certificate with it.
+ */
 export function nameChanges(
   certificate: X509Certificate,
   wanted: readonly string[],

@@ -14,8 +14,8 @@ export interface OwnAuthority {
 }
 
 /**
- * Returns the file that holds the key of the CA with the fingerprint `authority` until it signs. Other masters fetch
- * the key from it.
+ * Returns the file that holds the key of the CA with the fingerprint `authority` during a rotation. Other masters fetch
+ * the key from this file.
  */
 export function nextKeyFile({ files }: SigningAuthority, authority: string): string {
   // Each CA has its own file: masters on one host share the directory, and one may still be cleaning up after the last

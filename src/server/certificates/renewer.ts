@@ -35,7 +35,7 @@ export interface CertificateRenewerOptions {
   readonly signing: SigningAuthority;
   /** The host names and addresses of this master. Its certificate must cover all of them. */
   readonly names: readonly string[];
-  /** Names that the certificate must no longer have. Both lists are reread on every check. */
+  /** Names that the certificate must no longer have. This list and `names` are reread on every check. */
   readonly retiredNames?: readonly string[];
   readonly registry: CertificateRegistry;
   /** The lifetime of issued certificates. */
@@ -74,7 +74,8 @@ export class CertificateRenewer {
 
   async #follow(change: AuthorityChange): Promise<void> {
     const { config, signing } = this.#options;
-    // The front proxy CA goes first. Only the cluster CA is reported, so a report then implies that both were updated.
+    // Updates the front proxy CA first. A master reports only the cluster CA, so its report then implies that both CAs
+    // were updated.
     if (change.frontProxy && this.#front) await this.#applyStep({ ...change, ...change.frontProxy }, this.#front);
     await this.#applyStep(change, signing, config.tls.caFile);
   }

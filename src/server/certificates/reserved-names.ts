@@ -1,6 +1,6 @@
 /**
- * The names and addresses by which clients reach the API. A node's certificate is also a server certificate of the
- * cluster CA, so one that contained them would let its holder pose as the API. Pure.
+ * The names and addresses by which clients reach the API. A node's certificate must not contain them: it is also a
+ * server certificate from the cluster CA, so the node could pose as the API. Pure.
  */
 import type { X509Certificate } from 'node:crypto';
 import { formatAddress, maskAddress, parseAddress, parsePrefix } from '../../api/meta/address.ts';

@@ -57,7 +57,7 @@ async function reissue(files: PairFiles, ca: SigningAuthority, days: number): Pr
   const read = () => new X509Certificate(readFileSync(files.certFile));
   const isValid = () => isValidAt(read(), Date.now());
   if (!existsSync(files.certFile) || isValid() || !ca.isHere) return false;
-  // Outside the CA's own validity, a new certificate would be of no use.
+  // Reissues only if the CA itself is currently valid and has signed the existing certificate.
   if (!isValidAt(ca.certificate, Date.now()) || !read().verify(ca.certificate.publicKey)) return false;
   const { issueCertificate } = await import('../../pki/certificate-authority.ts');
   return replacePair(files, await issueCertificate(await ca.load(), { ...requestLike(read()), days }), isValid);

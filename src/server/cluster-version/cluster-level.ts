@@ -1,4 +1,7 @@
-/** Stores the cluster's level in the replicated state, as `{"level":N}` under a key that API clients cannot write. */
+/**
+ * Stores the cluster's feature level in the replicated state, as `{"level":N}` under a key that API clients cannot
+ * write.
+ */
 import type { Store } from '../../store/types.ts';
 import { ConfigError } from '../load-config.ts';
 import { knownLevel } from './levels.ts';
@@ -13,7 +16,7 @@ export class ClusterLevel {
     this.#store = store;
   }
 
-  /** The level according to this replica, which may be stale. */
+  /** The feature level according to this replica, which may be stale. */
   get current(): number {
     const item = this.#store.get(levelKey);
     return item ? (JSON.parse(Buffer.from(item.value).toString('utf8')) as { level: number }).level : 0;
@@ -28,7 +31,7 @@ export class ClusterLevel {
     );
   }
 
-  /** Raises the level. It never lowers it. */
+  /** Raises the cluster's feature level to `level`. Does nothing if it is already that high. */
   async raise(level: number, fenceTerm: number): Promise<void> {
     const known = this.#store.get(levelKey);
     if (level <= this.current) return;

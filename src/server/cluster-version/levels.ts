@@ -1,10 +1,10 @@
 /**
- * Levels define which storage and message formats a cluster uses. A new format is used only once every master supports
- * it, so that adjacent versions interoperate and a partial upgrade can be rolled back. A level is permanent: once it is
- * reached, a version that does not support it refuses to start.
+ * Feature levels define which storage and message formats a cluster uses. A new format is used only once every master
+ * supports it, so that adjacent versions interoperate and a partial upgrade can be rolled back. The cluster's feature
+ * level never decreases, and a version that does not support it refuses to start.
  */
 
-/** The levels in the order of their introduction. A cluster without a stored level is at `released`. */
+/** The feature levels in the order of their introduction. A cluster without a stored level is at `released`. */
 export const levels = {
   /** Log format 3, command format 2, and unencrypted objects. */
   released: 0,
@@ -22,12 +22,12 @@ export const levels = {
   kubernetes137: 6,
 } as const;
 
-/** The highest level that this version supports. */
+/** The highest feature level that this version supports. */
 export const knownLevel: number = Math.max(...Object.values(levels));
 
 /**
- * Returns the highest level that all masters support, or undefined if one has not responded. Versions without levels
- * report 0.
+ * Returns the highest feature level that all masters support, or undefined if a master has not responded. Versions
+ * without feature levels report 0.
  */
 export function commonLevel(known: readonly (number | undefined)[]): number | undefined {
   return known.includes(undefined) ? undefined : Math.min(...(known as readonly number[]));

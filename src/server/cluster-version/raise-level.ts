@@ -1,4 +1,4 @@
-/** A leader loop that raises the cluster's level as soon as every master supports a higher one. */
+/** A leader loop that raises the cluster's feature level as soon as every master supports a higher one. */
 import type { LeaderContext } from '../../client/types.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { ClusterLevel } from './cluster-level.ts';
@@ -10,9 +10,11 @@ const longestPauseMs = 5_000;
 
 export interface RaiseOptions {
   readonly level: ClusterLevel;
-  /** Returns the level that each other member supports, or undefined for one that does not respond. */
+  /**
+   * Returns the highest feature level that each other member supports, or undefined for a member that does not respond.
+   */
   readonly askOthers: () => Promise<readonly (number | undefined)[]>;
-  /** Runs before the cluster gets that level. If it throws, the level stays and it runs again. */
+  /** Runs before the cluster is raised to `level`. If it throws, the level is not raised and the call is retried. */
   readonly prepare?: ((level: number) => Promise<void>) | undefined;
   readonly logger: Logger;
 }

@@ -1,4 +1,7 @@
-/** Reports to the API server whether the cluster has reached a level, and waits if the leader is about to record it. */
+/**
+ * Reports to the API server whether the cluster has reached a feature level, and waits if the leader is about to record
+ * that level.
+ */
 import type { UpgradeState } from '../../apiserver/admission/upgrade/unfinished-upgrade.ts';
 import type { RaiseOptions } from './raise-level.ts';
 
@@ -11,11 +14,11 @@ export function upgradeState(
   waitMs = defaultWaitMs,
 ): UpgradeState {
   let isReached = false;
-  /** Shared by all requests that wait. */
+  /** The confirmation in progress, which all waiting requests share. */
   let confirming: Promise<boolean> | undefined;
   const ask = async () => {
-    // A master that does not respond may be starting. One that reports a lower level proves that the upgrade is
-    // unfinished.
+    // Returns at once if a master reports a lower feature level, which proves that the upgrade is unfinished. A master
+    // that does not respond may only be starting.
     if ((await askOthers()).some((known) => known !== undefined && known < wanted)) return false;
     return level.reached(wanted, AbortSignal.timeout(waitMs));
   };

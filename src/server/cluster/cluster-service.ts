@@ -129,7 +129,8 @@ export function addClusterService(server: grpc.Server, options: ClusterServiceOp
       const id = Number(call.request.id);
       const known = directory.list().find((member) => member.id === id) ?? registry.get(id);
       const now = record && fromWire(record);
-      // A member that was added only by address has no name yet, so its certificate determines the name.
+      // A member that was added only by address has no stored name yet, so the name in its request must match its
+      // certificate.
       requireSelf(call, known?.name || now?.name);
       if (now && (now.id !== id || (known?.name && known.name !== now.name)))
         throw new ClusterCallError(grpc.status.INVALID_ARGUMENT, `member ${id} is ${known?.name}, not ${now.name}`);

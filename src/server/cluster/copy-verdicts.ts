@@ -4,7 +4,9 @@
  */
 import * as grpc from '@grpc/grpc-js';
 
-/** A single verdict may date from the moment at which the host was moving. */
+/**
+ * Several verdicts are required, because a single one may date from the moment when the master was moving to this host.
+ */
 const neededVerdicts = 3;
 const betweenMs = 3_000;
 

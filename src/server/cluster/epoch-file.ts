@@ -1,7 +1,7 @@
 /**
- * `NAME.epoch.json`, beside a master's certificate, stores the latest cluster epoch that this host knows. It is outside
- * the data directory so that it can reject an old data disk that comes back. A later epoch in the configuration takes
- * precedence.
+ * `NAME.epoch.json`, beside a master's certificate, stores the latest cluster epoch that this host knows. The file is
+ * outside the data directory, so that the master can reject an old data disk that is attached again. A later epoch in
+ * the configuration takes precedence.
  */
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';

@@ -109,15 +109,15 @@ function readCopy(config: MasterConfig): readonly DirectoryMember[] {
 }
 
 /**
- * The second copy is beside the identity key, outside the data directory. It is needed because the first master's
- * configuration lists no other master.
+ * Returns the files that store the member list. The second is beside the identity key and survives the loss of the data
+ * directory, which matters because the first master's configuration lists no other master.
  */
 function copiesOf({ dataDir, identityKeyFile, name }: MasterConfig): string[] {
   const beside = identityKeyFile === undefined ? [] : [join(dirname(identityKeyFile), `${name}.${fileName}`)];
   return [join(dataDir, fileName), ...beside];
 }
 
-/** gRPC addresses of the other masters, from the copy and the configuration. */
+/** Returns the gRPC addresses of the other masters, from the stored member list and the configuration. */
 export function addressesToAsk(config: MasterConfig): string[] {
   const others = [...readCopy(config), ...config.members].filter(
     ({ id, grpcAddress }) => id !== config.memberId && grpcAddress,

@@ -44,7 +44,10 @@ export function createMembership(
   const add = async (record: MemberRecord): Promise<void> => {
     await raft.changeMembership({ type: 'add-learner', member: peer(record), promote: true }, options);
   };
-  /** The request does not say where the member's log ends, so it starts as a learner again. */
+  /**
+   * Removes a member that has moved and adds it again as a learner, because its request does not say where its log
+   * ends.
+   */
   const readmit = async (record: MemberRecord, disk: string): Promise<void> => {
     checkRecord(record);
     await raft.changeMembership({ type: 'remove', id: record.id, lost: { address: record.raftAddress } }, options);
@@ -95,7 +98,7 @@ export function createMembership(
       if (reason !== undefined) throw refused(reason);
       if (member.address !== record.raftAddress) {
         logger.info({ member: record.name, from: member.address, to: record.raftAddress }, 'a member has moved');
-        // Earlier versions do not send the term.
+        // Omits a term of 0, which means that the member runs an earlier version that does not send it.
         const moved = logEnd && { moved: logEnd.lastTerm === 0 ? { lastIndex: logEnd.lastIndex } : logEnd };
         const { id, raftAddress: address } = record;
         await raft.changeMembership({ type: 'update-address', id, address, ...moved }, options);
@@ -126,7 +129,7 @@ export function createMembership(
           'a member has lost its data: removing it and adding it again as an empty learner',
         );
       if (entered && entered.id !== id) await raft.changeMembership({ type: 'remove', id: entered.id }, options);
-      // Its identity key may be lost too, so its certificate identifies it.
+      // Discards the stored identity key, because the member may have lost that too. Its certificate has identified it.
       if (now) await enter(now);
       const promote = entered ? entered.promote === true : true;
       await takeInAnew(raft, { ...peer(record), ...(disk !== '' && { disk }) }, { ...options, promote });

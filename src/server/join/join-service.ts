@@ -53,7 +53,10 @@ const maxMoreAddresses = 8;
 
 export interface JoinServiceOptions {
   /** `config` needs `signing`: without the CA key, no host can join. */
-  /** The configuration file, which a new master receives. It gets the cluster settings through the replicated state. */
+  /**
+   * The content of the configuration file, which is passed to a new master. That master gets the cluster settings
+   * through the replicated state.
+   */
   readonly config: MasterConfig;
   /** Returns the configuration with the cluster settings applied. Defaults to `config`. */
   readonly current?: () => MasterConfig;
@@ -173,14 +176,14 @@ class Joining {
 
   async #worker(exchange: Exchange, request: WorkerRequest): Promise<WorkerAnswer> {
     const { config, client, revocations, logger } = this.#options;
-    // A master token also allows joining as a worker.
+    // Accepts either role, because a master token also allows joining as a worker.
     const { id, role } = await this.#tokens.check(request.token);
     const { name, address, moreAddresses, publicKey, proof } = request;
     if (!Array.isArray(moreAddresses) || moreAddresses.length > maxMoreAddresses)
       throw new ApiError('BadRequest', `moreAddresses must be a list of at most ${maxMoreAddresses} addresses`);
     refuse(nameProblem(name) ?? addressProblem(address) ?? moreAddresses.map(addressProblem).find(Boolean));
-    // Holders of a master token and administrators could obtain the CA key anyway. This also lets a master become a
-    // worker.
+    // Holders of a master token and administrators may use reserved names, because they could obtain the CA key anyway.
+    // This also lets a master become a worker.
     const isTrusted = role === 'master' || exchange.context.user.groups.includes(identities.mastersGroup);
     if (!isTrusted) this.#refuseReserved(name, [address, ...moreAddresses]);
     if (!hasKey(publicKey, keyPurpose(request), Buffer.from(proof, 'base64')))
@@ -255,7 +258,7 @@ class Joining {
       });
     const id = await nextMemberId(store, () => directory.list().map((member) => member.id));
     const member = masterMember(id, name, address);
-    // Only registers the member. It is added to Raft when it requests that, so not before its process runs.
+    // Only registers the member. It is added to Raft later, when its process runs and requests to join.
     const unsigned = { publicKey: '', signature: '', sequence: 0 };
     await registry.save({ etcdAddress: '', ...member, ...unsigned }, () => undefined);
     logger.info({ master: name, id, address, token: token.id }, 'a machine joins as a master');

@@ -27,7 +27,8 @@ export function workerProblem(
   const { name, address, moreAddresses = [] } = machine;
   const wrong = nameProblem(name) ?? addressProblem(address);
   if (wrong !== undefined) return wrong;
-  // The address and machine ID can be read from the Node object, so they alone prove nothing.
+  // Also requires that the request comes from the node's address, because the address and machine ID in the request
+  // could be copied from the Node object.
   const isOwn = (node: Node) => isSame(node, machine) && (source === undefined || hasAddress(node, source));
   const living = nodes.filter((node) => isReady(node) && !isOwn(node));
   const namesake = living.find((node) => node.metadata?.name === name);

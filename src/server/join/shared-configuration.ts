@@ -24,7 +24,7 @@ export function sharedConfiguration(config: MasterConfig): Pick<MasterAnswer, 'c
   const take = (path: string): string => {
     const inside = path.startsWith(`${folder}/`) ? relative(folder, path) : undefined;
     const place = usual.get(path) ?? inside;
-    // Each master writes its own audit log.
+    // Skips the audit log, because each master writes its own.
     if (path !== config.apiServer?.audit?.log?.path && isFile(path)) {
       if (place === undefined) elsewhere.add(path);
       else files.set(path, { path: place, content: readFileSync(path).toString('base64') });
@@ -39,14 +39,15 @@ export function sharedConfiguration(config: MasterConfig): Pick<MasterAnswer, 'c
   };
   const shared = Object.fromEntries(Object.entries(config).filter(([name]) => !ownFields.has(name)));
   take(config.tls.caFile);
-  // The new master needs the front proxy CA's key to renew that certificate.
+  // The new master needs the front proxy CA's key to renew its front proxy certificate.
   if (config.frontProxy) take(join(dirname(config.frontProxy.caFile), 'ca.key'));
   return { config: walk(shared) as MasterAnswer['config'], files: [...files.values()], elsewhere: [...elsewhere] };
 }
 
 /**
- * `config` with those stored settings of `current` that a new master's host must prepare for. Root grants a capability
- * or a directory only for what the master's file names.
+ * Returns `config` plus the stored settings in `current` that a new master's host must be prepared for: the virtual IP
+ * and a local backup directory. The master's user is granted a capability or a directory only if the configuration file
+ * requires it.
  */
 export function withHostNeeds(config: MasterConfig, current: MasterConfig): MasterConfig {
   const { virtualAddress } = current.network;

@@ -68,7 +68,7 @@ export interface WorkerAnswer {
 /** The request of `POST /trimast/join/master`. */
 export interface MasterRequest extends WithToken, JoiningMachine {}
 export interface MasterAnswer {
-  /** The new master's registered entry. The cluster admits the master when it requests that. */
+  /** The new master's registered entry. The master is added to Raft only when it requests to join. */
   readonly member: MasterMember;
   /** The configuration that all masters share. Paths of `files` are relative. */
   readonly config: Readonly<Record<string, unknown>>;
@@ -93,7 +93,7 @@ export interface LeaveRequest {
   readonly force: boolean;
 }
 export interface LeaveAnswer {
-  /** The node is empty and deleted. */
+  /** Whether the node is empty and has been deleted. */
   readonly done: boolean;
   /** The remaining pods, each as `namespace/name: reason`. */
   readonly pods: readonly string[];

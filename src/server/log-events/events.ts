@@ -21,7 +21,7 @@ const revisionAnnotation = 'logs.trimast.io/sent-up-to';
 const gatherMs = 1_000;
 const retryMs = 5_000;
 const maxBatch = 1_000;
-/** The limit of queued Events while no node accepts them. The oldest are dropped. */
+/** The maximum number of Events that are queued while no node accepts them. The oldest are dropped first. */
 const usualMaxWaiting = 50_000;
 const everything = 'events';
 

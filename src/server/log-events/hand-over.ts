@@ -1,7 +1,7 @@
 /**
  * Sends a master's log records to the agent of a Ready node, which keeps them on disk until every pipeline has sent
- * them. Masters cannot reach in-cluster receivers, and have no disk space to buffer their outages. The same node is
- * used until it fails.
+ * them. Masters cannot reach in-cluster receivers, and have no disk space to buffer records while a receiver is down.
+ * The same node is used until it fails.
  */
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';

@@ -1,4 +1,4 @@
-/** Tracks whether any LogPipeline selects a source that only masters have. */
+/** Tracks whether any LogPipeline selects a log source that only masters provide, such as Events or the audit log. */
 import { type LogPipeline, type LogSourceName, logPipelines } from '../../api/log-pipelines/types.ts';
 import type { TypedObject } from '../../api/types.ts';
 import { Informer } from '../../client/informer.ts';

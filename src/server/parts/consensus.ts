@@ -23,7 +23,7 @@ import type { MasterContext, Part } from './part.ts';
 
 /** The memory for stored values. Other values are read from disk, usually from the page cache. */
 const valueMemoryBytes = 8 * 2 ** 20;
-/** The disk space that spilled values leave free for the Raft log. */
+/** The disk space that is kept free for the Raft log when values are spilled to disk. */
 const keptFreeBytes = 2 ** 30;
 const catchUpTimeoutMs = 5_000;
 const catchUpWarningMs = 30_000;
@@ -65,7 +65,7 @@ export async function startConsensus(
   { config, self, logger }: MasterContext,
   options: ConsensusOptions,
 ): Promise<Consensus | undefined> {
-  // Cached, because a level is permanent and every write checks it.
+  // Cached, because every write checks the cluster's feature level, and that level never decreases.
   let reached = 0;
   const hasReached = (level: number) => {
     if (reached < level) reached = new ClusterLevel(store).current;
@@ -135,7 +135,7 @@ export async function startConsensus(
     lifelinePort: lifeline?.port,
     spaceWarning: () => space.warning(store.usage()),
     hasOtherVoters: () => raft.members().some(({ learner, id }) => !learner && id !== config.memberId),
-    // Until every master is upgraded, the next start may run the earlier version.
+    // Downgrades the log layout until every master is upgraded, because the next start may run the earlier version.
     stop: () => raft.stop({ downgradeLog: !hasReached(levels.logLayout2) }),
   };
 }

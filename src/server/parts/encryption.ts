@@ -26,7 +26,7 @@ export async function startEncryption(
   { level, directory }: Members,
 ): Promise<ReadableStore> {
   const { keyFile, configurationFile } = config.apiServer?.encryption ?? {};
-  // Cached, because a level is permanent and every write checks it.
+  // Cached, because every write checks the cluster's feature level, and that level never decreases.
   let isKnown = false;
   const mayWrite = () => {
     isKnown ||= level.current >= levels.encryptedValues;

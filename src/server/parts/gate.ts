@@ -1,6 +1,6 @@
 /**
- * The gate that requests on all ports of this master pass through. It stops after the ports, so that the audit log
- * includes their last calls.
+ * The gate applies revocation, limits and audit to requests on all client ports of this master. It stops after the
+ * ports, so that the audit log includes their last calls.
  */
 import { createAuditor } from '../../apiserver/audit/index.ts';
 import { Fairness } from '../../apiserver/fairness/index.ts';

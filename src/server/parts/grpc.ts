@@ -65,7 +65,7 @@ export async function startGrpc(
     issueToken(user, request) {
       const account = { namespace: request.namespace, name: request.serviceAccount };
       const info = infoOf('create', resources.serviceAccounts, account, 'token');
-      // The result is a token, and stays out of the audit log.
+      // Audits the request without its result, which is a token.
       const trail = gate.audit({ user, info });
       const issued = issuePodToken(api, user, request);
       issued.then(

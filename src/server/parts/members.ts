@@ -41,9 +41,11 @@ export interface Members extends Part {
   readonly leader: LeaderWatch;
   /** Undefined unless `recoverAfterMs` enables automatic recovery. */
   readonly nextEpoch: NextEpochWatch | undefined;
-  /** The set of storage and message formats that the cluster uses. */
+  /** The cluster's feature level, which selects the storage and message formats in use. */
   readonly level: ClusterLevel;
-  /** Returns the highest level that each other master supports, or undefined for one that does not respond. */
+  /**
+   * Returns the highest feature level that each other master supports, or undefined for a master that does not respond.
+   */
   askLevels(): Promise<(number | undefined)[]>;
   /** Starts announcing this master's addresses whenever the cluster's record differs. */
   announce(): void;
@@ -51,7 +53,9 @@ export interface Members extends Part {
 
 export interface MembersOptions {
   onBroken(reason: string): void;
-  /** The process should restart and read its state from disk again. */
+  /**
+   * Called if the in-memory state can no longer be trusted. The process should restart and reload the state from disk.
+   */
   onStateLost(reason: string): void;
   onCopy(reason: string): void;
   onOutdated(reason: string): void;
@@ -63,7 +67,7 @@ export interface MembersOptions {
   onEpochBegun(epoch: number, reason: string): void;
 }
 
-/** @throws ConfigError if the cluster is at a level that this version does not support */
+/** @throws ConfigError if the cluster is at a feature level that this version does not support */
 export function followMembers(
   { config, clusterLogger: logger, ending }: MasterContext,
   { raft, store }: Consensus,

@@ -18,12 +18,15 @@ import type { MasterContext } from './part.ts';
 const drainNoticeMs = 500;
 const resolveTimeoutMs = 500;
 const ownWithdrawalTimeoutMs = 1_000;
-/** Another master's shutdown or an election may briefly leave this master without a leader. */
+/**
+ * How long to keep waiting while no other leader is known, because an election or another master's shutdown may cause
+ * that briefly.
+ */
 const leaderlessPatienceMs = 500;
 
 /**
- * Withdraws the leader's own endpoint. Never rejects and waits only briefly, because the next leader withdraws it
- * otherwise.
+ * Withdraws the leader's own endpoint from the Service `kubernetes`. Never rejects and waits only briefly, because the
+ * next leader withdraws the endpoint if this fails.
  */
 export async function withdrawAsLeader(context: MasterContext, members: Members, client: ApiClient): Promise<void> {
   const withdrawn = ownAddress(context, members)

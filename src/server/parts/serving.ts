@@ -1,10 +1,13 @@
-/** Connects this master's serving state to Raft and to the log. */
+/** Derives this master's serving state from Raft, and logs each change. */
 import { systemClock } from '../../lib/clock.ts';
 import { ServingState } from '../serving/serving-state.ts';
 import type { Consensus } from './consensus.ts';
 import type { MasterContext, Part } from './part.ts';
 
-/** An election takes up to about this many fsyncs, and with one split vote up to this many election timeouts. */
+/**
+ * Estimates for a slow election: the number of sequential fsyncs, and the number of election timeouts if there is one
+ * split vote.
+ */
 const fsyncsPerElection = 10;
 const timeoutsPerElection = 4;
 

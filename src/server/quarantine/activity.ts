@@ -14,7 +14,10 @@ const textBytes = 2_048;
 /** The global function through which the watchdog interrupts the API thread. */
 export const interruptName = 'trimast.watchdog.interrupt';
 
-/** `objectUid` distinguishes the pods of one workload, so that their work is not summed. */
+/**
+ * Encodes the subject as text for shared memory. `objectUid` distinguishes the pods of one workload, so that their work
+ * is not summed.
+ */
 export function encodeSubject(subject: Subject, objectUid: string): string {
   const { loop, group, version, resource, namespace, name, uid, generation } = subject;
   return `${loop}/${group}/${version}/${resource}/${namespace}/${name}/${uid}/${generation}/${objectUid}`;
@@ -85,7 +88,7 @@ export class Activity {
     Atomics.notify(this.#words, word.reports);
   }
 
-  /** Blocks the calling thread until {@link reports} is no longer `before`. */
+  /** Blocks the calling thread until {@link reports} differs from `before`, or the timeout expires. */
   awaitReport(before: number, timeoutMs: number): void {
     const untilMs = performance.now() + timeoutMs;
     while (this.reports === before && performance.now() < untilMs)

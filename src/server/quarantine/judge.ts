@@ -15,13 +15,18 @@ const suspectSamples = 10;
 /** On a starved CPU a verdict takes minutes. The suspicion is renewed this often while the thread keeps computing. */
 const renewSamples = 100;
 const blockedCpuMs = 4_000;
-/** Extra allowance per GiB of heap, because a full garbage collection may occur during any object's pass. */
+/**
+ * Extra CPU time allowed per GiB of heap, because a full garbage collection may occur while any object is being
+ * processed.
+ */
 const collectionMsPerGiB = 2_000;
-/** The share of free memory that one pass may allocate. The rest must last until the thread is interrupted. */
+/**
+ * The share of free memory that processing one object may allocate. The rest must last until the thread is interrupted.
+ */
 const growthShare = 1 / 3;
 const minGrowthBytes = 128 << 20;
 const suspectGrowthBytes = 48 << 20;
-/** Above this share of the heap limit every pass is slow, so no object is blamed. */
+/** Above this share of the heap limit all work is slow, so no object is blamed. */
 const fullHeapShare = 0.85;
 
 export interface Sample {

@@ -31,7 +31,7 @@ const reviewMs = 1_000;
 const retryMs = 5_000;
 /** The interval at which the warning Event is repeated, because Events expire after an hour. */
 const remindMs = 30 * 60_000;
-/** Beyond this many records, objects whose passes throw are only retried with backoff. */
+/** The maximum number of records. Beyond it, objects whose reconciles keep throwing are only retried with backoff. */
 const maxRecords = 200;
 
 export interface QuarantineOptions {
@@ -97,7 +97,9 @@ export class Quarantine {
     signal.addEventListener('abort', () => this.#listeners.delete(listener), { once: true });
   }
 
-  /** Takes effect on this master at once, and on the others when it is stored. */
+  /**
+   * Quarantines an object. The record takes effect on this master at once, and on the other masters once it is stored.
+   */
   add(finding: Omit<QuarantineRecord, 'reporter'>, err?: unknown): void {
     const record = { ...finding, reporter: this.reporter };
     if (this.#entries.has(recordName(record))) return;

@@ -22,9 +22,11 @@ export interface Subject extends GroupVersionResource {
 }
 
 /**
- * - `suspected`: a master is stuck on the object, or died while it was. Other masters skip the object briefly.
+ * The states of a quarantine record:
+ *
+ * - `suspected`: a master is stuck on the object, or died while it was stuck. Other masters skip the object briefly.
  * - `lapsed`: a suspicion that was neither withdrawn nor confirmed. The object is not skipped.
- * - `failing`: the object's passes keep throwing. It is skipped for a limited time.
+ * - `failing`: reconciling the object keeps throwing. It is skipped for a limited time.
  * - `fatal`: the object stopped a master. It is skipped until its spec changes.
  */
 const states = ['suspected', 'lapsed', 'failing', 'fatal'] as const;

@@ -1,4 +1,4 @@
-/** Finds objects whose passes keep hitting a bug. Refused writes and unreachable services never count. Pure. */
+/** Finds objects whose reconciles keep hitting a bug. Refused writes and unreachable services never count. Pure. */
 import { AssertionError } from '../../lib/assert.ts';
 import { evictOldest } from '../../lib/cache/evict-oldest.ts';
 

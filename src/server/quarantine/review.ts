@@ -7,7 +7,7 @@ import { digest, type QuarantineRecord } from './record.ts';
 const suspectedMs = 30_000;
 const lapsedMs = 60 * 60_000;
 export const failingMs = 10 * 60_000;
-/** Time for the garbage collector to delete the pods of a deleted workload. */
+/** How long a record outlives its deleted workload, so that the garbage collector has time to delete the pods. */
 const podsLingerMs = 60_000;
 
 const collectorFinalizers = ['foregroundDeletion', 'orphan'];
@@ -31,10 +31,10 @@ export function review({ record, ageMs, isOwn, has, object, goneForMs }: Observa
   if (state !== 'fatal' && has('fatal')) return undefined;
   if (state === 'lapsed') return object && ageMs < lapsedMs ? record : undefined;
   if (state === 'suspected') {
-    // A process that can review its own suspicion has survived it.
+    // Removes this process's own suspicion: if it can run the review, it is no longer stuck.
     if (isOwn) return undefined;
     if (ageMs < suspectedMs) return record;
-    // A single death may be a kill or a power loss, so only the second one is fatal.
+    // A single death of a master may be a kill or a power loss, so the object is blamed only at the second death.
     return has('lapsed')
       ? { ...record, state: 'fatal', reason: 'was stuck on two occasions when a master died' }
       : { ...record, state: 'lapsed' };
@@ -48,7 +48,10 @@ export function review({ record, ageMs, isOwn, has, object, goneForMs }: Observa
   return hasChanged ? undefined : { ...record, fingerprint: fingerprintOf(object) };
 }
 
-/** A deletion that may wait for the loop's finalizer counts as a change, so that the loop gets one more try. */
+/**
+ * Hashes the object without its metadata and status. A deletion that may wait for the loop's finalizer also changes the
+ * hash, so that the loop gets one more try.
+ */
 function fingerprintOf({ metadata, status: _, ...content }: KubernetesObject): string {
   const hasFinalizer =
     content.kind === 'Namespace' || metadata?.finalizers?.some((name) => !collectorFinalizers.includes(name));

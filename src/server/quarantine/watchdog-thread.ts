@@ -1,6 +1,7 @@
 /**
- * The watchdog thread. It samples the API thread and reports an object that blocks it: in a note on disk, and through
- * the other masters' APIs, whose writes this master's Raft thread can still commit. It then makes the master restart.
+ * The watchdog thread. It samples the API thread and reports an object that blocks it, both in a file on disk and
+ * through the other masters' APIs, whose writes this master's Raft thread can still commit. It then makes the master
+ * restart.
  */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -64,7 +65,7 @@ async function convict(verdict: QuarantineRecord, turn: number): Promise<void> {
   const disconnect = await interrupt(verdict, turn).catch(warn);
   await report(verdict);
   activity.reported();
-  // This message is handled only if the API thread has finished the pass without being interrupted.
+  // The API thread handles this message only if it finished with the object before it could be interrupted.
   tell({ verdict });
   await sleep(interruptTimeoutMs);
   if (activity.turn === turn) process.kill(process.pid, 'SIGKILL');

@@ -38,7 +38,9 @@ export type FromWatchdog = Verdict | { readonly problem: string } | { readonly i
 export interface WatchdogOptions extends Settings {
   readonly tracker: WorkTracker;
   readonly logger: Logger;
-  /** Called if the pass finished just after its verdict, so that the master continues without a restart. */
+  /**
+   * Called if the loop finished with the object just after the verdict, so that the master continues without a restart.
+   */
   onVerdict(record: QuarantineRecord): void;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Keeps {@link Activity} up to date with the object whose pass is running. Passes interleave at every `await`, so
- * promise hooks track them. The hooks are installed only while a pass is in progress.
+ * Keeps {@link Activity} up to date with the object that a loop is processing. One run of a loop on one object is
+ * called a pass. Passes interleave at every `await`, so promise hooks track them. The hooks are installed only while a
+ * pass is in progress.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { getHeapStatistics, promiseHooks } from 'node:v8';

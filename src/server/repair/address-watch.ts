@@ -10,7 +10,7 @@ export function masterAddressProblem({ members, memberId }: MasterConfig): strin
   return missingAddressProblem(splitAddress(members.find(({ id }) => id === memberId)!.raftAddress).host);
 }
 
-/** Runs for the life of the process. */
+/** Checks the address now, and then periodically until the process exits. */
 export function watchOwnAddress(config: MasterConfig, logger: Logger): void {
   let reported: string | undefined;
   const check = () => {

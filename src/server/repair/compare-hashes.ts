@@ -20,8 +20,8 @@ export type Verdict =
   | { readonly type: 'undecided'; readonly ids: readonly number[]; readonly index: number; readonly revision: number };
 
 /**
- * `voters` is the total number of voters, including those that did not respond. The newest mark with a difference
- * decides.
+ * `voters` is the total number of voters, including those that did not respond. The verdict is based on the highest log
+ * index at which hashes differ.
  */
 export function compareHashes(replicas: readonly ReplicaMarks[], voters: number): Verdict {
   const quorum = Math.floor(voters / 2) + 1;

@@ -24,7 +24,10 @@ export interface Rebuild {
   readonly since: string;
   /** The Raft address at which the master was found outdated, or was admitted. */
   readonly address?: string;
-  /** The mark that the directory gets once its content is set aside. If absent, it gets a random one. */
+  /**
+   * The disk mark (see {@link Disk}) that the directory gets once its content is set aside. If absent, it gets a random
+   * one.
+   */
   readonly disk?: string;
 }
 
@@ -42,7 +45,7 @@ export function readRebuild(dataDir: string): Rebuild | undefined {
 
 /**
  * Returns undefined if the file is missing or not valid JSON.
- * @throws Error on any other failure, which says nothing about the content
+ * @throws Error on any other read failure, because that proves nothing about the file's content
  */
 function readJson<T>(dir: string, name: string): T | undefined {
   try {

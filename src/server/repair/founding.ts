@@ -10,7 +10,7 @@ import { knownMembers } from '../cluster/member-directory.ts';
 import type { MasterConfig, MasterMember } from '../config.ts';
 import type { MasterStatus } from '../status.ts';
 
-/** The pause while all masters respond, when a decision is imminent. */
+/** The polling interval while all masters respond. It is short, because a decision is then imminent. */
 const shortPauseMs = 50;
 const longestPauseMs = 1_000;
 export const askTimeoutMs = 2_000;
@@ -96,7 +96,7 @@ async function ask({ id }: MasterMember, transport: HttpsTransport, signal: Abor
     // The master is down, starting or partitioned, so it may have data.
     return { type: 'silent' };
   }
-  // Another master has that address.
+  // Counts as no response if a different master responds at that address.
   if (status.memberId !== id) return { type: 'silent' };
   if (status.blank) return { type: 'blank', peer: status.blank };
   // A master of an earlier version does not report its members, but never runs without a cluster.

@@ -1,7 +1,8 @@
 /**
  * Compares the replicas' states online. While there are writes, the leader appends a hash mark to the log every few
- * seconds. Every master collects all replicas' hashes at the marks, and stops serving and is rebuilt if it differs from
- * a majority. Each master also rehashes its own state periodically, to detect memory corruption.
+ * seconds: an entry at which each replica records its state hash. Every master collects these hashes, and stops serving
+ * and is rebuilt if its own differs from a majority's. Each master also rehashes its own state periodically, to detect
+ * memory corruption.
  */
 
 import type { LeaderContext } from '../../client/types.ts';
@@ -15,7 +16,7 @@ import { compareHashes, type Mark, type ReplicaMarks } from './compare-hashes.ts
 export const markIntervalMs = 3_000;
 const compareIntervalMs = 3_000;
 const callTimeoutMs = 2_000;
-/** A pass over 1 GiB takes seconds of one core, in slices. */
+/** The default interval between rehashes of the local state. Rehashing 1 GiB takes seconds of CPU time, in slices. */
 const defaultVerifyIntervalMs = 10 * 60_000;
 
 /** Appends hash marks on the leader. It skips a mark if nothing was written since the last one. */
@@ -45,11 +46,13 @@ export interface HashWatchOptions {
   readonly logger: Logger;
   readonly signal: AbortSignal;
   readonly verifyIntervalMs?: number | undefined;
-  /** Called in every round with the highest log index at which another master has a mark, or 0 if none has. */
+  /**
+   * Called after each poll of the other masters with the highest log index of their hash marks, or 0 if they have none.
+   */
   readonly onOthers?: ((index: number) => void) | undefined;
   /** Called once if this replica's state differs from the majority's. */
   readonly onDiffers: (reason: string) => void;
-  /** Called once if the state in memory is damaged, which says nothing about the disk. */
+  /** Called once if the state in memory is damaged. The data on disk may still be intact. */
   readonly onMemoryDamaged: (reason: string) => void;
 }
 

@@ -42,7 +42,9 @@ export function watchForNextEpoch(options: NextEpochOptions): NextEpochWatch {
   const { epoch, afterMs, raft, nameOf, logger, signal, pauseMs = lookMs } = options;
   const { nowMs = () => performance.now() } = options;
   let proposed: number | undefined;
-  /** The time since which all others have responded and this master has been the one to recover from. */
+  /**
+   * The time since which all other masters have responded and this master has been the best candidate to recover from.
+   */
   let sinceMs: number | undefined;
   let problem: string | undefined;
   let timer: NodeJS.Timeout | undefined;
@@ -68,7 +70,8 @@ export function watchForNextEpoch(options: NextEpochOptions): NextEpochWatch {
       return;
     }
     if (plan.type === 'wait') {
-      // Silence keeps the proposal, because a master that adopts an epoch restarts and is briefly silent.
+      // Keeps the proposal while a master does not respond, because a master that adopts an epoch restarts and is
+      // briefly unreachable.
       if (plan.why !== 'silent') proposed = undefined;
       if (proposed === undefined) sinceMs = undefined;
       tell(plan.why === 'behind' ? explainBehind(plan.ids.map(nameOf)) : undefined);

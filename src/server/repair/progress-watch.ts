@@ -1,14 +1,15 @@
 /**
  * Detects that this replica makes no progress while others are ahead, judged by their hash marks. Receiving or reading
  * a snapshot counts as progress. A stalled replica is not ready. If it stays stalled although it hears a leader, the
- * fault may be in this process, which then restarts. Being behind says nothing about the data, so that is always kept.
+ * fault may be in this process, which then restarts. The data is always kept, because lagging is no evidence of
+ * corruption.
  */
 import type { Logger } from '../../lib/logger.ts';
 import type { RaftNode, RaftStatus } from '../../raft/types.ts';
 
 export const notReadyAfterMs = 15_000;
 export const restartAfterMs = 60_000;
-/** @deprecated A released name of {@link restartAfterMs}. */
+/** @deprecated The name under which {@link restartAfterMs} was released. */
 export const rebuildAfterMs = restartAfterMs;
 
 export interface ProgressWatch {

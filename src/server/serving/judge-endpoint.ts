@@ -5,9 +5,9 @@ import type { Health } from '../../lb/health-check.ts';
 export const inactiveLimitMs = 1_000;
 
 export interface MasterObservation {
-  /** The latest result of its `/readyz`. Absent: there is none yet. */
+  /** The latest result of the master's `/readyz` check. Absent if there is none yet. */
   readonly health?: Pick<Health, 'state' | 'reason'> | undefined;
-  /** For how long Raft has counted it as inactive. Absent: it is active. */
+  /** How long Raft has counted the master as inactive. Absent if it is active. */
   readonly inactiveMs?: number | undefined;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Observes on the leader which masters serve, from Raft's heartbeats and from each master's `/readyz`. Every released
- * version provides both, and only the leader writes the endpoints, so no master depends on a newer one to be restored.
+ * Runs on the leader and tracks which masters are serving, from Raft's heartbeats and each master's `/readyz`. Every
+ * released version provides both signals, and only the leader writes the endpoints, so this works in a cluster of mixed
+ * versions.
  */
 import { type Health, startHealthCheck } from '../../lb/health-check.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -12,7 +13,10 @@ import { splitAddress } from '../load-config.ts';
 import { judgeEndpoint } from './judge-endpoint.ts';
 
 const raftIntervalMs = 250;
-/** A master that stops or crashes closes the connection, and is then checked at once. */
+/**
+ * The interval between readiness checks. A master that stops or crashes closes the connection, and is then checked at
+ * once.
+ */
 const checkIntervalMs = 1_000;
 const checkTimeoutMs = 1_000;
 /** Excludes the `raft` check, which fails during every election. The `serving` check covers longer failures. */
@@ -104,7 +108,7 @@ export class MasterReadinessWatch implements MasterReadiness {
 
   async #pollRaft(): Promise<void> {
     const { raft, clock, signal } = this.#options;
-    // It fails only when Raft has stopped, which also ends the leadership.
+    // `status` fails only when Raft has stopped, which also ends the leadership.
     const status = this.#peers.size > 0 ? await raft.status().catch(() => undefined) : undefined;
     if (signal.aborted) return;
     for (const peer of this.#peers.values()) {

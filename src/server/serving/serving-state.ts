@@ -13,7 +13,8 @@ import type { Proposer } from '../../raft/types.ts';
 /** Without a leader for this long, the master stops serving watches. */
 export const leaderlessLimitMs = 3_000;
 /**
- * The same limit for the time without a successful read, which also detects one-way partitions and stalled replication.
+ * Without a successful linearizable read for this long, the master stops serving watches. This also detects one-way
+ * partitions and stalled replication.
  */
 export const unconfirmedLimitMs = 6_000;
 /**
@@ -25,8 +26,13 @@ const readIntervalMs = 1_000;
 const readTimeoutMs = 5_000;
 
 /**
- * - `starting`: no read has succeeded yet. Watches are served, because the limits above already run.
- * - `leaderless` and `isolated`: the respective limit has passed. Only a successful read ends these phases.
+ * The phases other than `serving`:
+ *
+ * - `starting`: no read has succeeded yet. Watches are served, because the limits above already apply.
+ * - `leaderless`: there was no leader for `leaderlessLimitMs`.
+ * - `isolated`: no read succeeded within its limit.
+ *
+ * Only a successful read returns the master to `serving`.
  */
 export type ServingPhase = 'starting' | 'serving' | 'leaderless' | 'isolated';
 

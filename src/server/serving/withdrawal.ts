@@ -5,7 +5,7 @@ import { delay } from '../../client/backoff.ts';
 import type { ApiClient } from '../../client/types.ts';
 import type { Clock } from '../../lib/clock.ts';
 
-/** A leader of an earlier version never withdraws an endpoint. */
+/** The longest wait for the withdrawal. A leader of an earlier version never withdraws an endpoint. */
 export const withdrawalTimeoutMs = 4_000;
 /** The time for the change to reach every node's rules. */
 export const propagationMs = 1_000;

@@ -23,8 +23,8 @@ export interface ClusterFacts {
 }
 
 /**
- * Returns the problems that make the change invalid. Only new values are checked, so an existing oddity blocks no other
- * change.
+ * Returns the problems that make the change invalid. Only changed values are checked, so an existing conflict does not
+ * block unrelated changes.
  */
 export function conflicts({ current, next, masters, nodes, serviceRanges = [] }: ClusterFacts): string[] {
   const ofNodes = nodes.flatMap(({ metadata, status }) =>
@@ -71,7 +71,7 @@ export function conflicts({ current, next, masters, nodes, serviceRanges = [] }:
     if (owner) problems.push(`the virtual address ${virtualAddress} belongs to ${owner}`);
   }
   for (const name of next.apiNames?.filter((one) => !current.apiNames?.includes(one)) ?? []) {
-    // A worker has this name in its own certificate, so it could pose as the API.
+    // Refuses a node's name or address: the node has it in its own certificate, so it could pose as the API.
     const owner = ownerOf(name);
     if (owner?.startsWith('node ')) problems.push(`the API name ${name} belongs to ${owner}`);
   }

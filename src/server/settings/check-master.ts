@@ -37,7 +37,10 @@ export async function checkMaster(base: MasterConfig, current: MasterConfig, req
   return found.filter((problem) => problem !== undefined);
 }
 
-/** Ignores addresses in the `known` pod ranges, which a master that is also a worker has. */
+/**
+ * Checks that the range overlaps no local subnet. Ignores subnets in the `known` pod ranges, which exist on a master
+ * that is also a worker.
+ */
 function podRangeProblem(range: string, known: readonly string[]): string | undefined {
   const subnet = Object.values(networkInterfaces())
     .flatMap((addresses) => addresses ?? [])

@@ -109,7 +109,10 @@ function fieldOf(key: string): Value | undefined {
   return field;
 }
 
-/** Text that does not fit the type stays text, so that the validation error can quote it. */
+/**
+ * Converts the text to the field's type. Text that does not fit is returned unchanged, so that the validation error can
+ * quote it.
+ */
 function scalar(text: string, { type }: Value): unknown {
   if (type === 'number' && /^\d+$/.test(text)) return Number(text);
   if (type === 'boolean' && /^(true|false)$/.test(text)) return text === 'true';

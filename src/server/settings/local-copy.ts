@@ -18,7 +18,7 @@ export function writeLocalCopy(base: MasterConfig, values: SettingValues, creden
   const files = settingsFiles(base);
   const named = [base.backup?.s3?.credentialsFile, base.backup?.s3?.caFile];
   const keep = (file: string, content: string | undefined) => {
-    // A master.json that was restored from a keys file may name one of these files.
+    // Removes the file unless master.json names it, which it may after it was restored from a keys file.
     if (content === undefined) return named.includes(file) || rmSync(file, { force: true });
     return (existsSync(file) && readFileSync(file, 'utf8') === content) || writeDurably(file, content, 0o600);
   };

@@ -43,7 +43,7 @@ export function planChange(
   const changed = keys.filter((key) => !isDeepStrictEqual(values[key], before.values[key]));
   const namesOf = (stored: SettingsRecord['values']) => sharedNames(overlay(base, stored).config);
   const wanted = namesOf(values);
-  // Every certificate needs these names, regardless of `apiNames`.
+  // These names are never retired, because every master's certificate needs them regardless of `apiNames`.
   const isBuiltIn = (name: string) =>
     localNames.includes(name) ||
     isServiceName(name, base.network) ||

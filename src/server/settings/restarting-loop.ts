@@ -25,7 +25,8 @@ export function restartingLoop(settings: LiveSettings, logger: Logger, loop: Res
     name,
     urgent,
     async start(context) {
-      // With an outdated `backup.keep`, a new leader would delete backups.
+      // Waits for the latest settings: with an outdated `backup.keep`, for example, a new leader would delete backups
+      // that must be kept.
       if (!urgent) await settings.sync();
       let run: AbortController | undefined;
       const restart = () => {

@@ -1,4 +1,6 @@
-/** The routes of `trimast config`. `machine-routes.ts` has admitted only administrators, or masters. */
+/**
+ * The routes of `trimast config`. Callers are already restricted to administrators or masters by `machine-routes.ts`.
+ */
 import type { IncomingMessage } from 'node:http';
 import { ApiError } from '../../api/status.ts';
 import type { Exchange } from '../../apiserver/http/exchange.ts';

@@ -43,7 +43,7 @@ export interface SettingsServiceOptions {
   masters(): readonly Peer[];
   /** Sends a request to a master: a POST if there is a body, otherwise a GET. */
   ask<T extends object>(master: Peer, path: string, body?: object): Promise<T | Absence>;
-  /** Whether every master has run a version with cluster settings, so that no older one can return. */
+  /** Whether the cluster's feature level allows cluster settings, so that no master can run a version without them. */
   isSupported(): boolean;
   /** Returns the work that this master still has to do to apply its current settings. */
   pending(): readonly string[];

@@ -11,9 +11,15 @@ import { isInternalKind, kindOfKey, objectsPrefix } from './object-cost.ts';
 export const reserveLoad = 1.25;
 /** The most that one update may add, enough for a namespace's conditions. */
 const maxGrowthBytes = 4 << 10;
-/** The bytes that a deletion adds: the timestamp, a finalizer and their managed fields. */
+/**
+ * An upper bound on the bytes that marking an object for deletion adds: the timestamp, a finalizer and their managed
+ * fields.
+ */
 const deletionMarkBytes = 512;
-/** Beyond the reserve, rewriting larger values would fill memory with their history. */
+/**
+ * The largest value that may be rewritten once `reserveLoad` is reached. The history of larger values would fill
+ * memory.
+ */
 const maxRewrittenBytes = 16 << 10;
 /** Running, deleting and evicting pods depends on status updates of these kinds. */
 const essentialKinds: ReadonlySet<string> = new Set([
@@ -48,7 +54,7 @@ export function isAdmittedWhenFull(
 }
 
 function isAdmitted(kind: string, before: Uint8Array | undefined, after: Uint8Array, hasReserve: boolean): boolean {
-  // An operator must be able to revoke a user, or to add a larger master.
+  // Internal records are always admitted, because an operator must be able to revoke a user or add a larger master.
   if (isInternalKind(kind)) return true;
   if (!before) return false;
   const growth = after.length - before.length;

@@ -35,7 +35,7 @@ export class ObjectCensus implements Cost {
             if (type === 'put') this.#count(current, 1);
           }
         },
-        // A snapshot has replaced the state.
+        // Counts again from scratch when the watch closes, which happens when a snapshot replaces the state.
         onClose: () => queueMicrotask(() => this.follow(store)),
       },
     );

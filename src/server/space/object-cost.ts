@@ -5,7 +5,7 @@
 
 export const objectsPrefix = '/registry/';
 
-/** The store keeps larger values in memory, and the others in its spill file. */
+/** The store keeps values up to this size in its spill file, and larger ones in memory. */
 const maxSpilledBytes = 16 << 10;
 /** The store's bookkeeping for one key and its version. */
 const storeBytes = 500;
@@ -48,7 +48,8 @@ export function objectCost(key: string, valueBytes: number): Cost {
   const kind = kindOfKey(key);
   if (kind === 'core/events' || isInternalKind(kind)) return { heapBytes: storeBytes, spilledBytes };
   const isWhole = !metadataOnly.has(kind) && builtInGroup.test(kind.slice(0, kind.indexOf('/')));
-  // A small object can be all metadata. A large one is mostly data.
+  // If only metadata is cached, a small object counts in full because it may be all metadata, and a large one not at
+  // all because it is mostly data.
   const contentBytes = isWhole ? decodedFactor * valueBytes : spilledBytes;
   return { heapBytes: storeBytes + cacheBytes + (extraBytes.get(kind) ?? 0) + contentBytes, spilledBytes };
 }

@@ -17,7 +17,10 @@ export const memoryPerHeapByte = 2;
 const memoryPerValueByte = 3;
 /** `status` and `doctor` warn from this share of the nearest limit. */
 const warningLoad = 0.8;
-/** Pods get less of the memory's reserve than of the quota's, because a master that exceeds its memory is killed. */
+/**
+ * The memory load up to which controllers may still create pods. It is below `reserveLoad`, because a master that
+ * exceeds its memory is killed.
+ */
 const podMemoryLoad = 1.1;
 
 export interface MemoryLimits {

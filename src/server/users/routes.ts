@@ -1,4 +1,7 @@
-/** The routes of `trimast user` and `trimast node remove`. `machine-routes.ts` has admitted only administrators. */
+/**
+ * The routes of `trimast user` and `trimast node remove`. Callers are already restricted to administrators by
+ * `machine-routes.ts`.
+ */
 import type { IncomingMessage } from 'node:http';
 import type { Exchange } from '../../apiserver/http/exchange.ts';
 import { decodeSegment } from '../../apiserver/http/request-info.ts';

@@ -30,7 +30,10 @@ import { existingServiceLoop, serviceKeeper } from './kubernetes-service.ts';
 import { upkeep } from './upkeep.ts';
 import { workloads } from './workloads.ts';
 
-/** Short, because no master may be left to take over when the whole cluster shuts down. */
+/**
+ * The timeout of the leadership transfer. It is short, because no master may be left to take over when the whole
+ * cluster shuts down.
+ */
 const handOverTimeoutMs = 1_000;
 
 /** The parts that the leader loops use. */

@@ -13,7 +13,7 @@ import type { MasterContext } from '../part.ts';
 /** Resolves when the Service is correct. Further calls in the same term share the first one, unless it has failed. */
 export type KeepService = (context: LeaderContext) => Promise<void>;
 
-/** Without `observing`, no master's endpoint is withdrawn. */
+/** If `observing` is absent, the masters' readiness is not checked and no endpoint is withdrawn. */
 export function serviceKeeper(
   { config, settings, clusterLogger: logger }: MasterContext,
   { directory }: Members,

@@ -118,7 +118,7 @@ export function workloads(
   const clouds: LeaderLoop = {
     name: 'clouds',
     async start(context) {
-      // With outdated pools, a new leader would give Services other addresses.
+      // Waits for the latest settings, because with outdated pools a new leader would change the addresses of Services.
       await settings.sync();
       const wake = startClouds(context, {
         informers: informersOf(context),
