@@ -49,16 +49,19 @@ test('a gap below the limit passes, and the first leader does not count as an el
   expect(renderText(result)).toMatch(/\d+ refused: no leader/);
 });
 
-test('a gap before the first write counts', async () => {
+test('a long gap before the first write fails the availability check', async () => {
   expect((await run((atMs) => atMs < 4_000)).check.ok).toBe(false);
 });
 
-test.each([0, 5_000, 9_500])('an outage from %i ms to the end fails, and is still reported', async (fromMs) => {
-  const { result, check } = await run((atMs) => atMs >= fromMs);
-  expect(check).toMatchObject({ ok: false, findings: [expect.stringContaining('until the end of the run')] });
-  expect(result.apis[0]!.measures.longestGaps[0]!.untilEnd).toBe(true);
-  expect(renderText(result)).toContain('the test data was not removed');
-});
+test.each([0, 5_000, 9_500])(
+  'an outage from %i ms until the end of the run fails the check, and a report is still produced',
+  async (fromMs) => {
+    const { result, check } = await run((atMs) => atMs >= fromMs);
+    expect(check).toMatchObject({ ok: false, findings: [expect.stringContaining('until the end of the run')] });
+    expect(result.apis[0]!.measures.longestGaps[0]!.untilEnd).toBe(true);
+    expect(renderText(result)).toContain('the test data was not removed');
+  },
+);
 
 test('a short fault does not hide a cluster that cannot fail over', async () => {
   const { result, check } = await run((_, killed) => killed > 0, { faults: ['kill'] });

@@ -120,7 +120,7 @@ test('status warns of a copy that writes to the same destination, but not of the
   expect(await warningOf(copy)).toContain(original.names[1]);
 });
 
-test('a cluster that may not read still expires its own backups, and one whose reads fail expires none', async () => {
+test('a cluster without read permission still expires its own backups, but one whose reads fail otherwise expires none', async () => {
   const { Cluster, pass } = createWorld();
   const both = [new Cluster(false), new Cluster(true)];
   const rounds = async (readError: Error) => {
@@ -136,7 +136,7 @@ test('a cluster that may not read still expires its own backups, and one whose r
   expect(backupWarning(await both[0]!.lead(), Date.now())).toContain('cannot be read');
 });
 
-test('a damaged backup is reported and replaced, and expires only behind enough intact ones', async () => {
+test('a damaged backup is reported and replaced, and expires only once enough newer backups are intact', async () => {
   const { Cluster, pass, damage } = createWorld();
   const cluster = new Cluster(false);
   const after = (hours: number) => {
@@ -154,7 +154,7 @@ test('a damaged backup is reported and replaced, and expires only behind enough 
   expect(cluster.names).toHaveLength(keep);
 });
 
-test('a destination that damages every backup keeps the intact ones, and is retried ever more slowly', async () => {
+test('if the destination damages every new backup, the intact ones are kept and retries back off', async () => {
   const { Cluster, pass, removed } = createWorld();
   const cluster = new Cluster(false);
   const { lastAt } = await cluster.lead();

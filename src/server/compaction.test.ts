@@ -61,7 +61,7 @@ test('each interval compacts to the revision of one interval ago, fenced by term
   ]);
 });
 
-test('history is compacted by age although no leadership lasts an interval', async () => {
+test('history is compacted by age even if no leader lasts a whole interval', async () => {
   const { calls, store, controller, clock, pass } = setUp();
   controller.abort();
   const loops = [1, 2, 3].map(() => compactionLoop(store as unknown as Store, clock, silentLogger));
@@ -125,7 +125,7 @@ test('the history budget grows with live data up to a share of the quota, and th
   expect(targetBySize(1_000, 999, usage(100 * mib))).toBe(1_000);
 });
 
-test('while live data alone exceeds the quota, a little history stays for lists and watches', () => {
+test('while live data alone exceeds the quota, a little history is kept for lists and watches', () => {
   const full = { alarm: 'no-space', bytes: 200 * mib, quotaBytes: 160 * mib } as const;
   expect(targetBySize(1_000, 1, usage(10 * mib, full))).toBeUndefined();
   expect(targetBySize(1_000, 1, usage(11 * mib, full))).toBe(999);

@@ -15,7 +15,7 @@ const root = join(import.meta.dirname, '../..');
 const page = join(root, 'docs/reference/configuration.md');
 const files = { 'master.json': masterFields, 'agent.json': agentFields, 'lb.json': loadBalancerFields };
 
-test('the page has every field of every file', async () => {
+test('the reference page lists every field of every configuration file', async () => {
   let text = readFileSync(page, 'utf8');
   for (const [name, fields] of Object.entries(files)) {
     const begin = `<!-- fields of ${name} -->\n`;

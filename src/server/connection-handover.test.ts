@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { handoverScript } from './connection-handover.ts';
 
-test('segments of unknown connections go to the previous holder, except those for the masters', () => {
+test("TCP segments of unknown connections are forwarded to the previous holder of the virtual IP, except on the masters' own ports", () => {
   expect(handoverScript({ address: '192.0.2.7', ownPorts: [6443, 6444, 6443] }, '192.0.2.1')).toContain(
     'ip daddr 192.0.2.7 fib daddr type local tcp dport != { 6443, 6444 } tcp flags & syn == 0 ' +
       'ct state { new, invalid } ip ttl > 8 ip ttl set 8 dup to 192.0.2.1 drop',
@@ -11,7 +11,7 @@ test('segments of unknown connections go to the previous holder, except those fo
   );
 });
 
-test('without a previous holder, the table of an earlier term is removed', () => {
+test('if the virtual IP has no previous holder, the script only removes the nftables table', () => {
   expect(handoverScript({ address: '192.0.2.7', ownPorts: [6443] })).toBe(
     'add table ip trimast-handover\ndelete table ip trimast-handover\n',
   );

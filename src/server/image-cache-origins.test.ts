@@ -124,7 +124,7 @@ test.each([
   [503, true],
   [200, true],
   [401, false],
-])('a token service answers %i without a token; the cached image is served: %s', async (status, isServed) => {
+])('if the token service responds %i without a token, serves the cached image: %s', async (status, isServed) => {
   const digest = addImage('known');
   await newCache().resolve(nameOf('known'), '1');
   quirk = ({ pathname }, response) => pathname === '/token' && response.writeHead(status).end('<html>');
@@ -140,7 +140,7 @@ test('a 500 for one repository does not block another', async () => {
   expect(await cache.resolve(nameOf('sound'), '1')).toEqual({ digest });
 });
 
-test("prefetches unrequested parts for the nodes' architecture, and serves them in an outage", async () => {
+test("prefetches the image's manifest and blobs for the nodes' architecture, and serves them during an upstream outage", async () => {
   const manifests = ['arm64', 'amd64'].map((architecture) => ({
     ...add(manifestOf(architecture)),
     platform: { os: 'linux', architecture },

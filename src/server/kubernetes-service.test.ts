@@ -39,7 +39,7 @@ test('the Service has the first address of the range and lists every master, and
   );
 });
 
-test('the slice publishes the names of the registry, and keeps former addresses but no former host names', async () => {
+test("the EndpointSlice publishes the image registry's addresses, and keeps former IP addresses but not former host names", async () => {
   const client = new FakeApiClient();
   const hosts = async () => publishedHosts(await client.get<EndpointSlice>(slices, key));
   const shared = { network: { ...network, virtualAddress: '10.0.0.9' }, apiNames: ['api.example', 'fd00::1'] };
@@ -71,7 +71,7 @@ test('the next leader reuses the existing Service instead of failing on its allo
   expect(slice.endpoints.flatMap((endpoint) => endpoint.addresses)).toEqual(['10.0.0.2']);
 });
 
-test('a changed list of masters is corrected', async () => {
+test('the endpoints are updated when the list of masters changes', async () => {
   const client = new FakeApiClient();
   await ensureKubernetesService(client, { members: [1, 2].map(member), network });
   await ensureKubernetesService(client, { members: [2, 3].map(member), network });
@@ -79,7 +79,7 @@ test('a changed list of masters is corrected', async () => {
   expect(slice.endpoints.flatMap((endpoint) => endpoint.addresses)).toEqual(['10.0.0.2', '10.0.0.3']);
 });
 
-test('masters that are named by host names get endpoints, which follow their addresses', async () => {
+test('masters with host names get endpoints that follow their resolved addresses', async () => {
   const client = new FakeApiClient();
   const members = ['a.example', 'b.example'].map((host, id) => ({ ...member(id + 1), apiAddress: `${host}:6443` }));
   const names: Record<string, string> = {};

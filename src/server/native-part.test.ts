@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { nativePartProblem } from './native-part.ts';
 
-test('nativePartProblem finds no problem here, and gives one line for a platform without a build', () => {
+test('nativePartProblem reports no problem on this host, and a one-line message for a platform without a RocksDB build', () => {
   expect(nativePartProblem()).toBeUndefined();
   expect(nativePartProblem('linux-riscv64')).toMatch(/^masters do not run on linux-riscv64: .*$/);
 });
 
-test('nativePartProblem: names the library that is too old, and the remedy', () => {
+test('nativePartProblem names the library that is too old, and the remedy', () => {
   const load = () => {
     throw new Error('version GLIBCXX_3.4.30 not found');
   };

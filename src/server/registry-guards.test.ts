@@ -67,12 +67,12 @@ async function accountToken(namespace: string, name: string): Promise<string> {
   return (await must('POST', `${accounts}/${name}/token`, { body: { spec: {} } })).body.status.token;
 }
 
-test('the right to one repository is enough to push and delete', async () => {
+test('permission on a single repository is enough to push to it and delete from it', async () => {
   await must('DELETE', `/v2/allowed/app/manifests/${await pushAsEve('allowed/app')}`, asEve);
 });
 
 test.each(['namespaces', 'imageblobs', 'images', 'imagetags'])(
-  'a policy on who creates %s stops a push',
+  "an admission policy that forbids a user to create %s blocks that user's push",
   async (resource) => {
     const namespace = `no-${resource}`;
     await forbid(namespace, resource, 'CREATE');
@@ -81,14 +81,14 @@ test.each(['namespaces', 'imageblobs', 'images', 'imagetags'])(
   },
 );
 
-test('a deletion that a policy refuses leaves the tags', async () => {
+test("the tags are kept when an admission policy refuses the image's deletion", async () => {
   const digest = await pushAsEve('no-delete/app');
   await forbid('no-delete', 'images', 'DELETE');
   expect((await cluster.call('DELETE', `/v2/no-delete/app/manifests/${digest}`, asEve)).text).toContain('not eve');
   await must('GET', '/v2/no-delete/app/manifests/1');
 });
 
-test("another team's pod blocks an image's deletion only if it may pull it, and is named only to users who may see it", async () => {
+test("another team's pod blocks an image's deletion only if the pod may pull the image, and is named only to users who may see the pod", async () => {
   const image = '10.0.0.1:6443/held/app:1';
   const digest = await pushImage('held/app', '1', 'held');
   const deleteWith = async (spec: object, imageID = '', options = {}) => {

@@ -89,7 +89,7 @@ describe('after a restore', () => {
     expect(await check()).toEqual(nothing);
   });
 
-  test('a tag that names another image is moved only on request', async () => {
+  test('adopting an image moves a tag that points to another image only on request', async () => {
     const first = await pushImage('team/moved', 'latest', 'first');
     const restore = await backUp();
     const second = await pushImage('team/moved', 'latest', 'second');
@@ -103,7 +103,7 @@ describe('after a restore', () => {
     expect(await tagged('team/moved', 'latest')).toBe(second);
   });
 
-  test('a layer without a manifest stays, and is adopted into an artifact', async () => {
+  test('a layer without a manifest is kept, and can be adopted into an artifact', async () => {
     const restore = await backUp();
     const { digest } = await pushBlob('team/loose', 'loose');
     await restore();
@@ -133,7 +133,7 @@ describe('after a restore', () => {
   });
 });
 
-test('a layer whose record was deleted stays while an image names it, and is adopted', async () => {
+test('a layer whose record was deleted is kept while an image references it, and can be adopted', async () => {
   await pushImage('team/unrecorded', '1', 'unrecorded');
   const { catalog } = registry.holdings;
   await catalog.removeBlob((await catalog.blob('team', digestOf('unrecorded')))!);
@@ -156,7 +156,7 @@ test('a record without data is reported until the image is pushed again', async 
   expect(await check()).toEqual(nothing);
 });
 
-test('a failing copy does not block the audit', async () => {
+test('a blob that cannot be copied does not block the disk audit', async () => {
   await pushImage('team/stale', '1', 'stale');
   await registry.holdings.catalog.changeBlob('team', digestOf('stale'), (spec) => ({ ...spec!, nodes: ['node-1'] }));
   for (const file of filesOf('stale')) rmSync(file);
@@ -174,7 +174,7 @@ test('files that were put back without their checksums are served', async () => 
   expect(filesOf('sums')).toHaveLength(2);
 });
 
-test('an agent of an earlier version keeps unrecorded data', async () => {
+test('unrecorded data is not deleted from a node whose agent runs an earlier version', async () => {
   const digest = await pushImage('team/earlier', '1', 'earlier');
   await must('DELETE', `/v2/team/earlier/manifests/${digest}`);
   const { store } = registry;
@@ -237,7 +237,7 @@ describe('prune', () => {
     expect(['v1', 'v2', 'v3', 'v4'].map((one) => filesOf(one).length)).toEqual([0, 2, 2, 2]);
   });
 
-  test('leaves a manifest that got a tag after the plan was made', async () => {
+  test('keeps a manifest that was tagged after the prune was planned', async () => {
     const digest = await pushImage('ci/late', '1', 'late');
     const repository = { namespace: 'ci', name: 'late' };
     const image = await registry.holdings.catalog.image(repository, digest);
@@ -261,7 +261,7 @@ test.each(['GET check', 'POST adopt', 'POST discard', 'POST prune', 'POST prune?
   },
 );
 
-test('a platform of a tagged index cannot be deleted alone', async () => {
+test('a platform manifest of a tagged index cannot be deleted on its own', async () => {
   const platform = await pushImage('team/multi', undefined, 'platform');
   const index = await pushManifest('team/multi', '1', { manifests: [{ digest: platform }] });
   expect((await cluster.call('DELETE', `/v2/team/multi/manifests/${platform}`)).text).toContain(
@@ -271,13 +271,13 @@ test('a platform of a tagged index cannot be deleted alone', async () => {
   expect(await statusOf(`team/multi/manifests/${platform}`)).toBe(404);
 });
 
-test('the tags of an unknown repository are an error, and those of an untagged one are empty', async () => {
+test('listing tags fails for an unknown repository, and returns an empty list for one without tags', async () => {
   expect((await cluster.call('GET', '/v2/team/unknown/tags/list')).body.errors[0].code).toBe('NAME_UNKNOWN');
   await pushImage('team/untagged', undefined, 'untagged');
   expect((await must('GET', '/v2/team/untagged/tags/list')).body.tags).toEqual([]);
 });
 
-test('a surplus copy stays when the recorded one is damaged', async () => {
+test('a surplus copy of a blob is kept when the recorded copy is damaged', async () => {
   await pushImage('team/surplus', '1', 'surplus');
   await cluster.client.patch(registryResources.registries, { name: 'cluster' }, 'merge', { spec: { copies: 1 } });
   await registry.holdings.catalog.changeBlob('team', digestOf('surplus'), (spec) => ({ ...spec!, nodes: ['node-1'] }));
@@ -289,7 +289,7 @@ test('a surplus copy stays when the recorded one is damaged', async () => {
   expect((await must('GET', `/v2/team/surplus/blobs/${digestOf('surplus')}`)).text).toBe('surplus');
 });
 
-test('a new leader of a large cluster audits the disks without waiting for a whole pause', async () => {
+test('a new leader of a large cluster audits the disks without waiting a full audit interval', async () => {
   const clock = new ManualClock(Date.now());
   const client = new Proxy(cluster.client, {
     get(target, method: keyof typeof cluster.client) {

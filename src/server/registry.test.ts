@@ -95,15 +95,18 @@ test('files that were missing during an audit count as copies again once they ar
   expect((await cluster.call('GET', `/v2/team/away/blobs/${blob}`)).text).toBe('away');
 });
 
-test.each([0, 1])('the last copy stays when the record names only node %i, which lost its file', async (index) => {
-  const { blob } = await pushImage('team/last', '1', `last ${index}`);
-  const node = cluster.nodes[index]!;
-  await cluster.registry.holdings.catalog.changeBlob('team', blob, (spec) => ({ ...spec!, nodes: [node.name] }));
-  rmSync(filesOf(node).find((file) => file.endsWith(blob.slice(7)))!);
-  age();
-  await upkeep.audit();
-  expect((await cluster.call('GET', `/v2/team/last/blobs/${blob}`)).text).toBe(`last ${index}`);
-});
+test.each([0, 1])(
+  'the last copy of a blob is kept when its record lists only node %i, which has lost the file',
+  async (index) => {
+    const { blob } = await pushImage('team/last', '1', `last ${index}`);
+    const node = cluster.nodes[index]!;
+    await cluster.registry.holdings.catalog.changeBlob('team', blob, (spec) => ({ ...spec!, nodes: [node.name] }));
+    rmSync(filesOf(node).find((file) => file.endsWith(blob.slice(7)))!);
+    age();
+    await upkeep.audit();
+    expect((await cluster.call('GET', `/v2/team/last/blobs/${blob}`)).text).toBe(`last ${index}`);
+  },
+);
 
 test('a node proxies registry requests, so any address of the cluster works', async () => {
   const { blob } = await pushImage('team/through', '1', 'through');

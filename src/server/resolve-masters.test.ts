@@ -26,7 +26,7 @@ test("IP addresses are unchanged, and names resolve to an address of the cluster
   expect(await resolve('10.0.0.9', 'a', 'b')).toEqual({ '10.0.0.9': '10.0.0.9', a: '10.0.0.1', b: '10.0.0.2' });
 });
 
-test('a name follows its address, keeps the last one while lookups fail, and the failure is logged once', async () => {
+test('a host name follows its address, keeps the last address while lookups fail, and a failure is logged once', async () => {
   await resolve('a', 'b');
   names = { b: ['10.0.0.22'] };
   expect(await resolve('a', 'b', 'new')).toEqual({ a: '10.0.0.1', b: '10.0.0.22' });

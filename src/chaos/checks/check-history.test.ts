@@ -185,6 +185,6 @@ test.each<[string, Partial<RunHistory>, string]>([
     },
     'lists are snapshots',
   ],
-])('%s is found', (_, change, name) => {
+])('detects this defect: %s', (_, change, name) => {
   expect(failing({ ...good, ...change })).toContain(name);
 });

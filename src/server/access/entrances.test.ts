@@ -138,7 +138,7 @@ describe('a user', () => {
     expect([await codeOf('bob3'), await codeOf('bob2')]).toEqual([200, 401]);
   });
 
-  test('issued by `pki issue-user` can be revoked with force, also on the etcd port', async () => {
+  test('with a certificate from `pki issue-user` can be revoked with force, and then loses access to the etcd port too', async () => {
     await e.http.pki.ensure('root', userCertificate('root', ['system:masters']));
     const watch = connect(Watch, 'root', e.etcdAddress).bidiStream(Watch.method.watch);
     const ended = new Promise((resolve) => watch.on('error', resolve));
@@ -247,7 +247,7 @@ describe('access rules', () => {
   });
 });
 
-test('a user at the limit of watches or calls is refused, and another is served', async () => {
+test('a user at the limit of watches or calls is refused, while other users are served', async () => {
   await addUser('busy');
   expect([(await restWatch('busy')).code, (await restWatch('busy')).code]).toEqual([200, 200]);
   expect(await (await grpcWatch('busy')).ended).toMatchObject({ code: status.RESOURCE_EXHAUSTED });

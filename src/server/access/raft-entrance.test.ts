@@ -38,7 +38,7 @@ async function start(hasQuorum: boolean) {
   return { state, members, revoked, refusedAfter };
 }
 
-test('a removed master is refused for as long as a quorum confirms that, and not once it is added again', async () => {
+test('a removed master is refused while a quorum confirms its removal, and accepted once it is added again', async () => {
   const { members, revoked, refusedAfter } = await start(true);
   expect([await refusedAfter(0), await refusedAfter(10 * leaseMs)]).toEqual([['m3'], ['m3']]);
   members.add('m3');

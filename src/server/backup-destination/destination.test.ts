@@ -93,13 +93,13 @@ describe('settings are merged field by field', () => {
     expect(resolved({})).toEqual(merged());
   });
 
-  test('enable keeps every field that is not given', () => {
+  test('enabling volume backups keeps every stored field that is not given', () => {
     expect(volumeAccessFor(to, {}, undefined, [known()], environment)).toEqual(merged());
     expect(volumeAccessFor(to, { credentialsFile: newKeys() }, known(), [known()], {})).toEqual(merged());
     expect(volumeAccessFor(to, { region: 'r' }, known(), [known()], {})).toEqual({ ...known().s3, region: 'r' });
   });
 
-  test("a CA in the credentials file replaces the known one, and the environment's is added to it", () => {
+  test('a CA in the credentials file replaces the stored CA, and a CA from the environment is added to it', () => {
     const other = file('other', 'another CA');
     const credentialsFile = file('with-ca', `AWS_ACCESS_KEY_ID=a\nAWS_SECRET_ACCESS_KEY=b\nAWS_CA_BUNDLE=${other}`);
     const caOf = (given: object, env = {}) => String(volumeAccessFor(to, given, known(), [known()], env).extraCa);
@@ -107,7 +107,7 @@ describe('settings are merged field by field', () => {
     expect(caOf({}, { AWS_CA_BUNDLE: other })).toBe('a private CA\nanother CA');
   });
 
-  test('another bucket inherits only the CA of the same server', () => {
+  test('a different bucket inherits only the CA, and only if it is on the same server', () => {
     const other = (endpoint: string) => volumeAccessFor('s3://other', { endpoint }, known(), [known()], environment);
     expect(other(server.endpoint).extraCa).toEqual(ca);
     expect(other('https://other.invalid').extraCa).toBeUndefined();
@@ -143,7 +143,7 @@ describe("a change of the state backups' settings", () => {
     return { ...cluster, error, findings };
   }
 
-  test('replaces shared keys, and doctor warns about them', async () => {
+  test('replaces the keys that volume backups share with them, and doctor warns about the shared keys', async () => {
     const { saved, findings } = await change('old', bucket('new'));
     expect([saved(), findings]).toEqual([bucket('new'), ['ok', 'warning']]);
   });
@@ -213,7 +213,7 @@ describe('init --from-backup', () => {
     expect([saved(), said]).toEqual([bucket('old'), expect.stringContaining('has no repository')]);
   });
 
-  test('restoring a state that predates volume backups points to the repository beside it', async () => {
+  test('restoring a backup that predates volume backups points to the volume repository in the same destination, if there is one', async () => {
     const client = { get: () => Promise.reject(new ApiError('NotFound', 'no policy')) } as never;
     const source = { credentials: undefined, scheduledTo: to, isOff: false };
     const said = (place: string) => adaptVolumeBackups(client, { ...source, bucket: bucket('old', place) });

@@ -44,7 +44,7 @@ describe('CA rotation', () => {
     expect(instructionsOf({ ...begun, step: 'issue' }, 'NEW').renew).toBe(false);
   });
 
-  test('keepOld keeps the old CA until further notice, and takeBack restores it', () => {
+  test('keepOld pauses the rotation before the old CA is dropped, and takeBack restores the old CA', () => {
     const kept: AuthorityChange = { ...begun, step: 'issue', keepOld: true };
     expect(nextStep(kept, 5)).toBe(kept);
     const back = takeBack(begun, { next: 'PEM of OLD', signer: 'OLD', fingerprints: ['OLD'] }, 5);

@@ -135,7 +135,7 @@ async function renewAs(request: CertificateRequest): Promise<X509Certificate> {
 
 const masterNamed = (name: string) => masterCertificate({ name, addresses: [], clusterDomain: 'cluster.local' });
 
-test('users, deleted nodes and removed masters do not renew', async () => {
+test('users, deleted nodes and removed masters cannot renew their certificates', async () => {
   for (const group of ['system:masters', 'system:nodes', 'trimast:load-balancers'])
     await expect(renewAs(userCertificate('alice', [group]))).rejects.toThrow('"alice" is a user');
   await expect(renewAs(agentCertificate('deleted', ['10.0.0.9']))).rejects.toThrow('there is no Node "deleted"');
@@ -149,7 +149,7 @@ test('a renewed certificate keeps its issue time, so that it cannot escape a rev
   expect(issuedAtMs(await renewAs({ ...agentCertificate('worker-3', []), issuedMs: 1_234 }))).toBe(1_234);
 });
 
-test("a node's renewed certificate has neither other groups nor the API's names", async () => {
+test("a node's renewed certificate loses extra groups and the API's names and addresses", async () => {
   const renewed = await renewAs({
     ...agentCertificate('worker-3', ['10.0.0.3', '10.96.0.1', '10.0.0.100']),
     organizations: ['system:nodes', 'system:masters'],

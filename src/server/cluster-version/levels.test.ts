@@ -7,13 +7,13 @@ import { upgradeState } from './upgrade-state.ts';
 
 const quiet = { info() {}, warn() {} } as never;
 
-test('commonLevel is the lowest level, and undefined while a master has not responded', () => {
+test('commonLevel returns the lowest feature level, or undefined while a master has not responded', () => {
   expect(commonLevel([1, 3, 2])).toBe(1);
   expect(commonLevel([1, 0])).toBe(0);
   expect(commonLevel([1, undefined])).toBeUndefined();
 });
 
-test('the level rises once every master supports it, and waiters are notified', async () => {
+test("the cluster's feature level rises once every master supports it, and waiters are notified", async () => {
   const { store } = createMemoryStore();
   const level = new ClusterLevel(store);
   const end = new AbortController();
@@ -40,7 +40,7 @@ test('the level rises once every master supports it, and waiters are notified', 
   expect(await reached).toBe(true);
 });
 
-test("a version that does not support the cluster's level refuses to start, and says what to do", async () => {
+test("a version that does not support the cluster's feature level refuses to start, and says what to do", async () => {
   const { store } = createMemoryStore();
   const level = new ClusterLevel(store);
   expect(() => level.check()).not.toThrow();
@@ -50,7 +50,7 @@ test("a version that does not support the cluster's level refuses to start, and 
   expect(level.current).toBe(99);
 });
 
-test('upgradeState waits for the level of a new cluster, but not while a master is known to be older', async () => {
+test('upgradeState waits for a new cluster to reach the feature level, but not while a master is known to be older', async () => {
   const level = new ClusterLevel(createMemoryStore().store);
   const stateWith = (other: number | undefined, waitMs: number) =>
     upgradeState(knownLevel, { level, askOthers: async () => [other] }, waitMs);
@@ -64,7 +64,7 @@ test('upgradeState waits for the level of a new cluster, but not while a master 
   expect([await confirmed, starting.isFinished()]).toEqual([true, true]);
 });
 
-test('the level does not rise until its preparation has succeeded', async () => {
+test('the feature level does not rise until the prepare hook has succeeded', async () => {
   const level = new ClusterLevel(createMemoryStore().store);
   const seen: number[] = [];
   const prepare = async () => {

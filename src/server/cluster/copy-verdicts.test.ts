@@ -4,7 +4,7 @@ import { CopyError, CopyVerdicts } from './copy-verdicts.ts';
 
 const answer = (code: grpc.status) => ({ code, details: 'there are two of member 2' });
 
-test('a master concludes that it is a copy after three consecutive, spaced verdicts', () => {
+test('a master concludes that it is a copy after the leader says so three times in a row, with pauses in between', () => {
   const verdicts = new CopyVerdicts();
   const copy = answer(grpc.status.ALREADY_EXISTS);
   verdicts.judge(copy, 0);

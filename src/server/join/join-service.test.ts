@@ -194,7 +194,7 @@ describe('a worker', () => {
     expect([twin.status, twin.body.message]).toEqual([409, expect.stringContaining('address of node alive')]);
   });
 
-  test('gets no name or address by which the API is reached', async () => {
+  test('cannot claim a name or address that belongs to the API', async () => {
     const token = await tokenFor('worker');
     members.push(member(9, 'm9', '10.0.0.19'));
     const names = ['kubernetes', 'kubernetes.default', 'kubernetes.default.svc', 'kubernetes.default.svc.c.test'];
@@ -269,7 +269,7 @@ describe('a master', () => {
   });
 });
 
-test('a port counts as open only if the joining host itself responds on it', async () => {
+test('a port counts as reachable only if the joining host itself responds on it', async () => {
   const token = await tokenFor('worker');
   const ports = [10250];
   const reach = (greeting: string) => post('join/reach', { token, address: '127.0.0.1', ports, greeting });

@@ -38,7 +38,7 @@ test('a new master gets the shared files at their standard paths, wherever this 
   }
 });
 
-test("a new master's file names the stored virtual address and backup directory, but no stored bucket", () => {
+test("a new master's configuration includes the stored virtual address and backup directory, but not a stored S3 bucket", () => {
   const file = {
     network: { podCidr: '10.128.0.0/16' },
     backup: { schedule: '12h', to: '/a', keep: 3 },

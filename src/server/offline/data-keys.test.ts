@@ -71,7 +71,7 @@ describe('adoptDataKeys', () => {
 });
 
 describe('requireDataKeys', () => {
-  it('finds the key among those that the masters will have and in files, and changes nothing', async () => {
+  it("finds the key among the new masters' keys or in candidate files, and does not change the state", async () => {
     const state = await backup();
     const { revision } = state.machine.state;
     requireDataKeys(state, [readFileSync(old, 'utf8')], []);

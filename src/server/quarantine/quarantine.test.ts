@@ -63,7 +63,7 @@ function master(note?: QuarantineRecord) {
   };
 }
 
-test('a note from the previous run is stored and announced, and quarantines the object until its spec changes', async () => {
+test('a record left on disk by the previous run is stored and announced, and quarantines the object until its spec changes', async () => {
   const { client, control, pass, reasons, states, notesDir, changeSpec } = master(fatal);
   const reconcile = control();
   await pass(3);
@@ -80,7 +80,7 @@ test('a note from the previous run is stored and announced, and quarantines the 
   expect([reconcile.mock.calls.length, reasons(), states()]).toEqual([1, ['Quarantined', 'QuarantineLifted'], []]);
 });
 
-test("one master's death during a pass only delays the object, and a second death quarantines it", async () => {
+test("one master's death while reconciling an object only delays it, and a second death quarantines it", async () => {
   const { client, quarantine, pass, reasons, states } = master({ ...fatal, state: 'suspected' });
   await pass(20);
   await client.update(resources.configMaps, toConfigMap({ ...fatal, state: 'suspected', reason: 'renewed' }));
@@ -107,7 +107,7 @@ test.each([
   [new RangeError('Invalid array length'), ['failing']],
   [new ApiError('Forbidden', 'exceeded quota'), []],
   [new TypeError('fetch failed', { cause: 'refused' }), []],
-])('passes that throw %s lead to the records %j, and are tried again later', async (error, expected) => {
+])('reconciles that throw %s produce the quarantine records %j, and are retried later', async (error, expected) => {
   const { control, pass, states } = master();
   const reconcile = control(vi.fn(() => Promise.reject(error)));
   await pass(30);

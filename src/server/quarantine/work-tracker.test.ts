@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { Activity } from './activity.ts';
 import { WorkTracker } from './work-tracker.ts';
 
-test('the watchdog sees the running pass across awaits, and none between passes or afterwards', async () => {
+test('the watchdog sees the running task across awaits, and no task outside of it or after it has ended', async () => {
   const tracker = new WorkTracker();
   const watched = new Activity(tracker.activity.memory);
   const look = async () => {

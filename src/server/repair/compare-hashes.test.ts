@@ -7,7 +7,7 @@ const replica = (id: number, ...hashes: (string | undefined)[]): ReplicaMarks =>
 });
 
 describe('compareHashes', () => {
-  test('reports equal if the hashes match at every shared mark', () => {
+  test('reports equal if the hashes match at every log index that the replicas share', () => {
     expect(compareHashes([replica(1, 'a', 'b'), replica(2, 'a', 'b', 'c'), replica(3, undefined, 'b')], 3)).toEqual({
       type: 'equal',
     });

@@ -45,7 +45,7 @@ test('discarding moves the content aside and keeps the identity key and marker, 
   expect(readRebuild(dir)).toBeUndefined();
 });
 
-test('a data directory keeps its disk mark until its content is discarded, then gets a new one', () => {
+test('a data directory keeps its disk ID until its content is discarded, then gets a new one', () => {
   const { mark } = readDisk(dir);
   writeDisk(dir, { mark, founders: [] });
   expect(readDisk(dir)).toEqual({ mark, founders: [] });
@@ -55,7 +55,7 @@ test('a data directory keeps its disk mark until its content is discarded, then 
   expect(next.founders).toBeUndefined();
 });
 
-test('failing rebuilds delete neither the original data nor that of earlier epochs, and are bounded', () => {
+test('repeated failed rebuilds keep the original data and that of earlier epochs, and leave a bounded number of copies', () => {
   mkdirSync(join(dir, 'before-epoch-2-x'));
   for (let second = 1; second < 10; second++) discardContent(dir, new Date(second * 1000), `attempt ${second}`);
   expect(listSetAside(dir).map(({ reason }) => reason)).toEqual([
@@ -64,7 +64,7 @@ test('failing rebuilds delete neither the original data nor that of earlier epoc
   ]);
 });
 
-test('a disk mark that cannot be read is not replaced', () => {
+test('an unreadable DISK file causes an error instead of being replaced', () => {
   symlinkSync('DISK', join(dir, 'DISK'));
   expect(() => readDisk(dir)).toThrow('ELOOP');
 });

@@ -48,10 +48,10 @@ describe.each([
   ['the format of a log pack', logPack(4)],
   ['the kind of a log entry', logPack(52)],
 ])('%s', (_, read) => {
-  test('is not damage when it is unknown', async () => {
+  test('does not count as corruption when its format is unknown', async () => {
     await expect(read(true)).rejects.toSatisfy((error: Error) => !isCorrupt(error) && /newer/.test(error.message));
   });
-  test('is damage when it fails the checksum', async () => {
+  test('counts as corruption when it fails the checksum', async () => {
     await expect(read(false)).rejects.toSatisfy(isCorrupt);
   });
 });
@@ -59,7 +59,7 @@ describe.each([
 test.each([
   ['format', [99, 1, 0]],
   ['kind', [1, 99, 0]],
-])('a command of an unknown %s stops the replica, and is not damage', async (_, bytes) => {
+])('a command of an unknown %s stops the replica, and does not count as corruption', async (_, bytes) => {
   const apply = async () => new StoreStateMachine().apply({ index: 1, term: 1, command: Uint8Array.from(bytes) });
   await expect(apply()).rejects.toSatisfy((error) => !isCorrupt(error));
 });

@@ -31,7 +31,7 @@ test.each<[string, MasterObservation, boolean | undefined]>([
   ['that is busy', { health: health('late') }, undefined],
   ['whose API port refuses only the leader', { health: health('unreachable') }, undefined],
   ['that was not checked yet', {}, undefined],
-])('the verdict on a master %s', (_, observation, ready) => {
+])('judges the readiness of a master %s', (_, observation, ready) => {
   expect(judgeEndpoint(observation)?.ready).toBe(ready);
 });
 
@@ -98,7 +98,7 @@ async function stop(withdrawnAtMs: number, hasOtherLeader = true, address = '10.
   return [result, clock.monotonicMs()];
 }
 
-test('a stopping master waits for its withdrawal and for the nodes, but not for a leader that never writes it', async () => {
+test('a stopping master waits until its endpoint is withdrawn and the nodes have seen that, but gives up if no leader withdraws it', async () => {
   expect(await stop(500)).toEqual([true, 500 + propagationMs]);
   expect(await stop(Number.POSITIVE_INFINITY)).toEqual([false, withdrawalTimeoutMs]);
   expect(await stop(Number.POSITIVE_INFINITY, false)).toEqual([false, 0]);

@@ -161,7 +161,7 @@ test('of two concurrent changes, the later one fails instead of overwriting the 
   expect(settings.record.values).toEqual({ 'backup.keep': 5 });
 });
 
-test('taking an address from a Service needs force', async () => {
+test('a change that takes an address away from a Service needs force', async () => {
   await set({ 'network.loadBalancerPools': '198.51.100.0/28' });
   client.seed(resources.services, {
     metadata: { namespace: 'shop', name: 'web', annotations: { [holderAnnotation]: 'worker' } },
@@ -172,7 +172,7 @@ test('taking an address from a Service needs force', async () => {
   expect((await set(request, { force: true })).changed).toHaveLength(1);
 });
 
-test('a removed API name is retired, except for built-in ones, and can come back', async () => {
+test('a removed API name is retired unless it is built in, and can be added again', async () => {
   await set({ apiNames: 'New.Example' });
   expect(certificateNames(settings)).toMatchObject({ shared: ['new.example'], retired: ['old.example'] });
   await change({ unset: ['apiNames'] });

@@ -54,7 +54,7 @@ test('small objects hit the memory limit long before the quota, and deletions fr
   expect(restarted.memoryLoad(store.usage())).toBe(limit.memoryLoad(store.usage()));
 });
 
-test('a store warns with its largest kinds from 80 %, and a full one still accepts the pods of controllers', async () => {
+test('from 80 % usage a warning lists the largest kinds, and a full store still accepts pods that have a controller', async () => {
   const limit = new SpaceLimit({ memoryBytes: 2 ** 30, heapBytes: 2 ** 30 });
   const { store } = createMemoryStore({ quota: { bytes: 1_000_000, heapBytes: 2 ** 30, refusal: limit.refusal } });
   limit.follow(store);

@@ -153,7 +153,7 @@ test("pods that share a claim run on its device's node, and the device is releas
   expect(await world.devices()).toEqual([]);
 });
 
-test('a node with the better alternative is preferred', async () => {
+test("a pod goes to the node that satisfies its claim's preferred alternative", async () => {
   const world = await setUp({ a: ['small'], b: ['big'], c: ['small'] });
   for (const name of ['p1', 'p2']) {
     await world.client.create(
@@ -330,7 +330,7 @@ test('pods share a device up to its capacity, and a released share goes to the n
   await expect.poll(world.places, patience).toEqual(['a', 'a']);
 });
 
-test('a pod is bound when its device is attached, and gets another one if that fails', async () => {
+test('a pod is bound once its device is attached, and gets another device if attaching fails', async () => {
   const world = await setUp({ a: [] });
   const remote = (name: string) => [{ name, bindingConditions: ['Attached'], bindingFailureConditions: ['Failed'] }];
   const report = (device: string, type: string) => {
@@ -366,7 +366,7 @@ const nameClass = (world: World) =>
     spec: { extendedResourceName: gpuResource },
   });
 
-test("an extended resource comes from a class, or from a node's device plugin", async () => {
+test("an extended resource is provided by a DeviceClass, or by a node's device plugin", async () => {
   const world = await setUp({ a: ['x', 'x', 'x'], b: [] });
   await world.run('p1', requesting(2));
   await expect.poll(world.places, patience).toEqual([expect.stringContaining(`2 Insufficient ${gpuResource}`)]);
@@ -399,7 +399,7 @@ test("an extended resource comes from a class, or from a node's device plugin", 
   await expect.poll(world.devices, patience).toEqual(['a/gpu-2']);
 });
 
-test('the claim of a failed binding does not keep its pod from the only device, and a quota counts that once', async () => {
+test('a claim left by a failed binding does not block its pod from the only device, and counts once against the quota', async () => {
   let refusals = 1;
   const refusingOnce = replacing(
     'bind',

@@ -37,7 +37,7 @@ test('a refresh delivers the writes that a stuck watch has missed, without relis
   await expect.poll(() => informer.get('default/after')).toBeDefined();
 });
 
-test('an informer that is far behind keeps its watch, and shares decoded objects with one that is not', async () => {
+test('an informer that is far behind keeps its watch, and shares decoded objects with an up-to-date informer', async () => {
   const { client } = await createTestApi();
   const ending = new AbortController();
   onTestFinished(() => ending.abort());
