@@ -110,7 +110,7 @@ function compactWhileLeading(
       logger.info({ revision, why }, 'compacted');
     } catch (error) {
       if (!signal.aborted)
-        logger.warn({ revision, error: String(error) }, 'compaction failed; it is tried again when it is due next');
+        logger.warn({ revision, error: String(error) }, 'compaction failed; it will be retried when it is next due');
     }
   };
   const tick = async () => {

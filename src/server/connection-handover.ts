@@ -67,7 +67,10 @@ export async function takeOverConnections(handover: Handover, context: HandoverC
   const { address, previous } = handover;
   const apply = (to?: string) => runTool('nft', ['-f', '-'], handoverScript(handover, to));
   const warn = (error: unknown) =>
-    context.logger.warn({ address, error: String(error) }, 'open connections to the virtual address are not kept');
+    context.logger.warn(
+      { address, error: String(error) },
+      'could not hand over open connections to the virtual address',
+    );
   try {
     const to = previous && (await resolve(previous.host, isIPv6(address) ? 6 : 4, context));
     await apply(to);

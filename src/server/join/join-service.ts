@@ -200,7 +200,7 @@ class Joining {
     const wanted = { ...agentCertificate(name, [address, ...moreAddresses]), days: lifeDays(config) };
     const issuedMs = (await revocations?.nextIssueMs(wanted.commonName)) ?? Date.now();
     const certificate = await issueForKey(authority, { ...wanted, issuedMs }, publicKey);
-    logger.info({ node: name, address, token: id }, 'a machine joins as a worker');
+    logger.info({ node: name, address, token: id }, 'a machine is joining as a worker');
     return {
       clusterId: config.clusterId,
       authorities: this.#authorities(),
@@ -261,7 +261,7 @@ class Joining {
     // Only registers the member. It is added to Raft later, when its process runs and requests to join.
     const unsigned = { publicKey: '', signature: '', sequence: 0 };
     await registry.save({ etcdAddress: '', ...member, ...unsigned }, () => undefined);
-    logger.info({ master: name, id, address, token: token.id }, 'a machine joins as a master');
+    logger.info({ master: name, id, address, token: token.id }, 'a machine is joining as a master');
     const others = this.#voters().map(({ learner: _, etcdAddress, ...other }) => ({
       ...other,
       ...(etcdAddress !== '' && { etcdAddress }),

@@ -21,5 +21,5 @@ export async function nextMemberId(store: Store, taken: () => readonly number[])
     });
     if (succeeded) return next;
   }
-  throw new ApiError('ServerTimeout', 'many masters join at the same time: try again');
+  throw new ApiError('ServerTimeout', 'too many masters are joining at the same time: try again');
 }

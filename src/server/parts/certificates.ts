@@ -21,7 +21,7 @@ export function followCertificates({ config, logger }: MasterContext): Certifica
   const own = reloading(config.tls);
   const front = config.frontProxy && reloading(config.frontProxy);
   own.onChange(() => logger.info('new connections use a new certificate'));
-  front?.onChange(() => logger.info('requests to other API servers go out with a new certificate'));
+  front?.onChange(() => logger.info('requests to aggregated API servers use a new certificate'));
   return {
     name: 'certificates',
     own,

@@ -135,7 +135,7 @@ export function startHashWatch(options: HashWatchOptions): HashWatch {
       action()
         .catch((error: Error) => {
           if (!signal.aborted)
-            logger.warn({ reason: error.message }, 'the comparison of states failed; next try later');
+            logger.warn({ reason: error.message }, 'could not compare or verify the state hashes; retrying later');
         })
         .finally(schedule);
     };
