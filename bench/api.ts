@@ -24,7 +24,9 @@ const settleMs = 3_000;
 const rounds = Number(process.argv[2] ?? 3);
 const chosen = process.argv.slice(3);
 
-/** Runs `work`, and returns its result with the CPU seconds that all processes of the side used meanwhile. */
+/**
+ * Runs `work`, and returns its result with the CPU seconds that all processes of the measured system used meanwhile.
+ */
 async function timed(side: Side, work: () => Promise<number>): Promise<{ figure: number; cpuSeconds: number }> {
   const before = side.cpuSeconds();
   const figure = await work();

@@ -39,7 +39,7 @@ const [pods = 6_000, nodes = 5_000, there = 10_000, masters = 1] = process.argv.
 const loadName = process.argv[6] ?? 'mixed';
 if (!loads[loadName]) throw new Error(`unknown load "${loadName}": use one of ${Object.keys(loads).join(', ')}`);
 const { barPerSecond, ...more } = loads[loadName];
-/** The nodes have no agents, so the controllers would treat them as lost. */
+/** These controllers are disabled, because the nodes have no agents and would be treated as lost. */
 const disabled = ['node-lifecycle', 'node-ipam', 'pod-gc'];
 const ticksPerSecond = 100;
 const sampleMs = 50;
@@ -98,8 +98,8 @@ async function giveLead(master: Member): Promise<void> {
 }
 
 /**
- * Returns when scheduling started, according to the masters' logs. A client may reconnect later and then receive many
- * pods at once.
+ * Returns the time at which scheduling started, according to the masters' logs. A client cannot measure this time,
+ * because it may reconnect later and then receive many pods at once.
  */
 function schedulingBegunMs(): number {
   const logs = Array.from({ length: masters }, (_, index) => join(cluster.dir, `logs/master-${index + 1}.log`));

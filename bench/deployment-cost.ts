@@ -36,7 +36,7 @@ const name = 'web';
 /** The same start and stop times as the hollow runtime. */
 const startMs = 200;
 const stopMs = 50;
-/** The same event delays as a real agent. */
+/** The delays with which a real agent batches Kubernetes events. */
 const eventDelayMs = 500;
 const maxEventDelayMs = 5_000;
 const pollMs = 10;

@@ -38,7 +38,7 @@ interface Side {
 
 interface Measure {
   readonly name: string;
-  /** The target for the ratio Trimast / etcd. */
+  /** The minimum for the ratio of request rates, Trimast / etcd. */
   readonly bar: number;
   run(side: Side): Promise<Figure | undefined>;
 }

@@ -23,7 +23,7 @@ import { resources } from '../src/api/types.ts';
 
 const total = Number(process.argv[2] ?? 1_000);
 const minutes = Number(process.argv[3] ?? 10);
-/** The number of pods in progress at once. More would only queue up. */
+/** The maximum number of pods that are being created, running or being deleted at the same time. */
 const concurrency = 24;
 const livesMs = 1_000;
 const killPauseMs = 60_000;
@@ -181,7 +181,8 @@ class Lives {
           this.#wake();
         }
       } catch {
-        // The master is down. The load balancer sends the next attempt to another one.
+        // The list or watch fails when its master is killed. The load balancer sends the next attempt to another
+        // master.
       }
       if (!signal.aborted) await sleep(200);
     }

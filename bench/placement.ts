@@ -34,7 +34,7 @@ const priorityClasses = { group: 'scheduling.k8s.io', version: 'v1', resource: '
 
 interface Recorded {
   readonly made: string;
-  /** For each scenario, one journal per node order. */
+  /** For each scenario, one list of placements per order in which the nodes were added. */
   readonly scenarios: Record<string, string[][]>;
 }
 

@@ -47,7 +47,8 @@ const stretches = [
   'to the end',
 ];
 /**
- * The intervals in which containerd starts nothing. A difference there is Trimast's overhead, even on a busy machine.
+ * The indexes of the intervals in which containerd starts nothing. Extra time in these intervals is Trimast's overhead,
+ * even on a busy machine.
  */
 const idleStretches = [0, 2, 4];
 const marks: number[][] = [];

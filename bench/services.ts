@@ -22,7 +22,10 @@ import { endpointsOf, namespace, service, serviceName, slice, sliceName } from '
 import { writeResults } from './write-results.ts';
 
 const changesMeasured = 200;
-/** Few changes, because with 5,000 Services kube-proxy needs more than ten seconds for each. */
+/**
+ * The number of changes for kube-proxy. It is small, because with 5,000 Services kube-proxy needs more than ten seconds
+ * for each.
+ */
 const besideChanges = 10;
 const services = Number(process.argv[2] ?? 5_000);
 const endpoints = Number(process.argv[3] ?? 10);

@@ -166,7 +166,7 @@ async function execs(when: string, sha256: string, exec: (...command: string[]) 
 
 const throughCluster = (...command: string[]) => kubectl('exec', '-i', 'streams', '--', ...command);
 
-/** The same commands started by containerd's own client on the node. */
+/** Measures the same commands as `kubectl exec`, but started by containerd's own client on the node. */
 async function bareExecs(sha256: string): Promise<void> {
   const id = await run('get', 'pod', 'streams', '-o', 'jsonpath={.status.containerStatuses[0].containerID}');
   const container = id.replace('containerd://', '');

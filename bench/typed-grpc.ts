@@ -92,7 +92,7 @@ async function measure(rounds: number, only: string): Promise<void> {
 interface Work {
   /** The number of creates or events in one run. */
   readonly count: number;
-  /** Whether the work is also measured without watches, as a baseline. */
+  /** Whether the work uses watches. If so, it is also measured without them, as a baseline. */
   readonly isWatched: boolean;
   /** Sets up the run, and returns the function to measure. */
   readonly prepare: (session: ClientHttp2Session, form: Form | 'nobody', run: string) => Promise<() => Promise<void>>;

@@ -25,11 +25,11 @@ const env = {
   ...{ RESTIC_REPOSITORY: join(cluster.dir, 'alone'), RESTIC_CACHE_DIR: join(cluster.dir, 'cache') },
 };
 
-/** Returns the seconds from the leader's decision to the result, including snapshot, mount, restic and cleanup. */
+/** Runs a volume backup and returns its duration in seconds, including snapshot, mount, restic and cleanup. */
 async function throughTrimast(): Promise<number> {
   await cluster.must('volume', 'backup', 'create');
   const { status } = await cluster.json<VolumeBackup>(`get volumebackup ${app.claim}`);
-  // Wait for the expiry run that follows each backup, so that it does not disturb the restic measurement.
+  // Wait for the repository maintenance that follows each backup, so that it does not disturb the restic measurement.
   const maintainedAt = async () => (await cluster.json<VolumeBackupPolicy>('get volumebackuppolicy default')).status;
   await waitFor('maintenance', async () => (await maintainedAt())!.finishedAt! > status!.finishedAt!);
   return (Date.parse(status!.finishedAt!) - Date.parse(status!.startedAt!)) / 1000;

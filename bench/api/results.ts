@@ -14,7 +14,7 @@ export interface Result {
   readonly limit: number | undefined;
   readonly trimast: number[];
   readonly kubernetes: number[];
-  /** The CPU time of all processes of each side, per run. */
+  /** The CPU time of all processes of each system, per run. */
   readonly cpuSeconds: { trimast?: number[]; kubernetes?: number[] };
 }
 

@@ -101,7 +101,7 @@ function binFolder(): string {
   return bin;
 }
 
-/** The clients run kubectl to read the kubeconfig, so it must be on PATH. */
+/** Puts the directory of the client programs on PATH, because they run kubectl to read the kubeconfig. */
 function clientEnvironment(): NodeJS.ProcessEnv {
   return { ...process.env, PATH: `${binFolder()}:${process.env.PATH}` };
 }

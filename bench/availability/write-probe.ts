@@ -12,7 +12,7 @@ const timeoutMs = 30_000;
 const maxPendingWrites = 200;
 
 export class WriteProbe {
-  /** In the order of acknowledgement. Times are those of `performance.now()`. */
+  /** The writes in the order of acknowledgement, with `performance.now()` timestamps. */
   readonly acknowledged: AcknowledgedWrite[] = [];
   readonly failures: string[] = [];
   readonly #transport: HttpsTransport;

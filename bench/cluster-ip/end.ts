@@ -1,6 +1,6 @@
 /**
  * One end of the connections that `bench/cluster-ip.ts` measures, in its own network namespace. It is either the server
- * or a client that receives its measurements to run over IPC.
+ * or the client, which is told over IPC which measurements to run.
  */
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
@@ -71,7 +71,7 @@ const run: Record<Measure, (order: Order) => Promise<number>> = {
     for (let i = 0; i < connections; i++) (await open(order, wants.echo)).destroy();
     return ((performance.now() - beganMs) * 1_000) / connections;
   },
-  /** MiB per second. */
+  /** Returns the throughput in MiB per second. */
   async throughput(order) {
     const socket = await open(order, wants.stream);
     let bytes = 0;

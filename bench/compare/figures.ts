@@ -6,7 +6,7 @@ export interface Measure {
   readonly better: 'more' | 'less';
 }
 
-/** A load calls this with each value that it has measured. */
+/** The callback through which a benchmark records each value that it has measured. */
 export type Note = (measure: Measure, value: number) => void;
 
 export interface Figure extends Measure {

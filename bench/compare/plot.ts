@@ -1,6 +1,6 @@
 /**
- * A section as an SVG image: one panel per figure, one bar per system from zero to its median, and a line over its
- * range. Pure.
+ * Renders a section of the report as an SVG image: one panel per measurement, with one bar per system for the median
+ * and a line from the minimum to the maximum. It has no side effects.
  */
 import { type Figure, formatNumber, median, type Section } from './figures.ts';
 import { systemsOf } from './report.ts';

@@ -1,4 +1,4 @@
-/** The figures as Markdown tables. Pure. */
+/** Formats the results as Markdown tables. It has no side effects. */
 import { type Figure, formatNumber, median, ownName, type Section } from './figures.ts';
 
 /** Results within this ratio count as equal, because runs on a small shared machine vary at least as much. */

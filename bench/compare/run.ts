@@ -16,7 +16,7 @@ import { startTrimast, startTrimastStore } from './systems/trimast.ts';
 export interface CompareOptions {
   /** `store`, `api`, or a cluster as `NODESxPODS`. */
   readonly sections: readonly string[];
-  /** Default: 3, and 1 for clusters. */
+  /** The number of rounds. The default is 3, or 1 for a cluster section. */
   readonly rounds?: number | undefined;
   readonly limitMinutes?: number | undefined;
   readonly withoutPeers?: boolean | undefined;
@@ -30,8 +30,8 @@ interface Plan {
 }
 
 /**
- * The largest load for Kubernetes with its default rate limits. At 20 pods a second, a larger one would only measure
- * the limit for longer.
+ * The most pods for which Kubernetes is also measured with its default rate limits. They allow 20 pods a second, so a
+ * larger run would take longer and show nothing new.
  */
 const maxPodsWithLimits = 3_000;
 

@@ -1,4 +1,4 @@
-/** Builds the manual's sizing table from the measured clusters. Pure. */
+/** Builds the manual's sizing table from the measured clusters. It has no side effects. */
 import { objectCost, objectsPrefix } from '../../src/server/space/object-cost.ts';
 import { memoryPerHeapByte } from '../../src/server/space/space-limit.ts';
 import { reservedBytes } from '../../src/store/quota.ts';

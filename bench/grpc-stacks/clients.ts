@@ -10,7 +10,7 @@ export interface Client {
 
 export type OpenClient = (port: number, tls: TlsPems, onReply: () => void) => Client;
 
-/** The test certificates name no host. */
+/** Skips the hostname check, because the test certificates name no host. */
 const anyName = (): undefined => undefined;
 const headers = (path: string) => ({
   ':method': 'POST',

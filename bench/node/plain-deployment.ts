@@ -17,5 +17,5 @@ export const plainDeployment = (name: string, replicas: number): Deployment => (
   },
 });
 
-/** A merge patch. */
+/** The merge patch that triggers a rolling update. */
 export const rolled = { spec: { template: { metadata: { annotations: { roll: '1' } } } } };

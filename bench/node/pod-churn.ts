@@ -1,7 +1,7 @@
 /**
- * Creates and deletes pods, and checks each of them. A pod runs in one container, without a restart, until it is
- * deleted. A pod that exits is reported with its exit code. A deleted pod disappears. The checks use only what an API
- * client sees, and must hold through any number of master failures.
+ * Creates and deletes pods, and checks three invariants: a pod keeps one container, without a restart, until it is
+ * deleted; a pod that exits is reported with its exit code; and a deleted pod disappears. The checks use only what an
+ * API client sees, and must hold through any number of master failures.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Pod } from '../../src/api/generated/types/core-v1.ts';
@@ -201,7 +201,7 @@ export function churningPod(name: string, kind: Kind, spec: Partial<Pod['spec']>
     kind: 'Pod',
     metadata: { name, namespace: 'default' },
     spec: {
-      // With 0, the API would remove the pod and free its capacity before the node has stopped it.
+      // With a grace period of 0, the API would remove the pod and free its capacity before the node has stopped it.
       terminationGracePeriodSeconds: 1,
       restartPolicy: kind === 'ends' ? 'Never' : 'Always',
       containers: [{ name: 'main', image: 'trimast.local/busybox', command: ['sh', '-c', script] }],

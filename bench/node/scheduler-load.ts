@@ -76,7 +76,7 @@ export interface Load {
   readonly waiting: number;
   /** The number of unschedulable pods, named `hopeless-…`. */
   readonly hopeless?: number;
-  /** The old pods fill the nodes, and each new one has to preempt one of them. */
+  /** Whether the bound pods fill the nodes, so that each pending pod has to preempt one. */
   readonly isFull?: boolean;
 }
 

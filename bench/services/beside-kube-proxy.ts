@@ -70,8 +70,8 @@ export async function besideKubeProxy(options: Options): Promise<{ trimast: Side
     const kubeProxy = await measure(second, peer.pid!, 'kube-proxy', second.synced(addresses), all);
     peer.kill('SIGKILL');
 
-    // Let the other agent settle first, so that it is idle during the measurement. Probing starts before the second
-    // `up`, because `up` waits for more than the rules.
+    // Restart both agents and wait, so that worker-2's agent is idle during the measurement. Probing starts before the
+    // second `up`, because `up` can return well after the nftables rules are in place.
     await cluster.up();
     await pause(settleMs);
     await forget('worker-1', first);
@@ -105,7 +105,10 @@ async function fill(cluster: Cluster, { services, endpoints, changes }: Options)
   return addresses;
 }
 
-/** Returns the Service for change `i`. It is a multiple of three, because those Services use TCP. */
+/**
+ * Returns the number of the Service that change `i` modifies. The number is a multiple of three, because only such
+ * Services use TCP.
+ */
 function changed(i: number, services: number): number {
   return ((i * 7_919) % Math.floor(services / 3)) * 3;
 }

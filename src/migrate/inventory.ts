@@ -1,4 +1,4 @@
-/** Reads both clusters. Nothing here writes. */
+/** Lists the objects of the source and target clusters, without changing either. */
 import type { CustomResourceDefinition } from '../api/generated/types/apiextensions-v1.ts';
 import { ApiError, qualifiedResource } from '../api/status.ts';
 import { apiVersionOf, type KubernetesObject } from '../api/types.ts';
@@ -11,9 +11,12 @@ import { retrying } from './retry.ts';
 
 const pageSize = 250;
 const maxParallelLists = 4;
-/** The most objects per cluster, because all are held in memory. */
+/** The maximum number of objects per cluster. There is a limit because all objects are held in memory. */
 const maxObjects = 300_000;
-/** The plan is unsafe without these: it would miss a writer or a volume. */
+/**
+ * The migration fails if one of these types cannot be listed, because the plan could then miss a volume or a pod that
+ * writes to it.
+ */
 const essentialTypes = [
   'namespaces',
   'nodes',

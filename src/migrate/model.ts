@@ -8,8 +8,8 @@ export const marks = {
   /** Annotation of every copied object: the ID of its source cluster. */
   source: 'migrate.trimast.io/source',
   /**
-   * Label of an object that still lacks its status or field managers. It is a label because a ReplicaSet would inherit
-   * an annotation.
+   * Label of a copied object whose status or managed fields have not been restored yet. It is a label because a
+   * ReplicaSet would inherit its Deployment's annotation.
    */
   unfinished: 'migrate.trimast.io/unfinished',
   /** Annotation of a CronJob that is suspended only because it still runs in the source. */
@@ -30,9 +30,9 @@ export const jobType = 'jobs.batch';
 export const cronJobType = 'cronjobs.batch';
 
 export interface Item {
-  /** `deployments.apps/shop/web`, or `namespaces/shop`. */
+  /** The type, namespace and name, such as `deployments.apps/shop/web` or `namespaces/shop`. */
   readonly id: string;
-  /** `deployments.apps`. */
+  /** The resource with its API group, such as `deployments.apps`. */
   readonly type: string;
   readonly namespace: string | undefined;
   readonly name: string;

@@ -30,7 +30,7 @@ export class ObjectWriter {
     this.#warn = warn;
   }
 
-  /** @returns the target's object, which may be one that another client has created since the plan was computed */
+  /** @returns the object in the target. Another client may have created it since the plan was computed. */
   async write(copy: Copy): Promise<KubernetesObject> {
     const object = copy.present ?? (await this.#create(copy));
     this.#written.set(copy.id, object);
@@ -92,7 +92,7 @@ export class ObjectWriter {
     };
     for (;;) {
       try {
-        // A master may not serve a new CRD yet.
+        // Retry on NotFound, because a master may not serve a new CRD yet.
         return await retrying(post, ({ reason }) => reason === 'NotFound');
       } catch (error) {
         if (isReason(error, 'AlreadyExists')) return this.#get(item);
@@ -103,7 +103,10 @@ export class ObjectWriter {
     }
   }
 
-  /** Sets the status, and then in one write restores the field managers, resumes the object and marks it finished. */
+  /**
+   * Restores the object's status. A second write then restores its managed fields, resumes it if the plan says so, and
+   * removes the `unfinished` label.
+   */
   async #finish({ item, status, resume }: Copy): Promise<void> {
     let object = await this.#get(item);
     const isJob = item.type === jobType;
@@ -160,8 +163,8 @@ function unlessGone(error: unknown): void {
 }
 
 /**
- * Removes the cluster IP or node port that the target refused to allocate from the Service, and returns which one it
- * was.
+ * Removes from the Service the cluster IP or node port that the target refused to allocate. Returns "cluster IP" or
+ * "node port", or undefined if nothing was removed.
  */
 function releaseAddress(service: Service, error: unknown): string | undefined {
   if (!(error instanceof ApiError) || error.reason !== 'Invalid') return undefined;

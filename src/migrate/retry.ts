@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { ApiError, type StatusReason } from '../api/status.ts';
 import { backoffMs } from '../client/backoff.ts';
 
-/** The retries take about 10 s in total, which outlasts a leader election. */
+/** The maximum number of attempts. The delays between them add up to several seconds, to outlast a leader election. */
 const maxAttempts = 8;
 const passing: readonly StatusReason[] = [
   'ServiceUnavailable',

@@ -1,5 +1,6 @@
 /**
- * Migrations between two API servers in this process. They have no controllers, so volumes are left to `e2e/migrate`.
+ * Tests migrations between two API servers in this process. The servers have no controllers, so volumes are tested in
+ * `e2e/migrate`.
  */
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { Job } from '../api/generated/types/batch-v1.ts';

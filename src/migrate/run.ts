@@ -15,7 +15,7 @@ import { waitFor } from './wait-for.ts';
 
 const maxParallelWrites = 16;
 const maxListedFailures = 20;
-/** A stage is abandoned after this many failures, as when the target is down. */
+/** A stage is abandoned after this many failures, for example when the target is down. */
 const maxFailures = 64;
 const progressEveryObjects = 500;
 const backendTimeoutMs = 3 * 60_000;
@@ -125,7 +125,10 @@ async function forEach(
   );
 }
 
-/** Returns the webhooks whose servers do not become ready. Registering one would reject the very pods that it needs. */
+/**
+ * Returns the IDs of the webhooks and APIServices whose servers do not become ready in time. Registering such a webhook
+ * could reject the pods of its own server.
+ */
 async function findUnserved(
   copies: readonly Copy[],
   target: HttpClient,

@@ -11,7 +11,10 @@ import type { Copy, Plan } from './plan/plan.ts';
 
 const maxParallelRequests = 16;
 
-/** Skips objects whose CRD has not been copied yet. Also skips Services, because a rejected address can be replaced. */
+/**
+ * Returns the plan with the findings of the dry runs added. Skips objects whose CRD has not been copied yet, and
+ * Services, because a rejected address can be replaced.
+ */
 export async function withTrial(plan: Plan, target: HttpClient): Promise<Plan> {
   const findings = new Findings();
   const attempt = async ({ id, item, object }: Copy) => {

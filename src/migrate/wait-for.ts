@@ -38,6 +38,6 @@ async function* untilBroken<T>(events: AsyncIterable<T>): AsyncIterable<T> {
   try {
     yield* events;
   } catch {
-    // The next list either repairs a broken watch or reports the failure.
+    // Ignore a failed watch. The caller lists again, and then either starts a new watch or reports the failure.
   }
 }

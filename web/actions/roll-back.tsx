@@ -49,7 +49,7 @@ function RollBack({ kind, object, onClose }: ActionProps) {
     );
   }, []);
 
-  // Fixed when the dialog opens, so that a rollout which starts meanwhile shows up as a conflict.
+  // The base version is captured when the dialog opens, so that a rollout that starts later shows up as a conflict.
   const base = useMemo(() => editable(object), []);
   const mine = chosen.value && { ...base, spec: { ...base.spec, template: chosen.value.template } };
   return (

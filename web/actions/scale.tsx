@@ -31,7 +31,7 @@ function Scale({ kind, object, onClose }: ActionProps) {
     const ending = new AbortController();
     findAutoscaler(kind, object, ending.signal).then(
       (found) => (autoscaler.value = found),
-      // Scaling works without this hint.
+      // Ignore the error, because scaling works without the hint about the autoscaler.
       () => undefined,
     );
     return () => ending.abort();

@@ -39,7 +39,7 @@ export interface ChangeOptions {
  */
 export async function make(change: Change, { isTrial = false, signal }: ChangeOptions = {}): Promise<Answer> {
   const { method, path, type } = change;
-  // Kubernetes ignores the query's options for a DELETE that has a body.
+  // Put `dryRun` in the body too, because Kubernetes ignores the query's options for a DELETE that has a body.
   const body = method === 'DELETE' && isTrial ? { ...Object(change.body), dryRun: ['All'] } : change.body;
   // All changes from the dashboard use the same field manager.
   const query = new URLSearchParams({ fieldManager: 'trimast-ui', ...(isTrial && { dryRun: 'All' }) });

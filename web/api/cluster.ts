@@ -32,7 +32,7 @@ export interface NodeRoom {
   readonly pods: Room;
 }
 
-/** Pods of one workload with the same status. Masters of earlier versions list each pod. */
+/** A group of one workload's pods with the same status. Masters of earlier releases return one entry per pod. */
 export interface UnhealthyPod {
   readonly namespace: string;
   readonly name: string;

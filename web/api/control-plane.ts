@@ -63,7 +63,7 @@ export interface Certificates {
   readonly change?: { readonly step: string; readonly waitingFor: readonly string[] };
 }
 
-/** Mirrors the masters' authorization rule for this endpoint. */
+/** Whether the user may read the certificate status. It mirrors the masters' authorization rule for that endpoint. */
 export const maySeeCertificates = () => session.value?.groups.includes('system:masters') ?? false;
 
 /** @throws Failure */

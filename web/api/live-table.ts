@@ -84,7 +84,7 @@ export class LiveTable {
     }
   }
 
-  /** Lists and watches. It never resolves; it only rejects. */
+  /** Lists and watches until an error or an abort. The promise never resolves. */
   async #follow(signal: AbortSignal): Promise<void> {
     /** The keys that watch events have changed. Their rows in the remaining pages are outdated. */
     const changed = new Set<string>();

@@ -10,7 +10,11 @@ const maxTries = 10;
 /** Undefined if the object has no `spec.replicas`. */
 export const replicasOf = ({ spec }: KubernetesObject): number | undefined => Object(spec).replicas;
 
-/** `path` is the object's path. @throws Error if the count has changed, or Failure */
+/**
+ * Scales the object at `path` to `replicas`.
+ *
+ * @throws Error if its replica count differs from that in `seen`, or Failure if the server rejects the request
+ */
 export async function scaleFrom(
   path: string,
   seen: KubernetesObject,
@@ -25,7 +29,7 @@ export async function scaleFrom(
     } catch (error) {
       if (!(error instanceof Failure) || error.status !== conflict || tries === maxTries) throw error;
     }
-    // Status updates also change the resource version.
+    // Read the object again, because a status update alone also changes the resource version and causes a conflict.
     const latest = await reach(() => getJson<KubernetesObject>(path), options.signal);
     if (replicasOf(latest) === replicas) return [];
     if (replicasOf(latest) !== replicasOf(seen) || latest.metadata.uid !== seen.metadata.uid)

@@ -8,7 +8,7 @@ import { reach } from './persist.ts';
 
 export interface Field {
   readonly name: string;
-  /** `string`, `integer`, `object`, `array`. */
+  /** The OpenAPI type, such as `string`, `integer`, `object` or `array`. */
   readonly type: string;
   readonly description: string;
 }

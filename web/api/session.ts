@@ -28,7 +28,7 @@ export function learnSession(found: Session): void {
   isNobody.value = false;
 }
 
-/** @throws Failure with the reason */
+/** @throws Failure with the reason why the sign-in was rejected */
 export async function signIn(by: { readonly token: string } | { readonly code: string }): Promise<void> {
   await call(sessionPath, { method: 'POST', body: by });
 }

@@ -12,7 +12,7 @@ export interface BulkAction {
   readonly description: string;
   /** The merge patch. Absent for a deletion. */
   readonly patch?: (nowMs: number) => object;
-  /** A loss that the user must acknowledge. */
+  /** A warning about data loss that the user must acknowledge. */
   readonly loss?: string | undefined;
 }
 
@@ -44,7 +44,8 @@ const byKind: Readonly<Record<string, readonly BulkAction[]>> = {
 };
 
 export function bulkActionsOf({ id, kind }: Pick<Kind, 'id' | 'kind'>): BulkAction[] {
-  // Neither has bulk actions: an event's row represents the object that it is about, and metrics are not stored.
+  // Events and metrics have no bulk actions: an event's row represents the object that it is about, and metrics are not
+  // stored.
   if (kind === 'Event' || id.endsWith('.metrics.k8s.io')) return [];
   const description =
     id === 'pods'

@@ -15,7 +15,7 @@ import { runEach } from './run-each.ts';
 interface BulkDialogProps {
   readonly kind: Kind;
   readonly action: BulkAction;
-  /** The rows at the time of selection. Later changes to the list do not affect them. */
+  /** The rows that were selected when the dialog opened. Later changes to the list do not affect them. */
   readonly rows: readonly Row[];
   readonly onClose: (isComplete: boolean) => void;
 }

@@ -25,7 +25,7 @@ interface SelectRowProps {
   readonly onToggle: (isRange: boolean) => void;
 }
 
-/** Not a tab stop: the grid handles the keyboard. */
+/** A row's checkbox. It is not a tab stop, because the grid handles the keyboard. */
 export function SelectRow({ row, isSelected, onToggle }: SelectRowProps) {
   return (
     <td class="select">

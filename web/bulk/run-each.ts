@@ -1,4 +1,4 @@
-/** Leaves connections free for the list's watch. */
+/** The maximum number of concurrent requests. It is low, to leave browser connections free for the list's watch. */
 const maxConcurrent = 4;
 
 /**

@@ -4,7 +4,7 @@ import type { Row } from '../api/table.ts';
 /** The selection is limited because each object is named in the confirmation and needs its own request. */
 export const maxSelected = 500;
 
-/** Rows that the filters hide do not count. */
+/** Returns the selected rows among `rows`, so rows that a filter hides are not included. */
 export function selectedRows(rows: readonly Row[], uids: ReadonlySet<string>): Row[] {
   return uids.size === 0 ? [] : rows.filter(({ uid }) => uid !== undefined && uids.has(uid));
 }

@@ -6,7 +6,7 @@ import { countOf } from '../text/kind-names.ts';
 export interface Advice {
   readonly tone: 'good' | 'busy' | 'bad';
   readonly text: string;
-  /** What to do. */
+  /** The action that the user should take. */
   readonly todo?: string;
 }
 

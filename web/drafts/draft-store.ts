@@ -56,7 +56,8 @@ export class DraftStore {
   #store(): void {
     const stored = [...this.#drafts.peek()].filter(([key]) => !this.#memoryOnly.has(key));
     try {
-      // Removed first, so that a full storage does not bring back an older draft.
+      // Remove the stored drafts first, so that a reload does not restore outdated ones if the write fails because
+      // storage is full.
       this.#storage?.removeItem(this.#item);
       if (stored.length > 0) this.#storage?.setItem(this.#item, JSON.stringify(stored));
       this.#isStored = this.#storage !== undefined;

@@ -9,8 +9,8 @@ export interface DiffLine {
 /** The number of unchanged lines shown before and after each difference. */
 const contextLines = 3;
 /**
- * If the comparison table would be larger, the differing parts are shown one after the other, because diffing would
- * take too long.
+ * The maximum size of the comparison table. Beyond it, diffing would take too long, so the differing parts are shown
+ * one after the other.
  */
 const maxCells = 4_000_000;
 

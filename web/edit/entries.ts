@@ -33,7 +33,7 @@ export function entriesOf(object: KubernetesObject, isSecret: boolean): Entry[] 
 
 /** The new value of a key, or undefined to remove the key. */
 export type Edit = { readonly text: string } | { readonly bytes: Uint8Array } | undefined;
-/** By key. */
+/** The edits, by the key of the ConfigMap or Secret. */
 export type Edits = ReadonlyMap<string, Edit>;
 
 export function withEdits(object: KubernetesObject, isSecret: boolean, edits: Edits): KubernetesObject {

@@ -6,7 +6,7 @@ interface Secret extends KubernetesObject {
 }
 
 const hidden = '(hidden)';
-/** This annotation contains the values too. */
+/** This annotation must be masked too, because it contains the Secret's values. */
 const lastApplied = 'kubectl.kubernetes.io/last-applied-configuration';
 
 export function hideSecrets(before: Secret, after: Secret): [before: Secret, after: Secret] {

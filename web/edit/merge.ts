@@ -57,8 +57,8 @@ function mergeRecords(
 }
 
 /**
- * Merges two keyed lists. The result has my order if I reordered the list, and theirs otherwise. Items that only the
- * other side has come last.
+ * Merges two keyed lists. The result has the order of `mine` if that list was reordered, and of `theirs` otherwise.
+ * Items that only the other list has come last.
  */
 function mergeLists(
   path: Path,

@@ -42,7 +42,7 @@ function compareMembers(path: string, from: JsonRecord, to: JsonRecord, operatio
     if (!Object.hasOwn(to, name)) {
       operations.push({ op: 'test', path: member, value: from[name] }, { op: 'remove', path: member });
     } else if (!Object.hasOwn(from, name)) {
-      // A missing field tests equal to null.
+      // Test that the field is still missing. The server treats a missing field as equal to null.
       operations.push({ op: 'test', path: member, value: null }, { op: 'add', path: member, value: to[name] });
     } else compare(member, from[name], to[name], operations);
   }

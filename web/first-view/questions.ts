@@ -44,7 +44,8 @@ export function nextQuestions(address: string, answers: Answers): readonly Quest
     if (missing.length > 0) return missing.some(({ key }) => key in answers) ? undefined : missing;
   }
   learnBasics(namespace, answers);
-  // A user who cannot list namespaces starts in one of their own instead of on this view.
+  // A user who cannot list namespaces gets no first view, because the dashboard opens in one of that user's namespaces
+  // instead.
   if (!mayListNamespaces()) return undefined;
   const tables = [...tablesOfTroubles(namespace).values()].map(({ firstPage }) => firstPage);
   const shown = [

@@ -1,6 +1,6 @@
 /**
- * Streams the log of one container attempt to its end. If the connection breaks, as when a master is killed, it
- * reconnects and resumes. It inserts a note if lines may have been rotated away meanwhile.
+ * Streams the log of one run of a container (an attempt) to its end. If the connection breaks, as when a master is
+ * killed, it reconnects and resumes. It inserts a note if lines may have been rotated away meanwhile.
  */
 import { call, Failure } from '../api/call.ts';
 import { pause, persist } from '../api/persist.ts';
@@ -77,7 +77,7 @@ export async function* attemptLog(options: AttemptLogOptions): AsyncGenerator<re
         if (read.length > 0) yield read;
       }
       if (hasEnded) return;
-      // A log ends slightly before the pod's status shows that the container has exited.
+      // Wait before checking the container's state, because a log ends slightly before the pod's status shows the exit.
       await pause(endPauseMs);
       if (!now()?.isRunning) return;
     } catch (error) {
@@ -86,7 +86,7 @@ export async function* attemptLog(options: AttemptLogOptions): AsyncGenerator<re
         attempt = { ...attempt, keptLog: kept };
         continue;
       }
-      // The log was deleted together with the pod.
+      // The attempt has been replaced or its pod is gone, so its log no longer exists. End without an error.
       if (error instanceof Failure && isReplaced) return;
       if (signal.aborted || error instanceof Failure) throw error;
       await pause(retryPauseMs);

@@ -33,7 +33,7 @@ export interface Pod {
     readonly initContainerStatuses?: readonly ContainerStatus[];
     readonly ephemeralContainerStatuses?: readonly ContainerStatus[];
   };
-  /** Set if the pod has been deleted. */
+  /** The location of the retained log. It is set only if the pod has been deleted. */
   readonly keptLog?: KeptLog;
 }
 
@@ -60,7 +60,7 @@ export function containersOf({ metadata, spec = {} }: Pod): readonly string[] {
   return chosen && names.includes(chosen) ? [chosen, ...names.filter((name) => name !== chosen)] : names;
 }
 
-/** The first container, or the init container that keeps it from starting. */
+/** Returns the first container, or the init container that keeps it from starting. */
 export function defaultContainer(pods: readonly Pod[]): string {
   const [first = ''] = pods.flatMap(containersOf);
   if (pods.some((pod) => attemptOf(pod, first))) return first;

@@ -1,5 +1,6 @@
 /**
- * Merges the logs of one or more containers. Each attempt is read separately, from when it is first seen until it ends.
+ * Merges the logs of one or more containers. Each run of a container (an attempt) is read separately, from when it is
+ * first seen until it ends.
  */
 import { signal } from '@preact/signals';
 import { pause } from '../api/persist.ts';

@@ -57,7 +57,7 @@ export function LogLines(props: LogLinesProps) {
     // Check for an upward scroll here, because its event fires later and new lines may arrive in every frame.
     if (element.scrollTop < before.current.top) onScroll(element);
     const gone = firstNumber - before.current.firstNumber;
-    // Keep the visible lines in place when older lines are dropped.
+    // Scroll to the end while following. Otherwise keep the visible lines in place when older lines are dropped.
     if (isFollowing.value) element.scrollTop = element.scrollHeight;
     else if (gone > 0) element.scrollTop -= gone * linePx;
     before.current = { top: element.scrollTop, firstNumber };

@@ -7,7 +7,7 @@ import { useLiveTable } from '../parts/use-live-table.ts';
 import type { Related } from '../text/related.ts';
 import type { Pod } from './attempts.ts';
 
-/** The most pods whose logs can be followed at once. */
+/** The maximum number of pods that are listed for a workload's log page. */
 const mostPods = 500;
 
 export interface PodsProps {

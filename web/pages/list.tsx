@@ -12,7 +12,7 @@ import { isTooLargeForUsage, maxPodsWithUsage, useTableUsage } from '../pod/use-
 import { go, type ListRoute } from '../route.ts';
 import { countOf, plural } from '../text/kind-names.ts';
 
-/** Kinds without a restore button: users do not restore them, and their history is long. */
+/** The kinds whose lists have no restore button. Users do not restore such objects, and their watch history is long. */
 const kindsWithoutRestore = new Set([
   'pods',
   'events',

@@ -52,7 +52,8 @@ export function ObjectPage({ kind, route }: ObjectProps) {
   const problem = useSignal('');
   const isGone = object.value !== undefined && table.state.value === 'live' && table.rows.length === 0;
   const changes = table.changes.value;
-  // Also true if the user may not list the kind. The object is then fetched once, without live updates.
+  // Whether the list request has finished. That includes a rejection because the user may not list the kind; the object
+  // is then fetched once, without live updates.
   const isListed = table.state.value !== 'loading';
   useEffect(() => {
     if (!isListed) return;
@@ -84,7 +85,7 @@ export function ObjectPage({ kind, route }: ObjectProps) {
               <RestoreButton text="Restore" kind={kind} namespace={namespace} object={object.value} />
             </fieldset>
           ) : (
-            // An open dialog must not carry over to a recreated object.
+            // The key resets the action bar, so that an open dialog does not carry over to a recreated object.
             <ActionBar key={object.value.metadata.uid} kind={kind} object={object.value} />
           )}
           <TabBar route={route} offered={tabs.filter((one) => one.isOffered({ kind, object: object.value! }))} />

@@ -1,4 +1,4 @@
-/** The leading space keeps the text a separate word for screen readers. */
+/** A badge next to a title. The leading space keeps its text a separate word for screen readers. */
 export function Badge({ text }: { text: string }) {
   return (
     <>

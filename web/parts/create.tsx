@@ -30,7 +30,7 @@ interface CreateDraft {
 
 const emptyForm: Fields = { name: '', image: '', replicas: '1', port: '' };
 
-/** Closing the dialog keeps its input as a draft. */
+/** The dialog that creates objects from a form or from YAML. Closing it keeps the input as a draft. */
 export function Create({ onClose }: { onClose: () => void }) {
   const yaml = useYaml();
   const blank: CreateDraft = {
@@ -49,7 +49,7 @@ export function Create({ onClose }: { onClose: () => void }) {
     const next = { ...input.value, ...changed };
     input.value = next;
     const isEmpty = next.text.trim() === '' && sameValue(next.form, emptyForm);
-    // Unfinished YAML may hold secret values before it names its kind.
+    // Keep YAML drafts in memory only, because unfinished YAML may hold secret values before it names its kind.
     drafts().set(createDraftKey, isEmpty ? undefined : next, { isMemoryOnly: next.text !== '' });
   }
 

@@ -4,7 +4,7 @@ import { useEffect, useId, useRef } from 'preact/hooks';
 interface DialogProps {
   readonly title: string;
   readonly isWide?: boolean;
-  /** Called however the dialog was closed. The parent must then unmount it. */
+  /** Called when the dialog closes, for any reason. The parent must then unmount it. */
   readonly onClose: () => void;
   readonly children: ComponentChildren;
 }

@@ -27,7 +27,10 @@ export function EntryValue({ name, entry, draft, isSecret, onEdit, onReset }: En
   const text = edit && 'text' in edit ? edit.text : isHidden ? '' : (entry?.text ?? '');
   const size = draft ? (entry ? 'changed' : 'new') : formatBytes(entry?.bytes ?? 0);
 
-  /** A hidden value looks like an empty field, so emptying the field again must not erase the value. */
+  /**
+   * Handles typing, and drops the edit if the text is back to what was first shown. A hidden value is shown as an empty
+   * field, so emptying that field again must not erase the value.
+   */
   function type(next: string): void {
     if (next === (isHidden ? '' : entry?.text)) onReset();
     else onEdit?.({ text: next });

@@ -1,4 +1,4 @@
-/** Three masts. */
+/** The Trimast logo: a ship with three masts. */
 export function Logo() {
   return (
     <svg class="logo" viewBox="0 0 24 24" aria-hidden="true">

@@ -91,14 +91,14 @@ export function Palette() {
   const dialog = useRef<HTMLDialogElement>(null);
   const wanted = text.value.trim().toLowerCase();
   const objects = useFoundObjects(wanted)
-    // Namespaces are already among the targets above.
+    // Omit namespaces, because `targets()` already returns them.
     .value.filter(({ kind }) => kind !== 'namespaces')
     .map(objectTarget);
   const found = [...match(targets(), wanted), ...objects];
 
   useEffect(() => {
     const onKey = (event: KeyboardEvent) => {
-      // With Caps Lock, the key is an uppercase K.
+      // Ignore the case, because with Caps Lock the key is an uppercase K.
       if (event.key.toLowerCase() !== 'k' || !(event.ctrlKey || event.metaKey)) return;
       event.preventDefault();
       openPalette();

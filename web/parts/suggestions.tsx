@@ -1,5 +1,5 @@
 /**
- * Suggests field names at the caret, while typing or on Ctrl+Space. Tab accepts the highlighted one, and Escape closes
+ * Suggests field names at the caret, while typing or on Ctrl+Space. Tab accepts the highlighted name, and Escape closes
  * the list.
  */
 import { useSignal } from '@preact/signals';

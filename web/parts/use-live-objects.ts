@@ -16,7 +16,10 @@ export function listPath(id: string, namespace: string): string | undefined {
   return kind && mayList(kind, namespace) ? pathOf(kind, namespace) : undefined;
 }
 
-/** The whole objects of a small collection, fetched again when it changes. Undefined while loading. */
+/**
+ * Returns the full objects of a small collection, and fetches them again when it changes. Returns undefined while
+ * loading.
+ */
 export function useLiveObjects<T>(path: string | undefined, fieldSelector = ''): readonly T[] | undefined {
   const url = path && (fieldSelector ? `${path}?${new URLSearchParams({ fieldSelector })}` : path);
   const items = useSignal(url ? seeSentAlong<{ items: T[] }>(url)?.items : undefined);
@@ -29,7 +32,7 @@ export function useLiveObjects<T>(path: string | undefined, fieldSelector = ''):
     persist(() => getJson<{ items: T[] }>(url, { signal }), undefined, signal).then(
       (list) => (items.value = list.items),
       () => {
-        // The kind or the permission has been removed.
+        // Show an empty list after a rejection, which means that the kind or the user's permission has been removed.
         if (!signal.aborted) items.value = [];
       },
     );

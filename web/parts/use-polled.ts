@@ -4,7 +4,7 @@ import { useLayoutEffect } from 'preact/hooks';
 const usualMs = 5_000;
 
 /**
- * Polls `ask` while the page is visible, and returns the latest result. A failed request keeps the previous one.
+ * Polls `ask` while the page is visible, and returns the latest result. A failed request keeps the previous result.
  * `first` is the initial value. A new `key` starts a new request at once.
  */
 export function usePolled<T>(ask: () => Promise<T>, everyMs = usualMs, first?: T, key = ''): Signal<T | undefined> {

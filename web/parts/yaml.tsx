@@ -49,7 +49,7 @@ function Editor({ kind, object }: TabProps) {
   const isSecret = kind.id === 'secrets';
   const key = draftKey({ kind, object }, 'yaml');
   const draft = drafts().get<YamlDraft>(key);
-  // The response to a save can arrive before the watch event.
+  // Use the response to the last save if it is newer, because it can arrive before the watch event.
   const latest = editable(saved.value && isOlder(object, saved.value) ? saved.value : object);
   const base = draft?.base ?? latest;
   const original = yaml.writeYaml(base);

@@ -15,7 +15,7 @@ export interface PodMetrics {
   }[];
 }
 
-/** By `namespace/name` of the pod, then by container name. */
+/** Usage keyed by the pod's `namespace/name`, and then by container name. */
 export type PodUsage = ReadonlyMap<string, ReadonlyMap<string, Usage>>;
 
 export function readUsage(items: readonly PodMetrics[]): PodUsage {

@@ -12,7 +12,7 @@ export interface PodSelection {
   readonly fieldSelector?: string;
 }
 
-/** The metrics API has no watch, and masters cache each measurement for this long. */
+/** The polling interval. The metrics API has no watch, and masters cache each measurement for this long. */
 const pollMs = 10_000;
 /** The metrics API has no paging, so usage is not shown for larger lists. */
 export const maxPodsWithUsage = 2_000;
@@ -23,7 +23,9 @@ export function isTooLargeForUsage(table: LiveTable): boolean {
   return table.rows.length + table.missing.value > maxPodsWithUsage;
 }
 
-/** Undefined without a selection, or if the user may not read pod metrics. */
+/**
+ * Polls the usage of the selected pods. Returns undefined without a selection, or if the user may not read pod metrics.
+ */
 export function useUsage(selection: PodSelection | undefined, isPaused = false): PodUsage | undefined {
   const { namespace = '', labelSelector = '', fieldSelector = '' } = selection ?? {};
   const kind = kindById('pods.metrics.k8s.io');

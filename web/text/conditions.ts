@@ -1,4 +1,4 @@
-/** Conditions in plain words. */
+/** Describes status conditions in plain words, and classifies each as healthy or not. */
 import type { Condition } from '../api/object.ts';
 import { words } from './kind-names.ts';
 

@@ -1,4 +1,7 @@
-/** What else is lost when objects of a kind are deleted, by kind ID. Restoring the object does not bring it back. */
+/**
+ * Warnings about the data that is lost when an object is deleted, keyed by kind ID. Restoring the object does not bring
+ * that data back.
+ */
 export const dataLoss: Readonly<Record<string, string>> = {
   namespaces: 'Deleting a namespace deletes all its objects, including PersistentVolumeClaims and their data.',
   persistentvolumeclaims: 'Deleting a claim deletes the data in its volume, unless the reclaim policy is Retain.',

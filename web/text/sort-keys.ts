@@ -20,7 +20,9 @@ export function sortKeys(cells: readonly (Cell | undefined)[]): SortKey[] {
   );
 }
 
-/** Undefined unless every value can be read with `parse`. Ages sort from the youngest. */
+/**
+ * Returns the numeric sort keys, or undefined if `parse` cannot read one of the values. Ages sort from the youngest.
+ */
 function allAs(values: readonly (Cell | undefined)[], parse: (text: string) => number): SortKey[] | undefined {
   const keys: SortKey[] = [];
   for (const value of values) {

@@ -17,12 +17,12 @@ export interface Rows {
 }
 
 const maxTroubles = 100;
-/** Older warnings count as resolved. */
+/** A warning event older than this counts as resolved. */
 const warningMs = 10 * 60_000;
 
 export interface Found {
   readonly glance: Glance;
-  /** By kind ID. */
+  /** The table of each workload kind, keyed by kind ID. */
   readonly workloads: Readonly<Record<string, Rows>>;
   readonly warnings: Rows;
   /** The kinds that the user may open. */
@@ -32,7 +32,10 @@ export interface Found {
 
 type Line = Place & { readonly text: string };
 
-/** Pods and ReplicaSets are folded into their workload. A row's first line is its text, and the others are details. */
+/**
+ * Returns one row per object with a problem. Pods and ReplicaSets are grouped under their workload. The first problem
+ * found for an object becomes the row's text, and the others become its details.
+ */
 export function troublesOf({ glance, workloads, warnings, kinds, nowMs }: Found): Trouble[] {
   const { nodes = [], pods = [] } = glance;
   const podLines = pods.map((pod) => podLine(pod, kinds));
@@ -73,7 +76,7 @@ function podLine({ namespace, name, text, workload, count = 1 }: UnhealthyPod, k
 function unreadyIn(kind: string, { columns, rows }: Rows): Line[] {
   const [readyAt, desiredAt] = ['Ready', 'Desired'].map((wanted) => columns.findIndex(({ name }) => name === wanted));
   return rows.flatMap(({ namespace, name, cells }) => {
-    // DaemonSets have two columns where the others have `1/3`.
+    // A DaemonSet has separate Ready and Desired columns. Other workloads have one cell such as `1/3`.
     const [ready, wanted = Number(cells[desiredAt!])] = String(cells[readyAt!]).split('/').map(Number);
     return ready! < wanted ? [{ kind, namespace, name, text: `${ready} of ${countOf(wanted, 'pod')} ready` }] : [];
   });

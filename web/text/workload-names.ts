@@ -21,7 +21,7 @@ const patterns = [
   { of: 'replicasets.apps', workload: 'deployments.apps', suffix: `${random}{5,10}` },
 ].map(({ suffix, ...kinds }) => ({ ...kinds, name: new RegExp(`^(.+?)-${suffix}$`) }));
 
-/** The returned function finds only workloads among `known`. */
+/** Returns a function that finds the workload of a pod or ReplicaSet among `known`. */
 export function workloadsByName(known: readonly Place[]): (place: Place) => Place | undefined {
   const keys = new Set(known.map(placeKey));
   return ({ kind, namespace, name }) =>

@@ -4,7 +4,7 @@ import type { Pod, Termination } from '../pod/types.ts';
 
 export interface Reason {
   readonly text: string;
-  /** The message of the component that reported it. */
+  /** The message of the component that reported the problem. */
   readonly detail: string;
   /** The container log that is likely to have more details. */
   readonly log?: { readonly container: string; readonly isPrevious: boolean };
@@ -24,10 +24,13 @@ const setupFailures: Readonly<Record<string, string>> = {
   FailedAttachVolume: 'A volume cannot be attached.',
   FailedCreatePodSandBox: 'The pod sandbox cannot be created.',
 };
-/** A liveness failure this long before an exit is taken as its cause. It covers the default grace period. */
+/**
+ * A liveness or startup probe failure at most this long before an exit is taken as its cause. This covers the default
+ * grace period.
+ */
 const probeKillMs = 60_000;
 
-/** Empty if the pod is healthy or starting normally. */
+/** Returns the reasons why the pod is unhealthy, or an empty list if it is healthy or starting normally. */
 export function reasonsOf(pod: Pod, warnings: readonly Warning[]): Reason[] {
   const { phase, reason = '', message = '', conditions = [] } = pod.status ?? {};
   if (phase === 'Succeeded') return [];
@@ -47,7 +50,7 @@ export function reasonsOf(pod: Pod, warnings: readonly Warning[]): Reason[] {
       { text: setupFailures[warning.reason ?? ''] ?? 'The pod cannot start yet.', detail: warning.message ?? '' },
     ];
   }
-  // A readiness gate is not met, or the node is unreachable.
+  // The containers are fine, but the pod can still be unready because of a readiness gate or an unreachable node.
   const unready = unmet('Ready');
   return unready ? [{ text: 'The pod is not ready.', detail: unready.message ?? unready.reason ?? '' }] : [];
 }

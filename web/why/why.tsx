@@ -15,10 +15,13 @@ import { relatedTo } from '../text/related.ts';
 import { type Finding, findProblems } from './find.ts';
 import { mayBeUnhealthy, unreadyPods } from './workload.ts';
 
-/** Pods of one workload mostly have the same problem. */
+/** Only a few pods are inspected, because the pods of one workload usually have the same problem. */
 const maxInspectedPods = 5;
 const refreshMs = 1_000;
-/** Names of pods and events start with the workload's name, but long names are truncated. */
+/**
+ * Events are matched by this many leading characters of the workload's name. The names of its pods and events start
+ * with that name, but long names are truncated.
+ */
 const namePrefixLength = 40;
 
 export function Why(target: Target) {

@@ -23,7 +23,8 @@ export function mayBeUnhealthy(kind: string, object: KubernetesObject): boolean 
 export function workloadReasons(kind: string, object: KubernetesObject, warnings: readonly Warning[]): Reason[] {
   const failed = conditionOf(object, 'Failed');
   if (failed) return [{ text: `The Job failed: ${failed.reason}.`, detail: failed.message ?? '' }];
-  // Only Deployments and ReplicaSets report rejected pods in a condition.
+  // Fall back to the latest FailedCreate event, because only Deployments and ReplicaSets report rejected pods in a
+  // condition.
   const rejected = warnings.toSorted((a, b) => b.atMs - a.atMs).find(({ reason }) => reason === 'FailedCreate');
   const failure = conditionOf(object, 'ReplicaFailure') ?? (lacksPods(kind, object) ? rejected : undefined);
   return failure ? [{ text: 'Pods cannot be created.', detail: failure.message ?? '' }] : [];

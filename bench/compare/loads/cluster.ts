@@ -20,7 +20,7 @@ import { memoryMiB, noteMemory } from './memory.ts';
 const replicasEach = 500;
 /** Trimast delays writing events by up to 15 s. */
 const settleMs = 16_000;
-/** Covers a round of Lease renewals. */
+/** Long enough for every node to renew its Lease. */
 const idleMs = 20_000;
 const progressMs = 30_000;
 

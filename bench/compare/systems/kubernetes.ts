@@ -20,11 +20,11 @@ import { inParallel } from '../loads/in-parallel.ts';
 import { startEtcdStore } from './etcd.ts';
 import type { RunningCluster } from './types.ts';
 
-/** By default a controller makes 20 requests a second and the scheduler 50. */
+/** Raises the client rate limits. By default, a controller may send 20 requests a second and the scheduler 50. */
 const liftedLimits = ['--kube-api-qps=5000', '--kube-api-burst=10000'];
 const moreWorkers = ['--concurrent-deployment-syncs=32', '--concurrent-replicaset-syncs=32'];
 const serviceRange = '--service-cluster-ip-range=10.96.0.0/12';
-/** With its default of 4, kwok would be the bottleneck. */
+/** Raises kwok's parallelism. With the default of 4, kwok would be the bottleneck. */
 const kwokOptions = { podPlayStageParallelism: 32, nodePlayStageParallelism: 32, nodeLeaseParallelism: 32 };
 const kwokStages = ['node/fast', 'node/heartbeat-with-lease', 'pod/fast'];
 

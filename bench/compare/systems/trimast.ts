@@ -1,4 +1,4 @@
-/** Trimast as `trimast up` starts it: three masters with their defaults. */
+/** Starts Trimast with `trimast up`: three masters with their default settings. */
 import { Cluster, type Member } from '../../../e2e/support/cluster.ts';
 import { liveHeapBytes, upWithLiveHeap } from '../../../e2e/support/live-heap.ts';
 import { loadKubeconfig } from '../../../src/client/kubeconfig.ts';

@@ -1,4 +1,4 @@
-/** Services keep their addresses and node ports where the target has them free. */
+/** Adapts Services to the target. A Service keeps its cluster IPs and node ports if they are free there. */
 import type { Service } from '../../api/generated/types/core-v1.ts';
 import { familyOf, isInRange, usableRange } from '../../api/meta/address-range.ts';
 import type { PlanContext } from './context.ts';

@@ -22,7 +22,10 @@ function contentOf({ apiVersion, metadata, status, spec, ...rest }: KubernetesOb
   return { ...rest, spec: stable, labels: own(metadata?.labels), annotations: own(metadata?.annotations) };
 }
 
-/** The original's UID salts the digest, so that it reveals nothing about a Secret. */
+/**
+ * Returns a digest of the source object's content. The object's UID is the salt, so that the digest reveals nothing
+ * about a Secret.
+ */
 export function digestOf({ item, object }: Pick<Copy, 'item' | 'object'>): string {
   const { replicas } = (object.spec ?? {}) as { replicas?: number };
   const content = contentOf({ ...item.object, spec: { ...(item.object.spec as object), replicas } });

@@ -12,13 +12,16 @@ import { claimsOfSet, podSpecOf } from './workloads.ts';
 
 export const chartType = 'helmcharts.helm.cattle.io';
 export const chartConfigType = 'helmchartconfigs.helm.cattle.io';
-/** The Sealed Secrets controller generates its own keys, so no release lists them. */
+/**
+ * The label of the keys that the Sealed Secrets controller generates. They are found by this label, because they are
+ * not part of any Helm release.
+ */
 const sealingKeyLabel = 'sealedsecrets.bitnami.com/sealed-secrets-key';
 
 export interface ChartSelection {
-  /** IDs of objects that move because their chart does, even from a system namespace. */
+  /** The IDs of the objects that are copied because their HelmChart is, even from a system namespace. */
   readonly moving: ReadonlySet<string>;
-  /** IDs of charts and their configs that stay behind. */
+  /** The IDs of the HelmCharts and HelmChartConfigs that are not copied. */
   readonly staying: ReadonlySet<string>;
 }
 

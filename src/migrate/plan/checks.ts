@@ -78,7 +78,10 @@ function checkIngress(
     warn(`The target has no ingress controller${name ? ` of the class ${name}` : ''} for these`);
 }
 
-/** The revisions of two releases must not mix. */
+/**
+ * Warns about Helm releases with a pending operation. Blocks the migration if the target has an unrelated release of
+ * the same name, because the revisions of the two would be mixed.
+ */
 export function checkReleases(items: readonly Item[], { source, target, findings }: PlanContext): void {
   const inTarget = Map.groupBy(target.items, storedRelease);
   for (const item of items) {
@@ -108,7 +111,10 @@ export function backendsOf({ type, object }: Item): Backend[] {
   return webhooks.flatMap(({ clientConfig }) => clientConfig.service ?? []);
 }
 
-/** A webhook without its backend would reject requests all over the target. */
+/**
+ * Omits webhooks and APIServices whose Service will not exist in the target. Without its backend, a webhook could
+ * reject requests throughout the target.
+ */
 export function withoutOrphanedWebhooks(items: readonly Item[], { target, findings }: PlanContext): Item[] {
   const ids = new Set(items.map(({ id }) => id));
   return items.filter((item) => {

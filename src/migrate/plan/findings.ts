@@ -8,7 +8,7 @@ export type Level = 'blocker' | 'left' | 'warning';
 export interface Finding {
   readonly level: Level;
   readonly text: string;
-  /** Mostly IDs of objects. */
+  /** The things that the finding is about, usually object IDs. */
   readonly subjects: string[];
 }
 

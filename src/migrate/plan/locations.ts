@@ -28,7 +28,10 @@ function overlaps(a: Location | undefined, b: Location | undefined): boolean {
   return contains(a, b) || contains(b, a);
 }
 
-/** The NFS and SMB drivers use the same case-insensitive keys in a class and in a volume. */
+/**
+ * Returns the location of an NFS or SMB share. The CSI drivers use the same case-insensitive keys in a StorageClass and
+ * in a PersistentVolume.
+ */
 function shareOf(attributes: Record<string, string> = {}): Location | undefined {
   const lowered = Object.fromEntries(Object.entries(attributes).map(([key, value]) => [key.toLowerCase(), value]));
   const { server, share, source, subdir = '' } = lowered;

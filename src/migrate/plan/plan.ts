@@ -27,7 +27,7 @@ export const stages = [
   'configuration',
   'custom resources',
   'workload history',
-  // These come before their operators, which would otherwise create them again.
+  // Workloads that an operator owns are created before the operator, which would otherwise create them itself.
   'workloads of operators',
   'webhook servers',
   'webhooks',
@@ -54,7 +54,7 @@ export interface Plan {
   readonly volumes: readonly VolumeGroup[];
   /** The volumes that an earlier run has copied, and whose source may have changed since. */
   readonly rechecks?: readonly VolumeGroup[];
-  /** IDs of finished claims that the source still writes to. */
+  /** The IDs of the claims that were already copied, but that a pod or CronJob in the source still writes to. */
   readonly stale?: readonly string[];
   readonly findings: readonly Finding[];
 }

@@ -1,6 +1,6 @@
 /**
- * Users stop the source's workloads before their data is copied. The record keeps the workloads' state from before they
- * were stopped.
+ * Records the state that the source's workloads had before the user stopped them for the copy, so that the target can
+ * restore it.
  */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { claimNames } from '../../api/meta/pod-claims.ts';

@@ -135,14 +135,17 @@ function isTransient(item: Item, { source, findings }: PlanContext): boolean {
     if (resource.resource === 'volumesnapshots') warn('Volume snapshots are not copied');
     return true;
   }
-  // Ephemeral volumes and device claims.
+  // Objects that a pod controls, such as ephemeral volumes and device claims, are recreated with the pod.
   return controller?.kind === 'Pod' && controller.apiVersion === 'v1';
 }
 
-/** A workload's history is copied only together with the workload, not into one that already exists. */
+/**
+ * Whether a history object, such as a ReplicaSet, is copied. It is copied only together with its workload, and is not
+ * added to a workload that already exists in the target.
+ */
 function belongsToCopy(item: Item, selected: ReadonlySet<string>, { source, target }: PlanContext): boolean {
   const owner = source.controllerOf(item)!;
-  // A CronJob's running Job finishes in the source. A suspended copy could block later runs in the target.
+  // Skip a CronJob's running Job, which finishes in the source. A suspended copy could block later runs in the target.
   if (item.type === jobType && !isJobFinished(item.object as Job)) return false;
   return selected.has(owner.id) && (!target.get(owner.id) || isOurs(target.get(item.id)?.object, source));
 }

@@ -25,8 +25,8 @@ const runtimeTypes = new Set([
 const systemGroups = /(^|\.)(k3s\.cattle\.io|trimast\.io|internal\.apiserver\.k8s\.io|storagemigration\.k8s\.io)$/;
 
 /**
- * Includes the namespaces of network plugins, because a second pod network or service proxy would break the target's
- * own.
+ * The namespaces whose objects are not copied by default. They include those of network plugins, because a second pod
+ * network or service proxy would break the target's own.
  */
 export const systemNamespaces: ReadonlySet<string> = new Set([
   'kube-system',

@@ -8,7 +8,7 @@ export const traefikConfigId = `${chartConfigType}/kube-system/traefik`;
 const maxSettingChars = 200;
 const restrictsAccess =
   /middleware|allowlist|whitelist|sourcerange|trustedips|auth|tls|redirect|expose|hostip|loadbalancer|service\.(type|annotations|enabled)|networkpolicy|plugin|asdefault|namespaces|ingressclass/i;
-/** Values that are hidden in the report, because it may end up in a log. */
+/** Matches the settings whose values are hidden, because the report may end up in a log. */
 const isConfidential = /^env\b|\.(string)?data\.|authorization|token|secret|passw|key|credential|hmac|users/i;
 
 /**

@@ -9,7 +9,9 @@ import type { PlanContext } from './context.ts';
 import { isHistory } from './select.ts';
 import { isJobFinished, podSpecOf, renameNodes, scalableTypes, specOf } from './workloads.ts';
 
-/** An object is created, then given its status, and only then allowed to act. */
+/**
+ * The copy of an object. It is created first, then given its status, and only then resumed if it is a Job or CronJob.
+ */
 export interface Transformed {
   readonly object: KubernetesObject;
   readonly status?: Record<string, unknown> | undefined;
@@ -93,12 +95,15 @@ function dropAnnotations({ metadata }: { metadata?: ObjectMeta | undefined }, pa
 
 function setReplicas(item: Item, object: KubernetesObject, { source, record }: PlanContext): void {
   const spec = specOf(object);
-  // Only its Deployment may start the pods of a ReplicaSet.
+  // Create a Deployment's ReplicaSets with zero replicas, so that only the Deployment decides which one starts pods.
   if (isHistory(item, source)) spec.replicas = 0;
   else if (spec.replicas === 0) spec.replicas = record.replicas[item.id] ?? 0;
 }
 
-/** A new object has generation 1. A higher `observedGeneration` would make its operator ignore the next changes. */
+/**
+ * Sets each `observedGeneration` to 1, the generation of a new object, or to 0 if the status was out of date. A higher
+ * value would make the operator ignore the next changes.
+ */
 function resetGenerations(value: unknown, generation: number | undefined): unknown {
   if (Array.isArray(value)) return value.map((element) => resetGenerations(element, generation));
   if (typeof value !== 'object' || value === null) return value;
@@ -128,7 +133,8 @@ function transformJob(item: Item, object: KubernetesObject, { findings, target }
     return { object };
   }
   const { active, ready, terminating, uncountedTerminatedPods, conditions = [], ...result } = original.status!;
-  // Since Kubernetes 1.31, a final condition is valid only together with its interim one.
+  // Add missing interim conditions. Since Kubernetes 1.31, a final condition is valid only together with its interim
+  // one.
   const interim = { Complete: 'SuccessCriteriaMet', Failed: 'FailureTarget' } as Record<string, string>;
   const missing = conditions.flatMap((condition) => {
     const type = condition.status === 'True' ? interim[condition.type] : undefined;
@@ -137,7 +143,10 @@ function transformJob(item: Item, object: KubernetesObject, { findings, target }
   return { object, status: { ...result, conditions: [...missing, ...conditions] }, resume: !original.spec?.suspend };
 }
 
-/** A CronJob is active in at most one cluster, and the target continues from the source's last run. */
+/**
+ * Creates the CronJob suspended, and resumes it only after the source has suspended it, so that it is active in at most
+ * one cluster. The target continues from the source's last run.
+ */
 function transformCronJob(item: Item, object: KubernetesObject, { record }: PlanContext): Transformed {
   const { lastScheduleTime, lastSuccessfulTime } = (item.object.status ?? {}) as Record<string, string | undefined>;
   const isActive = !specOf(item.object).suspend;
@@ -147,7 +156,7 @@ function transformCronJob(item: Item, object: KubernetesObject, { record }: Plan
   return { object, status, resume: !isActive && record.activeCronJobs[item.id] === true };
 }
 
-/** Removes what admission and the scheduler added. */
+/** Removes the fields that admission and the scheduler added to the pod, and its ephemeral containers. */
 function unbindPod({ spec }: Pod): void {
   const isToken = ({ name }: { name: string }) => name.startsWith('kube-api-access-');
   for (const field of ['nodeName', 'priority', 'preemptionPolicy', 'overhead', 'ephemeralContainers'] as const)
@@ -163,7 +172,7 @@ function unbindClaim(claim: PersistentVolumeClaim, context: PlanContext): void {
   if (spec.storageClassName !== undefined) spec.storageClassName = renameClass(spec.storageClassName, context);
 }
 
-/** Both clusters refer to the same storage, so the target must never delete it. */
+/** Sets the reclaim policy to Retain. Both clusters refer to the same storage, so the target must never delete it. */
 function retainVolume(volume: PersistentVolume): void {
   dropAnnotations(volume, bindingAnnotations);
   const spec = volume.spec!;

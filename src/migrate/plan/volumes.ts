@@ -16,7 +16,7 @@ export interface VolumeCopy {
   readonly claim: Copy;
   /** The node for the source's helper pod. If absent, the scheduler follows the volume's node affinity. */
   readonly sourceNode: string | undefined;
-  /** Whether `--overwrite-volume` names it. */
+  /** Whether `--overwrite-volume` names the claim. */
   readonly overwrite?: boolean;
 }
 
@@ -120,7 +120,10 @@ function checkWriters(pending: ReadonlySet<string>, storage: StoragePlan, contex
   }
 }
 
-/** A helper must be root to read and restore the files of all users. */
+/**
+ * Blocks the migration if the namespace enforces the `restricted` Pod Security level. Helper pods must run as root to
+ * read and restore the files of all users.
+ */
 function checkPodSecurity(namespace: string, { source, target, findings }: PlanContext): void {
   const label = 'pod-security.kubernetes.io/enforce';
   for (const [side, cluster] of Object.entries({ source, target }))

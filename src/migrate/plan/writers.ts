@@ -20,7 +20,9 @@ function writtenClaims(spec: PodSpec | undefined): string[] {
   );
 }
 
-/** A pod that is pending or terminating counts too. */
+/**
+ * Whether the pod may write to the claim. Pending and terminating pods count, but finished pods and helper pods do not.
+ */
 export function writesTo(pod: Pod, claimName: string): boolean {
   return !isPodFinished(pod) && !labelOf(pod, marks.helper) && writtenClaims(pod.spec).includes(claimName);
 }

@@ -25,7 +25,7 @@ export function resourceOf(type: string, version = 'v1'): DiscoveredResource {
   };
 }
 
-/** The object's UID is its ID. */
+/** Builds an item from its ID, which also serves as the object's UID. */
 export function item(id: string, fields: KubernetesObject = {}): Item {
   const [type = '', ...path] = id.split('/');
   const metadata = { uid: id, name: path.at(-1), namespace: path.at(-2), ...fields.metadata };

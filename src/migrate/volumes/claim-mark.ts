@@ -41,8 +41,8 @@ export function isSame(a: Snapshot | undefined, b: Snapshot): boolean {
 }
 
 /**
- * A claim without the annotation counts as done: it was copied before it had a volume, and its workloads may have used
- * it since.
+ * Parses a claim's progress annotations. A claim without them counts as `done`: it was copied before it had a volume,
+ * and its workloads may have used it since.
  */
 export function markOf(claim: TypedObject | undefined): ClaimMark {
   const [state, second, targetStamp] = (annotationOf(claim, marks.data) ?? 'done').split(' ');

@@ -1,6 +1,6 @@
 /**
- * Reads and marks the claims that a run copies. Each change of a mark is conditional on its previous value, so if two
- * runs overlap, only the later one can finish.
+ * Reads and updates the progress annotations of the claims that a run copies. Each update is conditional on the
+ * previous value, so if two runs overlap, only the later one can finish.
  */
 import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
 import { claimNames } from '../../api/meta/pod-claims.ts';

@@ -202,7 +202,7 @@ describe('after an earlier completed migration', () => {
 });
 
 describe('interruptions', () => {
-  /** Steps that only read leave the same state as the write before them. */
+  /** Kill only after writes, because a step that only reads leaves the same state as the write before it. */
   const isWrite = (step: string) => /^after (create|mark|target .*(-delete|-xf|>))/s.test(step);
 
   test.each(['first', 'repeated'])(

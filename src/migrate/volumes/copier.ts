@@ -74,7 +74,7 @@ export class VolumeCopier {
   /** The latest snapshots of this run, by claim ID. */
   readonly #sources = new Map<string, Snapshot>();
   readonly #targets = new Map<string, Snapshot>();
-  /** Groups that an earlier run has finished, and whose source is unchanged. */
+  /** The groups that an earlier run has copied completely, and whose source is unchanged. */
   readonly #current = new Set<VolumeGroup>();
 
   constructor(parts: CopierParts) {
@@ -100,7 +100,8 @@ export class VolumeCopier {
         for (const reading of readings) await this.#createClaim(reading);
         if (await this.#isCurrent(readings)) return void this.#current.add(group);
         for (const { claim } of readings) {
-          // Without a record, the files must be examined first, because the volume may be up to date.
+          // Refuse a volume that a pod uses in the target. A claim without a copy record is examined first instead,
+          // because its files may be up to date.
           const user = this.#claims.markOf(claim.item).record && (await this.#claims.userOf(claim.item));
           if (user) refusals.set(claim, inUse(user.metadata!.name!, nameOf(claim.item)));
         }
@@ -140,7 +141,7 @@ export class VolumeCopier {
     });
   }
 
-  /** Hands the claims over to their workloads. */
+  /** Marks the claims as `done`, so that their workloads may use them. */
   async release(groups: readonly VolumeGroup[]): Promise<void> {
     const volumes = groups.flatMap((group) => group.volumes);
     // Check every source again, because the first volume may have been copied hours ago.
@@ -234,7 +235,11 @@ export class VolumeCopier {
     return true;
   }
 
-  /** @throws Refused */
+  /**
+   * Compares both sides of a volume, and decides whether to keep, resume or copy it.
+   *
+   * @throws Refused if the volume must not be written
+   */
   async #examine(pair: Pair): Promise<Examined> {
     const { claim, from, to, overwrite = false } = pair;
     const { id, item } = claim;
@@ -270,8 +275,8 @@ export class VolumeCopier {
   }
 
   /**
-   * Retains the volume before refusing it. The user's next step is to delete the claim, which must not delete files
-   * that are not the migration's.
+   * Sets the volume's reclaim policy to Retain and returns the refusal. The user's next step is to delete the claim,
+   * which must not delete files that the migration did not write.
    */
   async #notOurs({ item }: VolumeCopy['claim'], reason: string): Promise<Refused> {
     await this.#claims.retainVolume(item);
@@ -327,7 +332,10 @@ export class VolumeCopier {
     await to.run(scripts.clearOwn);
   }
 
-  /** Records the copy. The journal is removed only afterwards, when the record has replaced it as proof. */
+  /**
+   * Records the copy in the claim's annotations, and only then removes the journal. Either one proves that the
+   * migration wrote the files.
+   */
   async #finish({ claim, to }: Pair, source: Snapshot, target: Snapshot, isDone: boolean): Promise<void> {
     const state = isDone ? 'done' : `copied ${source.stamp || 'unverified'} ${target.stamp}`;
     await this.#claims.mark(claim.item, state, { source, target, sourceUid: claim.item.object.metadata?.uid });

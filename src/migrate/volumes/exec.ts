@@ -10,7 +10,10 @@ import type { ObjectKey } from '../../client/types.ts';
 import { MigrationError } from '../model.ts';
 
 const channels = { stdin: 0, stdout: 1, stderr: 2, status: 3, close: 255 } as const;
-/** Only v5 can close standard input. Trimast supports it, and no command that runs in the source needs it. */
+/**
+ * Only v5 can close standard input. Trimast supports v5, and no command that runs in the source needs to close its
+ * input.
+ */
 const protocols = ['v5.channel.k8s.io', 'v4.channel.k8s.io'];
 const maxMessageBytes = 16 * 1024 * 1024;
 const maxErrorChars = 2_000;

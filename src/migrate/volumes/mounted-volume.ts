@@ -36,7 +36,10 @@ export class MountedVolume {
     return (await this.#read(scripts.emptiness, /^(empty|filled)$/)) === 'empty';
   }
 
-  /** Returns the volume's stamp, or an empty string if the volume is live and could not be read. */
+  /**
+   * Returns a digest of the volume's file names, sizes and change times, or an empty string if the volume is live and
+   * could not be read.
+   */
   stamp(): Promise<string> {
     return this.#unlessLive(this.#read(scripts.stamp, /^\w{32}$/), '');
   }

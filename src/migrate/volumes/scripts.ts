@@ -11,7 +11,7 @@ const sorted = 'sort -z -S 64M';
 const digest = 'sha256sum | cut -c1-32';
 const journalName = '.trimast-migrate-journal';
 const journal = `./${journalName}`;
-/** A new file system has an empty `lost+found`. */
+/** Matches everything except the journal and an empty `lost+found`, which every new file system has. */
 const isData = `! -path ${journal} ! \\( -path ./lost+found -type d -empty \\)`;
 const names = `find . -mindepth 1 ${isData} \\( -type d -printf '%p/\\n' -o -print \\)`;
 const distinctLines = 'sort -u -S 64M | wc -l';
@@ -35,14 +35,17 @@ const accounted = `is_accounted() {
 const clear = `find . -mindepth 1 ${isData} -delete`;
 
 export const scripts = {
-  /** Allocated bytes, then the number of files. It is an estimate, so files may vanish meanwhile. */
+  /**
+   * Prints the allocated bytes, and then the number of files. These are estimates, so errors from files that vanish are
+   * ignored.
+   */
   measure: `{ du -s -B1 . || true; } | cut -f1; ${search('-printf .')} | wc -c`,
   /**
    * A digest of names, sizes and change times, which detects any change without reading the files. It is not comparable
    * between volumes.
    */
   stamp: `find . -mindepth 1 ! -path ${journal} -printf '%C@ %s %p\\0' | ${sorted} | ${digest}`,
-  /** `empty` or `filled`. */
+  /** Prints `empty` or `filled`. */
   emptiness: `first=$(find . -mindepth 1 ${isData} -printf filled -quit); echo "\${first:-empty}"`,
   /** The root's inode number and change time, which are the same through every mount of that directory. */
   identity: `find . -maxdepth 0 ${identity}`,
@@ -50,19 +53,29 @@ export const scripts = {
   fileSystem: `stat -f -c '%T %i' .`,
   /** The identities of empty directories. A new target volume that is nested in this one would be among them. */
   emptyDirectories: `n=0; ${search(`-type d -empty ${identity}`)} | while read -r line; do ((n++ >= ${maxEmptyDirectories})) || echo "$line"; done`,
-  /** Exit code 1 means that a file changed while it was read. It is ignored, because verification detects that too. */
+  /**
+   * Writes the volume as a tar archive. tar's exit code 1 means that a file changed while it was read. It is ignored,
+   * because verification detects that too.
+   */
   pack: `${tar} --format=posix --sparse --blocking-factor=128 --warning=no-file-ignored -cf - . || [ $? = 1 ]`,
-  /** `ours` if the journal lists every file, and none but the last was written after the journal. */
+  /**
+   * Prints `ours` if the journal lists every file, and only the last listed file was written after the journal.
+   * Otherwise prints `unknown`.
+   */
   authorship: `${accounted}; if is_accounted; then echo ours; else echo unknown; fi`,
-  /** Lists all present files as the migration's own. The caller must have proof of that, or the user's consent. */
+  /**
+   * Writes a journal that lists all existing files as the migration's own. The caller must have proof of that, or the
+   * user's consent.
+   */
   startJournal: keepingRootTime(`{ ${names}; echo ./; } >${journal}; sync ${journal}`),
-  /** `found` if the volume has a journal anywhere. */
+  /** Prints `found` if there is a journal anywhere in the volume. */
   findJournal: search(`-name ${journalName} -printf found -quit`),
   removeJournal: `if [ -e ${journal} ]; then ${keepingRootTime(`find ${journal} -delete`)}; sync -f .; fi`,
   clear,
   clearOwn: `${accounted}; is_accounted || { echo 'it has files that this migration did not write' >&2; exit 1; }; ${clear}`,
   /**
-   * tar lists each name before it creates the file. `cat` reads the archive's padding, so the sender is not cut off.
+   * Extracts the archive. tar writes each name to the journal before it creates the file. `cat` reads the archive's
+   * padding, so the sender is not cut off.
    */
   unpack: `${tar} --same-owner --same-permissions --delay-directory-restore --warning=no-timestamp -v --quoting-style=literal --index-file=${journal} -xf - && echo ./ >>${journal} && cat >/dev/null && sync -f .`,
   /**

@@ -1,12 +1,12 @@
 /**
- * Computes the size that a copied claim needs. `local-path` does not enforce a claim's size, so the data may exceed it,
- * but Trimast does.
+ * Computes the size that a copied claim needs. Trimast enforces a claim's size, but `local-path` does not, so the
+ * source's data may exceed it.
  */
 
 const mib = 1024 * 1024;
 /** The default of mkfs.ext4. */
 const bytesPerInode = 16 * 1024;
-/** Allows for the journal, the inode tables and some free space. */
+/** Allows for the ext4 journal, the inode tables and some free space. */
 const overheadFactor = 1.25;
 const overheadBytes = 8 * mib;
 

@@ -34,7 +34,8 @@ export function decide({ mark, source, target, isAccounted, sourceUid, overwrite
   }
   const isUntouched = record ? isSame(record.target, target) : target.stamp !== '' && target.stamp === targetStamp;
   if (isUntouched && isSame(record?.source, source)) return 'keep';
-  // Checksums leave out ACLs and extended attributes, so a recorded stamp takes precedence over them.
+  // Equal checksums mean that the copy is current, unless a recorded stamp shows that the source has changed. Checksums
+  // omit ACLs and extended attributes, so the stamp takes precedence.
   const isEqual = source.checksums !== '' && source.checksums === target.checksums;
   if ((isEqual && !(record && isUntouched)) || (source.isEmpty && target.isEmpty)) return 'keep';
   if (overwrite) return 'copy';
