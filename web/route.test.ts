@@ -12,7 +12,7 @@ test.each([
   '/ui/object/deployments.apps/shop/web?tab=yaml',
   '/ui/object/pods/shop/web-1?tab=logs&previous=yes&find=a+b',
   '/ui/object/clusterroles.rbac.authorization.k8s.io/system%3Anode',
-])('%s survives parsing and formatting', (address) => {
+])('the URL %s is unchanged after parsing and formatting', (address) => {
   expect(formatRoute(parseRoute(address))).toBe(address);
 });
 

@@ -17,7 +17,7 @@ test('state backups are off, pending, current, overdue or failed', () => {
   expect(say({ problem: 'no space' })).toMatch(/^bad \| Backup failed: no space \| No backup has succeeded/);
 });
 
-test('a volume backup is bad after a failure or once it is stale', () => {
+test('a volume backup is shown as a problem after a failure or once it is stale', () => {
   const say = (status: object) => adviseOnVolume({ metadata, status }, nowMs);
   expect(say({ lastSuccessAt: at(-1), staleAt: at(1) }).tone).toBe('good');
   expect(say({ staleAt: at(1) }).tone).toBe('busy');
@@ -25,7 +25,7 @@ test('a volume backup is bad after a failure or once it is stale', () => {
   expect(say({ problem: 'denied', staleAt: at(1) })).toMatchObject({ tone: 'bad', text: 'Backup failed: denied' });
 });
 
-test('a suspended policy has no problem', () => {
+test('no problem is shown for a suspended backup policy', () => {
   const status = { problem: 'wrong password' };
   expect(policyProblem({ metadata, status })).toContain('wrong password');
   expect(policyProblem({ metadata, status, spec: { suspend: true } })).toBeUndefined();

@@ -28,7 +28,7 @@ test('added and removed keys conflict too; changes of other keys do not', () => 
   expect(conflictsOf(withDraft([], 'a', { text: 'x' }, entry({ a: '1' }, 'a')), map())).toEqual(['data']);
 });
 
-test('keeping their values still saves the changes that do not conflict', () => {
+test("choosing the server's values for conflicts still saves the changes that do not conflict", () => {
   const change = { base: map({ a: '1', b: '1' }), mine: map({ a: 'mine', b: 'mine' }) };
   expect(propose(change, map({ a: 'theirs', b: '1' }), 'theirs').after).toEqual(map({ a: 'theirs', b: 'mine' }));
 });

@@ -97,7 +97,7 @@ test('the height of a wrapped line depends on its length', () => {
   expect([wrapped.heightPx, wrapped.topOf(2), wrapped.lineAt(39), wrapped.lineAt(40)]).toEqual([50, 40, 1, 2]);
 });
 
-test('a container has a log once it has started, and explains why it has no output', () => {
+test("a container has a log only once it has started, and a waiting container's reason is shown", () => {
   const state = { waiting: { reason: 'CrashLoopBackOff' } };
   const pod: Pod = {
     metadata: { name: 'p', uid: 'u', annotations: { 'kubectl.kubernetes.io/default-container': 'b' } },

@@ -24,7 +24,7 @@ test('containers are listed in start order, each with its role and state', () =>
   ]);
 });
 
-test('an exit names its reason, or else its signal', () => {
+test('describeExit adds the reason, or the signal if the reason is only "Error"', () => {
   const exits = [
     { exitCode: 137, reason: 'OOMKilled' },
     { exitCode: 137, reason: 'Error' },
@@ -42,7 +42,7 @@ test('usage is compared with the limit', () => {
   ]);
 });
 
-test('settings quote commands and name the sources of variables', () => {
+test("a container's settings show its command with shell quoting, and the source of each environment variable", () => {
   const settings = settingsOf({
     name: 'main',
     command: ['sh', '-c', "echo 'hi'"],

@@ -11,7 +11,7 @@ const linesOf = (kind: string, object: object) =>
     return lines.length > 0 ? lines : empty;
   });
 
-test('an Ingress lists its paths, default backend and certificates', () => {
+test("an Ingress's tables list its paths, default backend and certificates", () => {
   const backend = { service: { name: 'web', port: { number: 80 } } };
   const spec = {
     rules: [{ host: 'a.example', http: { paths: [{ path: '/api', pathType: 'Prefix', backend }] } }, { host: 'b' }],
@@ -28,7 +28,7 @@ test('an Ingress lists its paths, default backend and certificates', () => {
   ]);
 });
 
-test('a role lists resource and URL rules, and may have none', () => {
+test("a role's table lists its resource and URL rules, or says that it has none", () => {
   const rules = [
     { apiGroups: ['', 'apps'], resources: ['pods'], verbs: ['get', 'list'] },
     { nonResourceURLs: ['/healthz'], verbs: ['get'] },
@@ -38,7 +38,7 @@ test('a role lists resource and URL rules, and may have none', () => {
   expect(linesOf(kind, { rules: null })).toEqual(['This role grants no permissions.']);
 });
 
-test('a binding links its role and service accounts', () => {
+test("a role binding's table links to its role and service accounts", () => {
   const binding = {
     roleRef: { kind: 'ClusterRole', name: 'view' },
     subjects: [{ kind: 'ServiceAccount', name: 'ci' }],
@@ -48,7 +48,7 @@ test('a binding links its role and service accounts', () => {
   ]);
 });
 
-test('a NetworkPolicy distinguishes an empty rule, which allows all traffic, from having no rules', () => {
+test("a NetworkPolicy's tables distinguish an empty rule, which allows all traffic, from having no rules", () => {
   const from = [{ podSelector: { matchLabels: { app: 'web' } } }, { namespaceSelector: {} }];
   const spec = { policyTypes: ['Ingress', 'Egress'], ingress: [{}, { from, ports: [{ port: 80, endPort: 90 }] }] };
   expect(linesOf('networkpolicies.networking.k8s.io', { spec })).toEqual([

@@ -77,7 +77,7 @@ test('quantities are parsed, and bytes are formatted', () => {
   expect([0, 900, 1.5 * 2 ** 30, 32 * 2 ** 30].map(formatBytes)).toEqual(['0 B', '900 B', '1.5 GiB', '32 GiB']);
 });
 
-test('only cells in status columns get a tone', () => {
+test('only cells in status columns are colored', () => {
   const cells = [
     ['Status', 'CrashLoopBackOff'],
     ['Ready', '1/2'],

@@ -23,7 +23,7 @@ const linesOf = (found: Partial<Found>) =>
     ({ kind, name, text, details }) => [`${kind}/${name}`, text, ...details].join(' | '),
   );
 
-test('pods, ReplicaSets and their warnings are folded into one row per workload', () => {
+test('pods, ReplicaSets and their warnings are grouped into one row per workload', () => {
   const room = { of: 1 };
   const node = { name: 'n1', problem: 'unreachable', isCordoned: false, cpu: room, memory: room, pods: room };
   const found = linesOf({

@@ -69,7 +69,7 @@ test('a running init container is not blamed on probes, and its log opens first'
   expect(defaultContainer([initializing, container({ running: {} }, { containerID: 'c2' })])).toBe('main');
 });
 
-test('a healthy or starting pod has no reason, unless its setup fails', () => {
+test('no problem is reported for a healthy or starting pod, unless a setup step such as a volume mount fails', () => {
   expect(textsOf(container({ running: {} }, { ready: true }))).toEqual([]);
   expect(textsOf(pod({ phase: 'Succeeded' }))).toEqual([]);
   const starting = container({ waiting: { reason: 'ContainerCreating' } });
@@ -80,7 +80,7 @@ test('a healthy or starting pod has no reason, unless its setup fails', () => {
   ]);
 });
 
-test('a workload without pods reports why their creation is rejected', () => {
+test('a workload without pods reports why the pods cannot be created', () => {
   const workload = (status: object) =>
     ({ metadata: { name: 'web' }, spec: { replicas: 2 }, status }) as KubernetesObject;
   const refused = workload({ conditions: [{ type: 'ReplicaFailure', status: 'True', message: 'exceeded quota' }] });
@@ -94,7 +94,7 @@ test('a workload without pods reports why their creation is rejected', () => {
   expect(mayBeUnhealthy('jobs.batch', retried)).toBe(false);
 });
 
-test('one pod of each status is inspected first', () => {
+test('unreadyPods lists one pod of each status first', () => {
   const columns = ['Ready', 'Status'].map((name) => ({ name, type: 'string', description: '', priority: 0 }));
   const rows = ['1/1 Running', '0/1 Pending', '0/1 Pending', '0/1 Completed', '1/2 Error'].map((text, index) => {
     return { key: '', namespace: '', name: `p${index}`, cells: text.split(' '), text };

@@ -16,7 +16,7 @@ function changesSince(original: Item, now: Item[], hasDigest: boolean): string {
 }
 
 test.each([true, false])(
-  'reports an original that was changed or deleted, but not one that was scaled to zero (digest: %s)',
+  'reports an original that was changed or deleted, but not one that was scaled to zero (the copy has a digest: %s)',
   (digest) => {
     expect(changesSince(web('v1'), [web('v2', 0)], digest)).toMatch(/differ from their earlier copies.*shop\/web/);
     expect(changesSince(web('v1'), [], digest)).toMatch(/no longer has them.*shop\/web/);
@@ -28,7 +28,7 @@ test('a field that was removed from the original is reported', () => {
   expect(changesSince(web('v1', 2, { paused: true }), [web('v1')], true)).toContain('differ');
 });
 
-test('a finished claim is compared once its writers have stopped, and is stale until then', () => {
+test('a copied volume is compared with its original if no pod writes to it, and is reported as stale otherwise', () => {
   const claimId = 'persistentvolumeclaims/shop/data';
   const target = [item(claimId, { metadata: copiedEarlier({ [marks.data]: 'done' }) })];
   const running = [...claim('data'), item('pods/shop/app', { spec: mounting(['data']) })];

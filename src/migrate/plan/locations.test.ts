@@ -46,7 +46,7 @@ test("a claim keeps its volume's name, and cannot get another application's volu
   expect(blockersOf(source, target)).toEqual([expect.stringContaining('same storage as music of the target')]);
 });
 
-test("a provisioner's own volume, which contains all volumes that it provisions, is not a conflict", () => {
+test("a provisioner's own volume, whose directory contains all volumes that it provisions, is not a conflict", () => {
   const root = volume('provisioner', { ...share(''), claimRef: { name: 'provisioner' } }, 'Bound');
   expect(
     blockersOf(photos({ hostPath: { path: '/photos' } }), [nasClass(), volume('photos', share('a')), root]),

@@ -62,7 +62,7 @@ describe('selection', () => {
     expect(findingsOf(plan([item('secrets/shop/a')], scene))).toMatch(/^blocker: --/),
   );
 
-  test('a kind that cannot be listed blocks until it is excluded', () => {
+  test('a kind that cannot be listed blocks the migration until it is excluded', () => {
     const scene = { unreadable: new Map([['secrets', 'forbidden']]) };
     expect(findingsOf(plan([item('secrets/shop/a')], scene))).toMatch(
       /^blocker: Cannot list secrets in the source: forbidden/,
@@ -70,7 +70,7 @@ describe('selection', () => {
     expect(plan([item('secrets/shop/a')], { ...scene, exclude: ['secrets'] }).findings).toEqual([]);
   });
 
-  test('a kind that the target lacks is reported once, unless its definition moves too', () => {
+  test('a kind that the target lacks is reported in one finding, and is copied if its CRD is copied too', () => {
     const items = Array.from({ length: 20 }, (_, index) => item(`widgets.example.test/shop/w${index}`));
     const scene = { lacking: ['widgets.example.test'] };
     expect(renderReport(plan(items, scene)).match(/lacks the kind|and 12 more/g)).toEqual([
@@ -85,7 +85,7 @@ describe('selection', () => {
     expect(findingsOf(result)).toContain('Run "trimast addon enable ingress"');
   });
 
-  test("the target's own objects are kept, and its Helm releases are not mixed with others", () => {
+  test("the target's own objects are kept, and a Helm release of the same name in the target is a blocker", () => {
     const release = (revision: number) =>
       item(`secrets/shop/web.v${revision}`, { metadata: { labels: { owner: 'helm', name: 'web' } } });
     const target = [item('configmaps/shop/a', { data: { a: '2' } }), release(1)];
@@ -95,7 +95,7 @@ describe('selection', () => {
     expect(findingsOf(result)).toMatch(/blocker: The target has other Helm releases.*shop\/web/);
   });
 
-  test('a custom kind is read in its storage version if both clusters serve that', () => {
+  test('a custom resource is read in its storage version, unless the other cluster serves only a different version', () => {
     const versions = ['v2', 'v1'].map((version) => resourceOf('widgets.example.test', version));
     const crd = item(`${crdType}/widgets.example.test`, { spec: { versions: [{ name: 'v1', storage: true }] } });
     expect(chooseVersions(versions, [], [crd])).toMatchObject([{ version: 'v1' }]);
@@ -113,7 +113,7 @@ describe('workloads', () => {
     expect(findingsOf(plan(stopped))).toContain('will have none in the target');
   });
 
-  test('old ReplicaSets are copied with zero replicas, and not at all if the workload exists in the target', () => {
+  test("a Deployment's ReplicaSets are copied with zero replicas, and not at all if the target has its own Deployment of that name", () => {
     const set = item('replicasets.apps/shop/web-1', {
       metadata: controlledBy('deployments.apps/shop/web'),
       spec: { replicas: 2, template },
@@ -124,7 +124,7 @@ describe('workloads', () => {
     expect(idsOf(plan(items, { target: [deployment('shop/web')] }))).toEqual([]);
   });
 
-  test('an unfinished Job stays suspended, and a pod that runs to completion stays behind', () => {
+  test('an unfinished Job is copied suspended, and a pod that runs to completion is not copied', () => {
     const pod = item('pods/shop/script', { spec: { containers: [], restartPolicy: 'Never' } });
     const result = plan([item('jobs.batch/shop/import', { spec: { template }, status: { active: 1 } }), pod]);
     expect(result.copies).toMatchObject([{ object: { spec: { suspend: true } } }]);
@@ -132,7 +132,7 @@ describe('workloads', () => {
     expect(findingsOf(result)).toMatch(/would run again: pods\/shop\/script\n.*run twice: jobs.batch\/shop\/import/);
   });
 
-  test('a CronJob is resumed only once the source has suspended it', () => {
+  test('a CronJob is resumed in the target only after it has been suspended in the source', () => {
     const cronJob = (suspend: boolean, metadata = {}) =>
       item('cronjobs.batch/shop/mail', { metadata, spec: { suspend, jobTemplate: { spec: { template } } } });
     const first = plan([cronJob(false)]);
@@ -153,7 +153,7 @@ describe('workloads', () => {
   });
 });
 
-test('webhooks come after their servers and before other workloads, and never without their Service', () => {
+test('webhooks are created after their servers and before other workloads, and never without their Service', () => {
   const hook = item('mutatingwebhookconfigurations.admissionregistration.k8s.io/mesh', {
     webhooks: [{ clientConfig: { service: { namespace: 'mesh', name: 'injector' } } }],
   });
@@ -179,7 +179,7 @@ test('a Service keeps the address and ports that are free in the target', () => 
   ]);
 });
 
-test("a custom object's status refers to its new generation", () => {
+test("observedGeneration in a custom resource's status is renumbered to match the copy's generation", () => {
   const status = { observedGeneration: 7, conditions: [{ observedGeneration: 6 }] };
   const widget = item('widgets.example.test/shop/a', { metadata: { generation: 7 }, status });
   expect(copyOf(plan([widgets, widget]), widget.id).status).toEqual({

@@ -42,7 +42,7 @@ describe('classes', () => {
     expect(copyOf(result, id).object.spec).toEqual({ storageClassName: 'local-path', accessModes: ['ReadWriteOnce'] });
   });
 
-  test('replicated storage becomes local only on request', () => {
+  test('a Longhorn claim blocks the migration unless --storage-class maps its class to a class of the target', () => {
     const items = claim('data', { csi: { driver: 'driver.longhorn.io' } }, { storageClassName: 'longhorn' });
     expect(blockersOf(items)).toContain('--storage-class longhorn=local');
     const scene = { storageClasses: new Map([['longhorn', 'local']]) };
@@ -50,7 +50,7 @@ describe('classes', () => {
     expect(copyOf(plan(items, scene), id).object.spec).toMatchObject({ storageClassName: 'local' });
   });
 
-  test('an NFS volume is bound again and retained', () => {
+  test('an NFS volume is not copied, but bound to the claim in the target with the reclaim policy Retain', () => {
     const claimRef = { namespace: 'shop', name: 'data' };
     const result = plan(
       claim('data', { nfs: {}, persistentVolumeReclaimPolicy: 'Delete', claimRef: { ...claimRef, uid: id } }),
@@ -76,13 +76,13 @@ describe('writers', () => {
     expect(blockersOf([...items, pod({ status: { phase: 'Succeeded' } })])).toBe('');
   });
 
-  test('scaling down is not advised where it deletes the volumes', () => {
+  test('the advice omits kubectl scale for a StatefulSet that deletes its volumes when scaled down', () => {
     const set = statefulSet({ persistentVolumeClaimRetentionPolicy: { whenScaled: 'Delete' } });
     expect(blockersOf([...claim('data'), set, pod()])).toContain('DELETES its volumes');
     expect(blockersOf([...claim('data'), set, pod()])).not.toContain('kubectl scale');
   });
 
-  test('an active CronJob is a writer between its runs', () => {
+  test('an active CronJob counts as a writer even between its runs', () => {
     const cronJob = item('cronjobs.batch/shop/dump', {
       spec: { jobTemplate: { spec: { template: { spec: mounting(['data']) } } } },
     });
@@ -133,14 +133,14 @@ test("a pod's claims go to one node, and the claims of different replicas go to 
   ]);
 });
 
-test('a volume goes only where its workload may run', () => {
+test('a volume is placed only on a node where its workload may run', () => {
   const spec = { ...mounting(['data']), nodeSelector: { 'kubernetes.io/hostname': 'old-1' } };
   const items = [...claim('data'), item('deployments.apps/shop/web', { spec: { template: { spec } } })];
   expect(blockersOf(items)).toContain('No node of the target suits');
   expect(plan(items, { nodes: new Map([['old-1', 'new-2']]) }).volumes[0]!.nodes).toEqual(['new-2']);
 });
 
-test('a claim grows only if its bytes or its inodes would not fit', () => {
+test('a claim is enlarged only if its bytes or its inodes would not fit', () => {
   const gib = 2 ** 30;
   expect(enlargedMib(gib, { bytes: gib / 2, files: 1_000 })).toBeUndefined();
   expect(enlargedMib(gib, { bytes: 2 * gib, files: 10 })).toBeGreaterThan(2_048);

@@ -44,8 +44,8 @@ function at(world: Directories, step: string, directory: string, script: string)
   };
 }
 
-describe('a target volume is refused before anything is written', () => {
-  test('if it has files, even with --overwrite-volume, and no other volume is copied', async () => {
+describe('the copier refuses a target volume before writing anything', () => {
+  test('if it has files, even with --overwrite-volume, and then copies no other volume either', async () => {
     const { world, to } = filled(['a-first', 'data']);
     shell(to, 'echo theirs >.hidden');
     await expectRefusal(world, /shop\/data.*is not empty/);
@@ -66,7 +66,7 @@ describe('a target volume is refused before anything is written', () => {
     await expectRefusal(world, /shop\/data.*same storage/);
   });
 
-  test('if another claim leads to it too', async () => {
+  test('if another claim uses the same directory', async () => {
     const { world, to } = filled(['data', 'other']);
     world.target.other = to;
     await expectRefusal(world, /same storage/);
@@ -75,14 +75,17 @@ describe('a target volume is refused before anything is written', () => {
   test.each([
     ['different', '$RANDOM$RANDOM', /no failure/],
     ['the same', '1f', /same storage/],
-  ])('unless two ext4 roots with the same identity are on different file systems: %s', async (_, id, result) => {
-    const { world } = filled(['data', 'other']);
-    const stat = `stat() { echo "ext2/ext3 ${id}"; }`;
-    world.rewrite = (script) => (script === scripts.identity ? 'echo 2:1700000000.0000000000' : `${stat}; ${script}`);
-    expect(await failureOf(world.migrate())).toMatch(result);
-  });
+  ])(
+    'if its ext4 root has the inode number and change time of another root, unless their file system IDs differ (the IDs are %s)',
+    async (_, id, result) => {
+      const { world } = filled(['data', 'other']);
+      const stat = `stat() { echo "ext2/ext3 ${id}"; }`;
+      world.rewrite = (script) => (script === scripts.identity ? 'echo 2:1700000000.0000000000' : `${stat}; ${script}`);
+      expect(await failureOf(world.migrate())).toMatch(result);
+    },
+  );
 
-  test('but not for an empty lost+found, which is kept', async () => {
+  test('but not if it contains only an empty lost+found, which is kept', async () => {
     const { world, to } = filled();
     shell(to, 'mkdir lost+found');
     await world.migrate();
@@ -101,14 +104,14 @@ test('if it shares storage with the source, even when the inode numbers differ b
   expect(contentsOf(from)).toBe(before);
 });
 
-test('files that vanish while a live source is measured do not stop the run', async () => {
+test('files that vanish while the size of a live source volume is measured do not stop the migration', async () => {
   const { world } = filled();
   const vanishing = ['du', 'find'].map((tool) => `${tool}() { command ${tool} "$@" && return 1; }`).join('; ');
   world.rewrite = (script) => (script === scripts.measure ? `${vanishing}; ${script}` : script);
   await expectCopy(world, { copyLive: true });
 });
 
-test('an image without GNU find is named as the cause, before anything is written', async () => {
+test('a helper image without GNU find fails with an error that names the cause, before anything is written', async () => {
   const { world } = filled();
   world.rewrite = (script) => `find() { echo 'unrecognized: -printf' >&2; return 1; }; ${script}`;
   await expectRefusal(world, /GNU.*--helper-image/);
@@ -128,7 +131,7 @@ describe('verification', () => {
     expect(await failureOf(world.migrate())).toMatch(/differ after the copy/);
   });
 
-  test('a source that changes after it was read is not released, and the next run copies it again', async () => {
+  test('if the source changes after it was read, the claim is not marked done, and the next run copies it again', async () => {
     const { world, from } = filled();
     at(world, 'after mark copied', from, 'echo two >d/file');
     expect(await failureOf(world.migrate())).toMatch(/has changed in the source/);
@@ -165,7 +168,7 @@ describe('after an earlier completed migration', () => {
     expect(shell(to, 'cat d/file')).toBe('ours\n');
   });
 
-  test('changes on both sides need --overwrite-volume, and a target that no pod uses', async () => {
+  test('if both sides have changed, copying again requires --overwrite-volume and that no pod uses the target volume', async () => {
     const { world, from, to } = await rehearsed();
     shell(from, 'echo two >d/file');
     shell(to, 'echo ours >added');
@@ -176,7 +179,7 @@ describe('after an earlier completed migration', () => {
     await expectCopy(world, overwrite);
   });
 
-  test('an emptied source does not empty the only copy', async () => {
+  test('a source volume that has been emptied is refused, and the target keeps its files', async () => {
     const { world, from } = await rehearsed();
     shell(from, 'find . -mindepth 1 -delete');
     await expectRefusal(world, /is empty in the source/);
@@ -263,7 +266,7 @@ describe('interruptions', () => {
   });
 });
 
-describe('the marks of release 21eb6bf', () => {
+describe('claim annotations written by release 21eb6bf', () => {
   const fixture = JSON.parse(readFileSync(new URL('../fixtures/claim-marks-21eb6bf.json', import.meta.url), 'utf8'));
 
   test.each(['copying', 'copied', 'done'])(
@@ -277,7 +280,7 @@ describe('the marks of release 21eb6bf', () => {
     },
   );
 
-  test('a claim that was only created is filled', async () => {
+  test('a claim that was created but never written gets its data copied', async () => {
     const { world } = filled();
     world.leave('data', fixture.created);
     await expectCopy(world);
