@@ -51,7 +51,7 @@ export function backupName({ clusterId, revision, takenAt }: Manifest): string {
   return `trimast-${clusterId}-r${revision}-${time}${extension}`;
 }
 
-/** Marks a backup that a schedule took, and may therefore delete. */
+/** Adds `-scheduled` to the name. The suffix identifies backups that the schedule took and may therefore delete. */
 export function scheduledName(name: string): string {
   return `${name.slice(0, -extension.length)}-scheduled${extension}`;
 }
@@ -61,7 +61,7 @@ export interface NamedBackup {
   readonly clusterId: string;
   readonly revision: number;
   readonly takenAt: string;
-  /** Has the mark of `scheduledName`. */
+  /** Set if the name has the suffix that `scheduledName` adds. */
   readonly scheduled?: true;
 }
 

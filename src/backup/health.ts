@@ -5,7 +5,7 @@ export const backupGraceMs = 15 * 60_000;
 
 export interface ScheduleState {
   readonly lastAt?: string | undefined;
-  /** Stays in the past until that backup succeeds. */
+  /** When the next backup is due. The time does not advance until that backup succeeds. */
   readonly nextAt?: string | undefined;
   readonly problem?: string | undefined;
   /** A warning about other backups in the target. */

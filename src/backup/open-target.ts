@@ -7,7 +7,7 @@ import { S3Client } from './s3/s3-client.ts';
 import { S3Target } from './s3/s3-target.ts';
 import type { BackupTarget } from './target.ts';
 
-/** Where to look for the settings, or the settings themselves. */
+/** Either options that say where to look for the S3 settings, or the resolved settings. */
 export type S3Access = S3Options | S3Settings;
 
 /** @throws BackupError invalid */

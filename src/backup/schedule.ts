@@ -43,7 +43,10 @@ export function nextDueMs(schedule: Schedule, lastMs: number | undefined, nowMs:
   return nextCronMs(schedule.fields, lastMs === undefined ? nowMs : lastMs);
 }
 
-/** When an empty target gets its first backup. A time that was written under a wrong clock must not prevent backups. */
+/**
+ * Returns when an empty target gets its first backup: at `notBefore`, or now if that is unset, past, or more than a day
+ * away. A time that was written under a wrong clock must not prevent backups.
+ */
 export function firstDueMs(notBefore: string | undefined, nowMs: number): number {
   const waitMs = Date.parse(notBefore ?? '') - nowMs;
   return waitMs > 0 && waitMs <= longestFirstWaitMs ? nowMs + waitMs : nowMs;

@@ -4,7 +4,7 @@ import { parseBackupName, scheduledName } from './format.ts';
 import type { BackupTarget } from './target.ts';
 
 export interface ScheduledTargetOptions {
-  /** Marks new backups as scheduled, and lists only marked backups. */
+  /** Adds the `-scheduled` suffix to the names of new backups, and lists only backups with that suffix. */
   readonly keepManual?: boolean | undefined;
   /** A write to a directory fails rather than leave less free space than this. */
   readonly minFreeBytes?: number | undefined;

@@ -1,6 +1,6 @@
 /**
- * Resolves cluster names by the Kubernetes DNS-Based Service Discovery specification 1.1.0, and like CoreDNS where that
- * leaves a choice. Pure apart from reading the index.
+ * Resolves cluster names according to the Kubernetes DNS-Based Service Discovery specification 1.1.0, and like CoreDNS
+ * where the specification leaves a choice. Pure apart from reading the index.
  */
 import { isIPv6 } from 'node:net';
 import type { Service } from '../api/generated/types/core-v1.ts';

@@ -3,8 +3,8 @@
 /** The TTL of cluster records and of negative responses, as in CoreDNS. */
 export const clusterTtlSeconds = 5;
 /**
- * The UDP response sizes: with EDNS, one that avoids fragmentation (DNS Flag Day 2020), and without it, that of RFC
- * 1035.
+ * The maximum UDP response sizes. With EDNS, the limit avoids fragmentation (DNS Flag Day 2020). Without EDNS, it is
+ * the limit of RFC 1035.
  */
 export const maxUdpBytes = 1_232;
 export const plainUdpBytes = 512;
@@ -15,7 +15,10 @@ export const maxTcpBytes = 65_535;
 export const maxAnswers = 1_000;
 /** The maximum length of a CNAME chain within the cluster. */
 export const maxAliases = 8;
-/** The maximum number of cached, encoded responses for cluster names. The cache is cleared when the cluster changes. */
+/**
+ * The maximum number of cached, encoded responses for cluster names. The cache is cleared on any change other than to
+ * pods.
+ */
 export const maxReadyAnswers = 4_096;
 
 export const tcp = {

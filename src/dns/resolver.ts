@@ -34,7 +34,7 @@ export interface Transport {
   readonly trusted: boolean;
 }
 
-/** Avoids IP fragmentation on any network (dnsflagday.net/2020). */
+/** The EDNS UDP size for upstream queries. It avoids IP fragmentation on almost all networks (dnsflagday.net/2020). */
 const outsideUdpBytes = 1_232;
 
 interface OutsideAnswer {
@@ -156,7 +156,7 @@ export class Resolver {
       type: 'query',
       flags: packet.RECURSION_DESIRED,
       questions: [{ type, name }],
-      // Without EDNS, a UDP response is truncated at 512 bytes.
+      // Enables EDNS, without which a UDP response is truncated at 512 bytes.
       additionals: [
         {
           type: 'OPT',

@@ -66,7 +66,8 @@ export class DnsServer {
   }
 
   #datagram(socket: UdpSocket, bytes: Buffer, address: string, port: number): void {
-    // Real clients do not use these source ports. Responding could start a loop between two servers.
+    // Drops packets from source ports 0 and 53, which real clients do not use. Responding could start a loop between
+    // two servers.
     if (port === 0 || port === 53) return;
     const transport = { tcp: false, trusted: this.#options.isTrusted(address) };
     const answer = this.#options.resolver.handle(bytes, transport);

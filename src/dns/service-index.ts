@@ -54,7 +54,10 @@ export class ServiceIndex {
     return this.#slices.get(`${namespace}/${name}`)?.values() ?? [];
   }
 
-  /** `name.namespace` of the Service with this cluster address, or `hostname.name.namespace` of endpoints. */
+  /**
+   * Returns `name.namespace` of the Service with this cluster IP, or else `hostname.name.namespace` of each endpoint
+   * with this address.
+   */
   namesOf(address: string): string[] {
     const key = addressKey(address);
     const service = this.#services.get(key);

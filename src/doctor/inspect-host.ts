@@ -1,5 +1,5 @@
 /**
- * Measures this host. Callers of the endpoints cannot choose targets: those come from the member's own view of the
+ * Measures this host. API callers cannot choose the probe targets, which come from the member's own view of the
  * cluster.
  */
 import type { Node } from '../api/generated/types/core-v1.ts';
@@ -13,7 +13,10 @@ import { readLink } from './checks/mtu.ts';
 import { probePath } from './probe-path.ts';
 import type { BackupFacts, Finding, HostReport, Member, Target } from './types.ts';
 
-/** In a larger cluster each member probes the nodes whose names follow its own. */
+/**
+ * The maximum number of nodes that one member probes. In a larger cluster, each member probes the nodes whose names
+ * sort next after its own.
+ */
 export const maxProbedNodes = 64;
 export const measurementTimeoutMs = 20_000;
 
@@ -101,7 +104,8 @@ function distinct(targets: readonly Target[]): Target[] {
 }
 
 async function firewallWithoutPods(): Promise<FirewallStatus> {
-  // A master that runs as its own user may not read the rules. They only refine the advice for a closed port.
+  // Ignores the error unless running as root, because a master that runs as its own user cannot read the firewall
+  // rules. The rules only refine the advice for a closed port.
   const firewalls = await inspectFirewalls().catch((error: unknown) => {
     if (process.getuid?.() === 0) throw error;
     return [];

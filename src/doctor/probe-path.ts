@@ -19,10 +19,11 @@ export async function probePath(target: Target, timeoutMs = defaultTimeoutMs): P
   const { host, port, tunnelAddress } = target;
   const send = (bytes: number) => sendRecord(tunnelAddress ?? host, port, bytes, timeoutMs);
   const small = await send(smallPacketBytes);
-  // Nothing listens at a tunnel's address: the refusal itself has come through the tunnel.
+  // A refused connection counts as success: nothing listens at a tunnel's address, so the refusal itself came through
+  // the tunnel.
   if (tunnelAddress !== undefined && small.error === 'ECONNREFUSED') return target;
   if (small.error !== undefined || (await send(largePacketBytes)).error === undefined) return { ...target, ...small };
-  // Both sizes are tried again, in case the server only paused.
+  // Probes the common MTUs, and the small and large sizes again in case the server had only paused.
   const sizes = [smallPacketBytes, ...commonMtus, largePacketBytes];
   const results = await Promise.all(sizes.map(send));
   const largestPacketBytes = sizes.findLast((_, index) => results[index]!.error === undefined);

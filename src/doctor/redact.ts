@@ -11,7 +11,8 @@ const forms: readonly (readonly [RegExp, string])[] = [
   [/LS0tLS1CRUdJTi[\w+/=]+/g, hidden],
   [/\beyJ[\w-]+\.[\w-]+\.[\w-]*/g, hidden],
   [/("(?:headers|env)": ?)\{[^}]*\}?/g, `$1${hidden}`],
-  // What a failed backup hook printed, in the logs of earlier versions and in problems. JSON text escapes the quotes.
+  // The output of a failed backup hook, which appears in status messages and in the logs of earlier versions. The
+  // quotes may be JSON-escaped.
   [/((?:pre|post) hook in pod \\?"[^"]*", container \\?"[^"]*"): .*/g, `$1: ${hidden}`],
   // Join tokens.
   [/\b(?:master|worker)\.[a-z2-7]+\.[\w-]{16,}\.[\w-]+/g, hidden],
@@ -35,7 +36,7 @@ export function redactValue(value: unknown, depth = 0): unknown {
   );
 }
 
-/** JSON records, one per line, with plain text such as stack traces between them. */
+/** Redacts a log of JSON records, one per line, with plain text such as stack traces between them. */
 export function redactLog(log: string): string {
   const redactPart = (part: string) => {
     try {

@@ -69,7 +69,7 @@ export interface BackupFacts {
   readonly notBefore?: string | undefined;
   /** How many backups do not count, because they are damaged or belong to another epoch. */
   readonly ignored?: number | undefined;
-  /** About damaged or foreign backups in the place. */
+  /** A warning about damaged backups, or backups of another cluster or epoch, in the backup target. */
   readonly warning?: string | undefined;
 }
 

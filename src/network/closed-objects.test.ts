@@ -5,7 +5,7 @@ import type { Table } from './nftables/index.ts';
 import { PolicyPlanner, policyPod } from './policies/planner.ts';
 import { ServicePlanner } from './services/planner.ts';
 
-/** Expands jumps, and returns the rules that a packet reaches from this one. */
+/** Expands `jump` and `goto`, and returns the rules that a packet reaches from `rule`. */
 function reached(table: Table, rule: string): readonly string[] {
   const chain = /^(?:jump|goto) (\S+)$/.exec(rule)?.[1];
   return chain ? table.chains.get(chain)!.rules.flatMap((next) => reached(table, next)) : [rule];

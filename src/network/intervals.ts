@@ -9,7 +9,7 @@ import { parseCidr, validIp } from '../api/meta/ip.ts';
 /** Both ends are included. */
 export type Interval = readonly [first: bigint, last: bigint];
 
-/** Undefined if the text is not an address. */
+/** Returns the address in a form that `nft` accepts, or undefined if the text is not an IP address. */
 export function printedAddress(text: string): string | undefined {
   if (isIPv4(text)) return text;
   return validIp(text) === undefined ? canonicalAddress(text) : undefined;
@@ -54,7 +54,7 @@ export function subtract([first, last]: Interval, holes: readonly Interval[]): I
   return next <= last ? [...left, [next, last]] : left;
 }
 
-/** The right side of a match: one value, or an interval set. There must be at least one interval. */
+/** Formats the right side of an nft match: one value, or a set of intervals. There must be at least one interval. */
 export function printedIntervals(intervals: readonly Interval[], family: IpFamily): string {
   const texts = intervals.map(([first, last]) => {
     const address = bigintToAddress(first, family);

@@ -1,4 +1,4 @@
-/** Reports what this node cannot do for a Service or NetworkPolicy, once for each problem. */
+/** Reports each problem that this node has with a Service or NetworkPolicy, once per version of the object. */
 import type { TypedObject } from '../api/types.ts';
 import type { Logger } from '../lib/logger.ts';
 

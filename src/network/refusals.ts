@@ -23,7 +23,7 @@ export interface RefusalsOptions<T> {
   /** Undefined if the kernel would accept the table, and otherwise the reason. */
   check(table: Table): Promise<string | undefined>;
   trial(): Trial<T>;
-  /** These objects have become refused or accepted. */
+  /** Called with the objects that changed from accepted to refused, or back. */
   onChange(objects: readonly T[]): void;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -101,7 +101,8 @@ export class Refusals<T extends TypedObject> {
         await add(group.slice(0, group.length >> 1));
         await add(group.slice(group.length >> 1));
       } else {
-        // nft also fails for lack of memory or time, so the refusal must repeat after a check that has passed.
+        // Blames the object only if the table passes without it and then fails with it again, because nft can also fail
+        // for lack of memory or time.
         await requireAccepted(accepted);
         const repeated = await check([...accepted, ...group]);
         if (repeated === undefined) accepted = [...accepted, ...group];

@@ -36,7 +36,8 @@ export type NetworkChange = {
 }[NetworkResource];
 
 /**
- * `complete` is true once a full set has been applied. Until then, a missing object may simply not have arrived yet.
+ * `complete` is true once the view has received a full list of objects. Until then, a missing object may simply not
+ * have arrived yet.
  */
 export type NetworkListener = (changes: readonly NetworkChange[], complete: boolean) => void;
 
@@ -76,7 +77,7 @@ export class NetworkView {
   #suspects: ReadonlySet<string> = new Set();
   #revision = 0n;
   #complete = false;
-  /** The keys received so far in the current full set, by resource. */
+  /** The keys received so far in the current full resync, by resource. */
   #seen: Record<NetworkResource, Set<string>> | undefined;
 
   constructor() {
@@ -89,7 +90,7 @@ export class NetworkView {
     this.pods = this.#maps.pods;
   }
 
-  /** The revision up to which the view is complete; 0 before the first full set. */
+  /** The revision up to which the view is complete; 0 before the first full sync. */
   get revision(): bigint {
     return this.#revision;
   }
@@ -134,7 +135,7 @@ export class NetworkView {
     return () => this.#suspectListeners.delete(listener);
   }
 
-  /** Starts a stream. With `full`, objects that it does not list before its first revision are deleted. */
+  /** Starts a stream. With `full`, objects that the stream has not listed by its first nonzero revision are deleted. */
   begin(full: boolean): void {
     this.#seen = full ? perResource(() => new Set<string>()) : undefined;
   }

@@ -31,7 +31,7 @@ export interface CertificateRequest {
   readonly ips?: readonly string[];
   readonly usages: readonly CertificateUsage[];
   /**
-   * The lifetime, which may be fractional. Defaults to {@link certificateDays}, must be at least
+   * The lifetime in days, which may be fractional. Defaults to {@link certificateDays}, must be at least
    * {@link shortestLifeMs}, and is capped at the CA's expiry.
    */
   readonly days?: number;
@@ -193,8 +193,8 @@ async function sign(
 }
 
 /**
- * Copies the CA's subject key identifier instead of recomputing it. Derivation methods differ (RFC 5280, 4.2.1.2; RFC
- * 7093), and OpenSSL requires an exact match.
+ * Copies the CA's subject key identifier instead of recomputing it, because OpenSSL requires an exact match and
+ * derivation methods differ (RFC 5280, 4.2.1.2; RFC 7093).
  */
 export async function authorityKeyIdentifier({ certificate }: CertificateAuthority): Promise<x509.Extension> {
   const own = certificate.getExtension(x509.SubjectKeyIdentifierExtension);
@@ -207,7 +207,7 @@ function distinguishedName(commonName: string, organizations: readonly string[])
   return [...organizations.map((organization) => ({ O: [organization] })), { CN: [commonName] }];
 }
 
-/** Returns a random positive 127-bit serial number, which is unique in practice (RFC 5280, 4.1.2.2). */
+/** Returns a positive 127-bit serial number with 126 random bits, which is unique in practice (RFC 5280, 4.1.2.2). */
 export function serialNumber(): string {
   const bytes = randomBytes(16);
   bytes[0] = (bytes[0]! & 0x7f) | 0x40;

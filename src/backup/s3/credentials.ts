@@ -42,7 +42,7 @@ function finder(options: S3Options, env: NodeJS.ProcessEnv): (name: string) => s
   return (name) => (options.credentialsFile ? (fromFile[name] ?? env[name]) : (env[name] ?? fromFile[name]));
 }
 
-/** @throws BackupError invalid that names what is missing */
+/** @throws BackupError `invalid`, with a message that names the missing keys or the unreadable file */
 export function resolveS3Settings(options: S3Options, env: NodeJS.ProcessEnv = process.env): S3Settings {
   const find = finder(options, env);
   const accessKeyId = find('AWS_ACCESS_KEY_ID');

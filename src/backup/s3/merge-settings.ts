@@ -14,7 +14,10 @@ export function givesKeys({ credentialsFile }: S3Options, env: NodeJS.ProcessEnv
   return Boolean(credentialsFile ?? (env.AWS_ACCESS_KEY_ID || env.AWS_SHARED_CREDENTIALS_FILE));
 }
 
-/** Options win over the credentials file and the environment, and those over `known`. @throws BackupError invalid */
+/**
+ * Options take precedence over the credentials file and the environment, which take precedence over `known`. @throws
+ * BackupError invalid
+ */
 export function mergeS3Settings(
   given: S3Options,
   known: S3Settings | undefined,
@@ -32,7 +35,10 @@ export function mergeS3Settings(
   return { ...settings, extraCa: replacesCa ? settings.extraCa : joined(known.extraCa, settings.extraCa) };
 }
 
-/** A shell's `AWS_CA_BUNDLE` is often meant for a proxy, so only a CA from an option or file replaces a known one. */
+/**
+ * Returns the CA file given by an option or the credentials file. The environment is ignored, because a shell's
+ * `AWS_CA_BUNDLE` is often meant for a proxy and must not replace the cluster's stored CA.
+ */
 export function namedCaFile({ caFile, credentialsFile }: S3Options): string | undefined {
   return statedS3Options({ caFile, credentialsFile }, {}).caFile;
 }

@@ -52,7 +52,7 @@ describe('S3Target', () => {
   });
 
   test('uploads a large backup in parts', async () => {
-    // These sizes do not align with the part size, and the parts must still be equal.
+    // The chunk sizes do not align with the part size, but the uploaded parts must still be of equal size.
     const content = Array.from({ length: 20 }, (_, index) => randomBytes((1 << 20) + index * 1_001));
     await target.write('large.backup', pieces(...content));
     expect(server.objects.get('bucket/some where/large.backup')?.equals(Buffer.concat(content))).toBe(true);

@@ -9,7 +9,7 @@ export class TestS3Server {
   readonly uploads = new Map<string, { readonly key: string; readonly parts: Map<number, Buffer> }>();
   readonly credentials = { accessKeyId: 'test-key', secretAccessKey: 'test/secret' };
   readonly region = 'test-1';
-  /** The number of requests that fail with 503. */
+  /** The number of upcoming requests that fail with 503. */
   failures = 0;
   /**
    * The number of upload completions that get a transient error with status 200, and (next field) that lose their

@@ -18,9 +18,15 @@ import { runBackup, runMaintenance, runVerification, statusPatcher } from './bac
 import { orMissing, type VolumeBackupContext } from './context.ts';
 import { canHoldVolumes } from './local-volume.ts';
 
-/** A pass looks at all claims, so changes of claims, volumes and nodes are collected for this long. */
+/**
+ * Each reconciliation examines all claims, so changes of transfers, claims, volumes and nodes are batched for this
+ * long.
+ */
 const collectMs = 500;
-/** A timer does not follow a corrected clock. */
+/**
+ * The longest sleep between reconciliations. It is capped because a timer does not follow a correction of the wall
+ * clock.
+ */
 const longestTimerMs = 15 * 60_000;
 const retryMs = 5_000;
 const writesAtOnce = 100;
@@ -52,7 +58,10 @@ export async function runBackupController(context: VolumeBackupContext): Promise
     update: (node, old) => void (canHoldVolumes(node) !== canHoldVolumes(old) && wake(collectMs)),
   });
 
-  /** A pass on caches that lack our own writes would start a finished job again. */
+  /**
+   * The revisions of this controller's latest writes. Reconciling on caches that are older would start a finished job
+   * again.
+   */
   const writtenRevisions = { policies: 0, backups: 0 };
   const written = (kind: keyof typeof own, { metadata }: TypedObject) => {
     writtenRevisions[kind] = Math.max(writtenRevisions[kind], Number(metadata?.resourceVersion));
@@ -98,9 +107,10 @@ export async function runBackupController(context: VolumeBackupContext): Promise
         isMaintaining = false;
       });
     }
-    // Records the identity early, so that a restored cluster reports read-only access even before it has a node.
+    // Records the cluster's identity early, so that a restored cluster reports its read-only access to the repository
+    // even before it has a node.
     if (policy && policy.status?.cluster !== cluster) await patchStatus('policies', policy, { cluster });
-    // A write that changes nothing triggers no watch event.
+    // Repeating this write causes no loop, because a write that changes nothing triggers no watch event.
     if (policy && plan.problem !== undefined)
       await patchStatus('policies', policy, { problem: plan.problem, observedGeneration: policy.metadata?.generation });
     const writes = [

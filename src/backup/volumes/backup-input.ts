@@ -10,7 +10,8 @@ export interface BackupInput {
 }
 
 /**
- * `pods` use the claim on its node. A snapshot is safe without its hooks, but a `live` backup would hold a stale dump.
+ * `pods` are the pods that use the claim on the volume's node. A snapshot is safe without its hooks, but a `live`
+ * backup would hold a stale dump.
  *
  * @throws Error for invalid settings, or for a `live` backup that would miss a hook
  */
@@ -23,7 +24,8 @@ export function backupInputOf(
   const source = { ...sourceOptionsOf(claim), mayPauseLonger: !hasOwnLimit && !policy?.spec.limitPause };
   const hooks = hooksOf(pods);
   if (source.consistency !== 'live') return { hooks, source };
-  // The volume may still be mounted, and the node would then read it live without a hook.
+  // Without pods, back up the whole volume in the default mode. It may still be mounted, and `live` mode would then
+  // read it without running a hook.
   if (pods.length === 0) return { hooks, source: { ...source, consistency: undefined, directory: undefined } };
   const [stopped] = stoppedHooksOf(pods);
   if (stopped)

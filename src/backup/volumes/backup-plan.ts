@@ -11,7 +11,10 @@ import { hourMs, pastMs, retryMs } from './times.ts';
 
 export type { Maintenance };
 
-/** A claim that lives for minutes is not worth a backup, and one that was just created has nothing in it. */
+/**
+ * The longest wait before a new claim's first backup. Short-lived claims are not worth a backup, and a new claim is
+ * still empty.
+ */
 const firstBackupMs = hourMs;
 /** A backup is stale when the following one is due too, or when it is this late. */
 const maxLateMs = 12 * hourMs;
@@ -22,7 +25,7 @@ export interface BackupWorld {
   readonly volume: (name: string) => PersistentVolume | undefined;
   readonly backups: readonly VolumeBackup[];
   readonly nodes: readonly Node[];
-  /** The backups that this leader is following, with their nodes. */
+  /** Maps the key of each claim whose backup or trial restore this leader is polling to the node that runs it. */
   readonly running: ReadonlyMap<string, string>;
   readonly isMaintaining: boolean;
   readonly isRestoring: boolean;
@@ -87,7 +90,7 @@ export function planBackups(world: BackupWorld): BackupPlan {
 
   const { isFirst, atMs } = maintenanceDue(policy, world, holders);
   if (atMs > nowMs) plan.wakeAtMs = Math.min(plan.wakeAtMs, atMs);
-  // Maintenance locks the repository, so it never runs beside backups.
+  // Maintenance locks the repository, so it never runs concurrently with backups.
   if (atMs <= nowMs && (isFirst || due.length === 0)) {
     if (running.size > 0) return plan;
     const maintain = planMaintenance(policy, world, holders);

@@ -80,7 +80,7 @@ export async function runBackup(
       ...{ phase: 'Succeeded', consistency: null, ...result, lastSuccessAt: startedAt, problem: null, failures: null },
       repository: policy?.status?.repository,
       successTerm: policy?.status?.term ?? null,
-      // The recorded trial restores apply to another repository.
+      // Clears the trial restore results, which apply to another repository.
       ...(policy && !isInRepository(backup, policy) && { verifiedAt: null, verifyProblem: null }),
     }),
     ({ message }: Error) => ({ phase: 'Failed', problem: message, failures: (backup.status?.failures ?? 0) + 1 }),
@@ -121,7 +121,8 @@ export async function runMaintenance(
   const order = maintenanceOrder(policy, maintenance, backups, cluster);
   const job = async () => {
     const repository = await readRepository(context.client);
-    // An older agent that predates records would expire good backups, so these fields let it only open the repository.
+    // `keep` and `prune` are turned off so that an agent that predates completion records only opens the repository.
+    // Such an agent would otherwise expire good backups.
     return { type: 'maintain' as const, repository, mayCreate, keep: undefined, prune: false, order };
   };
   const report = await follow(context, node, `maintain-${policy.metadata!.generation}`, job).catch(
@@ -151,7 +152,7 @@ async function follow<T extends JobType>(
     const answer = await call<T>(node, id, request).catch(async (error: unknown) => {
       if (clock.monotonicMs() - heardMs > unreachableMs) throw error;
       await delay(clock, callAgainMs, signal);
-      // A restarted agent begins the job again, and the pods may have changed.
+      // Rebuilds the request, because a restarted agent starts the job again and the pods may have changed.
       request = await job();
       return undefined;
     });

@@ -85,7 +85,10 @@ export interface Catalog {
   readonly unrecorded: (StoredVolume & { readonly attempt: string; readonly tree: string })[];
   /** Newest first. */
   readonly orphans: Orphan[];
-  /** The IDs of completion records whose data was rewritten, by the ID of that data, which is in `unrecorded`. */
+  /**
+   * Maps the ID of rewritten data, which is listed in `unrecorded`, to the ID of its completion record, which no longer
+   * matches.
+   */
   readonly voidRecords: Map<string, string>;
   /** The IDs of failure records whose data is not listed. */
   readonly spentFailures: string[];
@@ -187,7 +190,8 @@ export function catalogOf(snapshots: readonly ResticSnapshot[]): Catalog {
     const [completion, failure] = [completions.get(attempt), failures.get(attempt)];
     attempts.add(attempt);
     if (attempt === '') catalog.backups.push(data);
-    // `restic copy` changes IDs and keeps trees. `restic rewrite` and `repair` keep tags and drop files.
+    // Compares the tree: `restic copy` changes the ID but keeps the tree, while `restic rewrite` and `repair` can drop
+    // files but keep the tags.
     else if (completion && tagOf(completion, 'tree') === tree)
       catalog.backups.push({ ...data, record: recordOf(completion) });
     else if (failure) catalog.failed.push({ ...data, failureId: failure.id });

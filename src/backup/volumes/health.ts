@@ -26,7 +26,7 @@ const outdatedLeaderNote =
 export interface BackupObjects {
   readonly policy: VolumeBackupPolicy | undefined;
   readonly backups: readonly VolumeBackup[];
-  /** Needed to report held claims (see `hold.ts`), which have no VolumeBackup. */
+  /** Needed to report claims whose backups a restore has suspended (see `hold.ts`). They have no VolumeBackup. */
   readonly claims?: readonly PersistentVolumeClaim[] | undefined;
 }
 
@@ -76,7 +76,10 @@ export function healthOf({ policy, backups }: BackupObjects, nowMs: number): Vol
   };
 }
 
-/** A leader that supports records writes its cluster's identity before a maintenance run ends. */
+/**
+ * Whether the leader predates completion records. A newer leader writes `status.cluster` before its first maintenance
+ * run ends.
+ */
 const hasOutdatedLeader = ({ status }: VolumeBackupPolicy) =>
   status?.observedGeneration !== undefined && status.cluster === undefined;
 

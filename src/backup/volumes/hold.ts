@@ -6,7 +6,7 @@ import type { PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts
 import { backupGroup, skipAnnotation } from '../../api/volume-backups/types.ts';
 import { parseKey } from '../../client/object-cache.ts';
 
-/** Distinguishes a hold from a skip that the user has set. */
+/** Distinguishes backups that a restore suspended from a skip annotation that the user has set. */
 const heldAnnotation = `${backupGroup}/held`;
 
 export const holdAnnotations = { [skipAnnotation]: 'true', [heldAnnotation]: 'true' } as const;

@@ -13,7 +13,10 @@ export const hookVariables = {
 } as const;
 
 const defaultTimeoutMs = 60_000;
-/** A node backs up one volume at a time, so these bound how long one tenant can delay the others. */
+/**
+ * A node backs up one volume at a time, so the limits on hook timeout and hook count bound how long one tenant can
+ * delay other tenants.
+ */
 const maxTimeoutMs = 10 * 60_000;
 const maxHooks = 4;
 

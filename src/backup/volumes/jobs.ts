@@ -23,14 +23,17 @@ export interface JobRequests {
   inspect: { readonly volumeId: string; readonly checksSnapshot?: boolean };
   seal: { readonly volumeId: string; readonly reader: string };
   unseal: { readonly volumeId: string };
-  /** Deletes a volume. It first aborts any job that is still creating the volume, which has the volume's ID. */
+  /**
+   * Deletes a volume. It first aborts any job that is still creating the volume; that job has the same ID as the
+   * volume.
+   */
   remove: { readonly volumeId: string };
   backup: {
     readonly repository: Repository;
     readonly volumeId: string;
     readonly claim: Omit<ClaimFacts, 'bytes' | 'isBlock'>;
     readonly hooks: readonly Hook[];
-    /** The cluster's identity. A leader that predates records sends neither this nor the next two fields. */
+    /** The cluster's identity. A leader that predates completion records sends neither this nor the next two fields. */
     readonly cluster?: string | undefined;
     readonly objects?: ClaimObjects | undefined;
     /** Reads unchanged files too, so that data which a repair has dropped is uploaded again. */
@@ -49,7 +52,7 @@ export interface JobRequests {
     readonly source: { readonly nodeName: string; readonly host: string; readonly port: number };
     readonly sourceId: string;
   };
-  /** Without `order`, nothing is removed. Only agents that predate records read `keep` and `prune`. */
+  /** Without `order`, nothing is removed. Only agents that predate completion records read `keep` and `prune`. */
   maintain: {
     readonly repository: Repository;
     readonly mayCreate: boolean;

@@ -1,6 +1,6 @@
 /**
- * Decides when the repository is maintained, builds the order for the node, and derives the status from the node's
- * report. Pure.
+ * Decides when the repository is maintained, builds the node's instructions (`MaintenanceOrder`), and derives the
+ * policy's status from the node's report. Pure.
  */
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import type { PolicyStatus, Retention, VolumeBackup, VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
@@ -32,13 +32,13 @@ export interface MaintenanceOrder extends OwnershipRequest, ExpiryRules {
   readonly expected?: readonly string[] | undefined;
 }
 
-/** The result of a maintenance job. An agent that predates records sets none of the fields. */
+/** The result of a maintenance job. An agent that predates completion records sets none of the fields. */
 export interface MaintenanceReport {
   /** restic's ID of the repository. */
   readonly repositoryId?: string | undefined;
   /** The identity of the repository's owner; empty if it has none. */
   readonly owner?: string | undefined;
-  /** The owner's term: see `catalog.ts`. */
+  /** The term of the owner record, which increases with each new owner record: see `catalog.ts`. */
   readonly term?: number | undefined;
   readonly isInherited?: boolean | undefined;
   /** Describes the damage. Empty if a check ran and found none. */
@@ -47,7 +47,10 @@ export interface MaintenanceReport {
   readonly lostSnapshots?: readonly string[] | undefined;
   /** The lost snapshots whose records are gone too, so that only the cluster knows of them. */
   readonly missingSnapshots?: readonly string[] | undefined;
-  /** Lists the backups whose data is gone and whose claims are not in the order. Empty if there are none. */
+  /**
+   * Lists the backups whose data is gone and whose claims are not named in the `MaintenanceOrder`. Empty if there are
+   * none.
+   */
   readonly removed?: string | undefined;
   readonly isPruned?: boolean | undefined;
   readonly problem?: string | undefined;
@@ -87,13 +90,15 @@ export function maintenanceDue(policy: VolumeBackupPolicy, world: World, holders
   const lastMs = pastMs(status.finishedAt, nowMs);
   if (status.problem !== undefined) return first(status.failures ? lastMs + retryMs(status.failures) : 0);
   if (status.openedBy !== cluster) return first(0);
-  // A job carries the repository's credentials, which a node without volumes need not see every day.
+  // Postpones routine maintenance during restores and while no node has a volume to back up. A job carries the
+  // repository's credentials, which a node without volumes should not receive every day.
   if (isRestoring || holders.size === 0) return first(Number.POSITIVE_INFINITY);
   const canCheck = mayWrite(policy, cluster) && status.outdatedNode === undefined;
   const atMs = canCheck ? checkAtMs(policy, nowMs) : lastMs + hourMs;
   if (atMs <= nowMs) return first(atMs);
   const ended = endedSince(policy, world);
-  // Maintenance goes first after these failures, because the other backups would fail for the same reason.
+  // Maintenance runs first if a backup found the repository full or owned by another cluster, because other backups
+  // would fail for the same reason.
   const isFirst = ended.some(({ status: { problem = '' } = {} }) => saysFull(problem) || saysNotOwner(problem));
   return { isFirst, atMs: ended.length > 0 ? 0 : atMs };
 }
@@ -108,7 +113,7 @@ export function planMaintenance(
   if (node === undefined) return undefined;
   const expire = isReady(policy) && !world.isRestoring;
   const isCheckDue = expire && checkAtMs(policy, world.nowMs) <= world.nowMs;
-  // A backup that ran out of space leaves data that no snapshot uses.
+  // A full repository triggers a prune, because a backup that ran out of space leaves data that no snapshot uses.
   const isFull = endedSince(policy, world).some(({ status }) => saysFull(status?.problem ?? ''));
   const prune = isCheckDue || (expire && isFull);
   return { node, mayCreate: !isReady(policy), expire, prune, check: isCheckDue || undefined };
@@ -134,10 +139,12 @@ export function maintenanceOrder(
 ): MaintenanceOrder {
   const { spec, status = {} } = policy;
   const uidOf = ({ metadata }: VolumeBackup) => metadata?.ownerReferences?.[0]?.uid ?? '';
-  // An administrator lowers the retention to free space when backups fail in a full repository.
+  // A changed retention also applies to claims whose backups fail, because an administrator may have lowered it to free
+  // space in a full repository.
   const isNewKeep = (status.appliedKeep ?? keepText(spec.keep)) !== keepText(spec.keep);
   const spared = backups.filter(({ status: of }) => of?.verifyProblem || (of?.problem && !isNewKeep)).map(uidOf);
-  // In a damaged repository, an old backup may be the only intact one.
+  // Removes nothing from a damaged repository unless this run checks it again, because an old backup may be the only
+  // intact one.
   const mayRemove = expire && (check === true || !status.damage);
   const mayExpire = mayRemove && spared.length <= maxClaimsInOrder;
   return {
@@ -154,12 +161,12 @@ export function maintenanceOrder(
 }
 
 /**
- * Returns each claim's newest backup, plus backups that were found missing. Those stay expected until an administrator
- * runs `enable` again.
+ * Returns each claim's newest backup, plus backups that were found missing. Missing backups stay expected until an
+ * administrator runs `enable` again.
  */
 function expectedSnapshots(policy: VolumeBackupPolicy, backups: readonly VolumeBackup[]): string[] {
   const { term, checkedRequest, missingSnapshots = [] } = policy.status ?? {};
-  // Another owner may have expired a backup of an earlier term.
+  // Only backups from the current owner's term are expected, because another owner may have expired earlier ones.
   const newest = backups
     .filter((one) => one.status?.phase !== 'Running' && isInRepository(one, policy))
     .flatMap(({ status }) => (term !== undefined && status?.successTerm === term && status.snapshot) || []);
@@ -192,7 +199,7 @@ export function statusAfterMaintenance(
     ...{ ...end, ...opened, readyGeneration: metadata?.generation },
     appliedKeep: (!isExpired && status.appliedKeep) || keepText(spec.keep),
     checkedGeneration: (damage === undefined ? status.checkedGeneration : undefined) ?? metadata?.generation,
-    // This field schedules the daily check, which a prune that only frees space must not postpone.
+    // `prunedAt` schedules the daily check, so only a prune together with a clean check advances it.
     prunedAt: isPruned && damage === '' ? now : (status.prunedAt ?? now),
     ...(isOther && { damage: null, damageSeenAt: null, checkedAt: null, lostSnapshots: null }),
     ...((isOther || damage !== undefined) && {
@@ -200,7 +207,8 @@ export function statusAfterMaintenance(
       checkedRequest: spec.requestedAt ?? null,
     }),
     ...((isOther || removed !== undefined) && { removed: removed || null }),
-    // Lost snapshots outlast the damage report, because their claims have no backup until the next one succeeds.
+    // `lostSnapshots` is kept after `damage` is cleared, because the affected claims have no backup until their next
+    // one succeeds.
     ...(lostSnapshots && { lostSnapshots }),
     ...(damage === '' && { damage: null, damageSeenAt: null, checkedAt: now, checks: (status.checks ?? 0) + 1 }),
     ...(damage && { damage, damageSeenAt: now }),
@@ -219,7 +227,8 @@ function openedStatus(
   const repository = repositoryId === undefined ? unnamed : `${repositoryId.slice(0, 16)}@${spec.to}`;
   const opened = { openedBy: cluster, to: spec.to, repository, firstRepository: status.firstRepository ?? repository };
   if (owner !== undefined) return { ...opened, owner, term, isInherited: isInherited || null, outdatedNode: null };
-  // An outdated agent cannot read the owner. Backups continue during an upgrade, but a restored cluster starts none.
+  // An outdated agent cannot read the owner record, so the cluster is assumed to be the owner and backups continue
+  // during an upgrade. A restored cluster gets no such assumption.
   const assumed = isRestored(cluster) ? '' : cluster;
   return {
     ...{ ...opened, owner: isSamePlace && status.openedBy === cluster ? status.owner : assumed },

@@ -52,7 +52,8 @@ export function becomesOwner(catalog: Catalog, request: OwnershipRequest, isNew:
     return (
       isEarlierEpoch(owner.cluster, request.cluster) && formerOwners.every((one) => one.cluster !== request.cluster)
     );
-  // A restored cluster has the settings and the claims of the original, so they prove nothing.
+  // A restored cluster owns only a repository that it has created. It has the original cluster's settings and claims,
+  // so they do not prove ownership.
   if (isRestored(request.cluster)) return isNew;
   const claims = new Set(request.claims);
   return request.wasWriting || backups.length === 0 || backups.some(({ uid }) => claims.has(uid));

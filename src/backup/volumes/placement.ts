@@ -44,8 +44,8 @@ export function localVolumes({ claims, volumes }: ClusterVolumes): Map<string, L
 }
 
 /**
- * Returns a function that picks the node with the fewest volumes on which `wanted` fits, and adds `count` to that
- * node's volume count.
+ * Returns a function that picks, among the nodes on which `wanted` fits, the one with the fewest volumes, and adds
+ * `count` to that node's volume count.
  */
 export function nodeChooser(
   cluster: ClusterVolumes,
@@ -100,7 +100,7 @@ export function planMoves(cluster: ClusterVolumes, wanted: readonly string[], to
     }
     const staying = [...group].filter((claim) => !left.has(claim));
     const nodeOf = (claim: PersistentVolumeClaim) => volumes.get(keyOf(claim))!.node;
-    // An interrupted move has left part of the group on its target.
+    // If an interrupted move left part of the group on another node, that node becomes the default target.
     const elsewhere = staying.map(nodeOf).find((node) => node !== nodeOf(first));
     const movingTo = (node: string | undefined) =>
       [...group]

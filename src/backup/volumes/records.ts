@@ -6,7 +6,7 @@ import { type ResticOptions, runLocking, runRestic, shortTimeoutMs } from './res
 /** This host name has no slash, so it cannot collide with a claim's. */
 const recordHost = 'trimast-records';
 const recordFile = 'record.json';
-/** restic loads the repository's whole index first. */
+/** The timeout is long because restic loads the repository's whole index before it writes. */
 const writeTimeoutMs = 10 * shortTimeoutMs;
 
 type Data = Pick<Catalog['unrecorded'][number], 'id' | 'attempt' | 'tree'>;
@@ -21,7 +21,7 @@ const tagsOf = (kind: string, values: Readonly<Record<string, string | number>>)
 export function completionTags(data: Data & Origin, record: Omit<CompletionRecord, 'id'>): string[] {
   const { id, attempt, tree, namespace = '', name = '', uid = '', takenMs = 0 } = data;
   const { directory, ...facts } = record;
-  // restic splits a tag at its commas.
+  // The directory is base64url-encoded, because restic splits a tag at its commas.
   const part = directory ? { directory: Buffer.from(directory).toString('base64url') } : undefined;
   return tagsOf(recordTags.completion, { attempt, data: id, tree, namespace, name, uid, takenMs, ...facts, ...part });
 }

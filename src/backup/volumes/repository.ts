@@ -29,7 +29,7 @@ export function repositoryOf({ to, s3 }: VolumeBackupPolicy['spec'], { data = {}
   const read = (key: string) => Buffer.from(data[key] ?? '', 'base64').toString();
   const isBucket = to.startsWith('s3://');
   const required = [passwordKey, ...(isBucket ? accessKeys : [])];
-  // Without access keys restic would use the credentials of the node's cloud instance.
+  // Access keys are required, because without them restic would use the credentials of the node's cloud instance.
   const missing = required.find((key) => read(key) === '');
   if (missing) throw new Error(`Secret ${repositorySecret.namespace}/${repositorySecret.name} has no ${missing}`);
   const env = Object.fromEntries(required.map((key) => [key, read(key)]));

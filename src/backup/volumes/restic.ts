@@ -127,7 +127,7 @@ export function saysFull(text: string): boolean {
   return /no space left|quota|storage ?full|minimum free|insufficient storage/i.test(text);
 }
 
-/** The minor version of restic 0.x; higher than any of those for 1.0 and later. */
+/** Returns restic's version as `major * 1000 + minor`, so 0.14 gives 14. */
 export async function resticMinor(options: ResticOptions): Promise<number> {
   const [, major = '0', minor = '0'] = /restic (\d+)\.(\d+)/.exec(await runRestic(['version'], options)) ?? [];
   return Number(major) * 1000 + Number(minor);
@@ -144,7 +144,8 @@ function signalGroup(pid: number | undefined, name: NodeJS.Signals): void {
 }
 
 async function writeCa(folder: string, pem: string): Promise<string> {
-  // Jobs share the directory, and a restore may read from a server with another CA.
+  // The file is named by the CA's hash, because jobs share the directory and a restore may read from a server with
+  // another CA.
   const file = join(folder, `ca-${createHash('sha256').update(pem).digest('hex').slice(0, 16)}.crt`);
   await replaceFile(file, pem);
   return file;

@@ -15,7 +15,10 @@ export interface RestorePlacement {
   readonly notes: readonly string[];
 }
 
-/** A `named` node is used even if a pod does not fit, so that the data can always be restored. @throws Error */
+/**
+ * If the user named a node, it is used even if a pod does not fit there, so that the data can always be restored.
+ * @throws Error
+ */
 export function placeRestores(
   wanted: readonly RestoredVolume[],
   cluster: ClusterVolumes,
@@ -46,7 +49,8 @@ export function placeRestores(
   // If a claim's node is available, the claim most likely still has its data, and its transfer will be skipped.
   const present = wanted.filter(({ hasVolume, home }) => hasVolume && isBack(home));
   for (const { key, home } of present) nodes.set(key, named ?? home);
-  // Volumes that shared a node share one again if they fit, because a pod that does not exist yet may use several.
+  // Volumes that shared a node are placed together again if they fit, because a pod that does not exist yet may use
+  // several of them.
   const lost = wanted.filter((volume) => !present.includes(volume));
   for (const group of Map.groupBy(lost, ({ home }) => home).values()) {
     if (named !== undefined) {

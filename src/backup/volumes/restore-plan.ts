@@ -25,7 +25,10 @@ export interface PlannedRestore {
   /** The node of the claim's current volume. */
   readonly from: string | undefined;
   readonly node: string;
-  /** The newest backups of other claims that had this name, if the request did not choose between them. */
+  /**
+   * The newest backup of each other claim (by UID) that had this name. Filled only if the request names a namespace but
+   * no backup ID.
+   */
   readonly rivals?: readonly StoredVolume[] | undefined;
 }
 
@@ -102,7 +105,10 @@ export function looksEmptied(
   return rivals.some(({ id, record }) => dataBytes < (record?.dataBytes ?? sizes?.get(id) ?? Infinity) / 2);
 }
 
-/** A claim's data also shrinks in normal use, so the claim counts as emptied only after a large drop. */
+/**
+ * The thresholds for treating a claim as emptied. They require a large drop, because a claim's data also shrinks in
+ * normal use.
+ */
 const emptied = { factor: 10, leastBytes: 2 ** 20, emptyBytes: 4096, recentBackups: 2 };
 
 /** Returns a much larger backup of the same claim, which suggests that the claim was emptied. */
@@ -117,7 +123,10 @@ export function fullerBackup({ uid, record }: StoredVolume, stored: readonly Sto
   });
 }
 
-/** Whether a `live` or nearly empty backup has far less data than one just before it. `stored` is newest first. */
+/**
+ * Whether a `live` or nearly empty backup has far less data than one of the claim's two newest other backups. `stored`
+ * is newest first.
+ */
 export function wasJustEmptied(backup: StoredVolume, stored: readonly StoredVolume[]): boolean {
   const { uid, record } = backup;
   if (!record || (record.consistency !== 'live' && record.dataBytes > emptied.emptyBytes)) return false;
@@ -125,7 +134,10 @@ export function wasJustEmptied(backup: StoredVolume, stored: readonly StoredVolu
   return fullerBackup(backup, recent) !== undefined;
 }
 
-/** Whether neither `cluster` nor an earlier epoch of it wrote the backup. A later epoch is a recovered copy. */
+/**
+ * Whether the backup's record names a cluster other than `cluster` or an earlier epoch of it. A later epoch counts as
+ * foreign, because it is a recovered copy.
+ */
 export function isForeign({ record }: StoredVolume, cluster: string | undefined): boolean {
   return Boolean(record?.cluster && cluster && record.cluster !== cluster && !isEarlierEpoch(record.cluster, cluster));
 }

@@ -55,8 +55,8 @@ export interface Expiry {
 }
 
 /**
- * Returns the IDs in removal order. Completion records go first, because a record without data counts as damage. Data
- * left by an interruption expires later.
+ * Returns the IDs in removal order. Completion records are removed first, because a record without data counts as
+ * damage. Data left by an interruption expires later.
  */
 export function removalSteps({ completions, data, failures }: Expiry): (readonly string[])[] {
   return [completions, data, failures];
@@ -90,7 +90,8 @@ export function planExpiry(catalog: Catalog, { cluster, keep, spared }: ExpiryRu
       ...doubtful.filter((one) => one !== newestWhole && expiresAfter(laterThan(one), one, keep)),
     ];
   });
-  // Incomplete data is better than none, so a claim without any backup keeps its newest.
+  // Failed attempts are removed, except the newest one of a claim that has no backup: incomplete data is better than
+  // none.
   const failed = [...byClaim(catalog.failed)].flatMap(([uid, series]) => series.slice(backups.has(uid) ? 0 : 1));
   const lost = new Set(lostBackups(catalog, keep));
   return {
@@ -133,14 +134,20 @@ function keptOf(series: readonly StoredVolume[], keep: Retention): Set<StoredVol
   return new Set(series.filter((one) => one === newestWhole || !expired.has(one)));
 }
 
-/** Returns the newest backup and, while the last one found is `live`, the next backup with far more data. */
+/**
+ * Returns the newest backup and, repeatedly while the last one found is `live`, the newest backup with far more data
+ * than that one.
+ */
 function withFuller(series: readonly StoredVolume[]): StoredVolume[] {
   const chain: StoredVolume[] = [];
   for (let one = series[0]; one; one = isLive(one) ? fullerBackup(one, series) : undefined) chain.push(one);
   return chain;
 }
 
-/** The order is trusted, so a backup with a wrong date takes one place in each rule and expires like any other. */
+/**
+ * Applies the retention to `series` in the given order, without protecting backups dated in the future. A backup with a
+ * wrong date counts once in each rule and expires like any other.
+ */
 function expiredInOrder<T extends Dated>(series: readonly T[], keep: Retention): T[] {
   return expiredBackups(series, keep, Number.POSITIVE_INFINITY);
 }

@@ -37,7 +37,8 @@ export async function runTransferController(context: VolumeBackupContext): Promi
   const transfers = informers.of<VolumeTransfer>(resource);
   if (!(await transfers.synced)) return;
   const queue = new WorkQueue({ clock, maxDelayMs: afterErrorMs });
-  // Our own status updates do not wake a transfer, which would defeat its delays.
+  // Only a changed UID or deletion timestamp requeues a transfer. Requeueing on this controller's own status updates
+  // would defeat its delays.
   transfers.addHandler({
     add: (transfer) => queue.add(keyOf(transfer)),
     update: (transfer, old) => {
@@ -98,7 +99,7 @@ export async function runTransferController(context: VolumeBackupContext): Promi
     const source = transfer.status?.source ?? (claim && localVolumeOf(claim, volume));
     const [storageClass, pods, ...nodes] = await Promise.all([
       get<StorageClass>(resources.storageClasses, claim && claimClass(claim)),
-      // The Copying phase is long and needs no pods, so it skips the list.
+      // Skips listing pods in the Copying phase, which is long and does not need them.
       claim && transfer.status?.phase !== 'Copying'
         ? client.list<Pod>(resources.pods, { namespace }).then(({ items }) => podsUsing(claim, items))
         : [],

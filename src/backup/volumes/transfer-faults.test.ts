@@ -1,4 +1,7 @@
-/** Runs whole moves and restores with a fault at every effect, combined with an event before every pass. */
+/**
+ * Runs complete moves and restores with a fault injected at each API or agent call, combined with an event, such as an
+ * agent restart, before each reconciliation.
+ */
 import { describe, expect, test } from 'vitest';
 import { backupContent, FakeTransfer, type Fault, faultKinds } from './testing/fake-transfer.ts';
 
@@ -25,7 +28,7 @@ const events: Record<string, Event> = {
 interface Scenario {
   readonly create: (fault?: Fault) => FakeTransfer;
   readonly event: Event;
-  /** An invariant that must hold after every pass. */
+  /** An invariant that must hold after every reconciliation. */
   readonly always: (world: FakeTransfer) => boolean;
   readonly atEnd: (world: FakeTransfer) => boolean;
 }

@@ -1,5 +1,5 @@
 /**
- * The decisions of a restore or move: whether it may begin or go on, and the PersistentVolume that it ends with. Pure.
+ * The decisions of a restore or move: whether it may start or continue, and the PersistentVolume that it creates. Pure.
  */
 import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
 import type { StorageClass } from '../../api/generated/types/storage-v1.ts';
@@ -63,7 +63,7 @@ export function capacityOf({ transfer, claim, volume }: TransferFacts): number {
  */
 export function replacementOf({ transfer, claim, volume, storageClass }: TransferFacts): PersistentVolume {
   const { namespace, name, uid } = claim!.metadata!;
-  // Without a storage class, nothing permits deleting the data.
+  // Without a storage class, the reclaim policy is Retain, because no setting permits deleting the data.
   const reclaimPolicy = storageClass ? (storageClass.reclaimPolicy ?? 'Delete') : 'Retain';
   const { metadata, spec }: PersistentVolume = volume ?? {
     metadata: {

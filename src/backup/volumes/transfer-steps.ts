@@ -86,7 +86,8 @@ const copy: Step = async (context, facts) => {
         ...{ ...volume, sourceId: source!.volumeId, source: context.endpointOf(facts.node(source!.node)!) },
       }));
   if (answer.state === 'running') return { message: answer.progress };
-  // The facts were read before the long call. The next pass gets the same response at once, with fresh facts.
+  // Waits one more reconciliation before rebinding, because `facts` was read before the long call. The next one gets
+  // the same response at once, with fresh facts.
   if (answer.state === 'done' && status?.message !== 'copied') return { message: 'copied' };
   if (answer.state === 'done') return { phase: 'Rebinding', message: 'rebinding', volume: replacementOf(facts) };
   const message = `on node "${spec.node}": ${answer.message}`;
@@ -103,7 +104,8 @@ const rebind: Step = async (context, facts) => {
   const rebound: TransferStatus = { phase: 'Cleaning', message: 'waiting for the claim to be bound' };
   if (handle === transfer.metadata!.uid) return rebound;
   if (transfer.spec.restore?.holdBackups) await annotateClaim(context, facts, holdAnnotations);
-  // These pods were scheduled for the old volume. Their replacements wait in the scheduler.
+  // Deletes the controller-owned pods that were scheduled for the old volume. Their replacements stay pending until the
+  // transfer releases the claim.
   for (const { metadata } of claim?.metadata?.uid === claimUid ? pods.filter(hasController) : []) {
     const { namespace, name = '', uid } = metadata!;
     await orMissing(client.delete(resources.pods, { namespace, name }, { preconditions: { uid } }));
@@ -134,7 +136,8 @@ const clean: Step = async (context, facts) => {
   const { spec, status, metadata } = facts.transfer;
   const { source, claimUid, volume } = status!;
   const isClaimed = facts.claim?.metadata?.uid === claimUid;
-  // The scheduler shares this cache, and must not place pods by the old volume.
+  // Waits until the informer cache shows the new volume as bound. The scheduler shares this cache, and must not place
+  // pods based on the old volume.
   const cached = context.informers.of<PersistentVolume>(resources.persistentVolumes).get(volume!.metadata!.name!);
   const isBound = cached?.spec?.csi?.volumeHandle === metadata!.uid && cached?.status?.phase === 'Bound';
   if (isClaimed && !(isBound && facts.claim?.status?.phase === 'Bound')) return {};
@@ -164,7 +167,8 @@ const rollBack: Step = async (context, facts) => {
   if (!canHoldVolumes(facts.node(spec.node))) return failed;
   const exists = async (node: string, volumeId: string): Promise<boolean> =>
     facts.node(node) !== undefined && (await ask(context, node, { type: 'inspect', volumeId })).exists;
-  // A restored cluster state can revive a transfer that had finished. Its volume may then be the only copy.
+  // Keeps the copy if there is no source volume. A restored cluster state can revive a transfer that had finished, and
+  // its volume may then be the only copy.
   const hasSource = !spec.restore && (await exists(source!.node, source!.volumeId));
   if (!hasSource && (await exists(spec.node, metadata!.uid!))) {
     const kept = `The finished copy stays on node "${spec.node}": see "trimast volume list" and "trimast volume adopt"`;

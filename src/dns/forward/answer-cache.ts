@@ -17,7 +17,7 @@ interface CacheLimits {
 export class AnswerCache {
   readonly #clock: Clock;
   readonly #limits: CacheLimits;
-  /** In the order of last use. */
+  /** Ordered from least to most recently used. */
   readonly #entries = new Map<string, Entry>();
   #bytes = 0;
 

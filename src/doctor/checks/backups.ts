@@ -18,7 +18,7 @@ export async function readBackups(
     .flatMap(({ name }) => parseBackupName(name) ?? [])
     .filter((backup) => backup.clusterId === clusterId && !ignoredNames?.has(backup.name))
     .map(({ takenAt }) => Date.parse(takenAt))
-    // A backup dated in the future would hide that no new ones are taken.
+    // Ignores backups dated in the future, which would hide that no new ones are taken.
     .filter((takenMs) => takenMs <= Date.now() + graceMs);
   return {
     place: target.description,

@@ -1,4 +1,4 @@
-/** Finds certificates that are invalid by their member's clock, or whose renewal is overdue. */
+/** Finds certificates that are invalid according to the clock of their master or node, or whose renewal is overdue. */
 import { readFile } from 'node:fs/promises';
 import { parseCertificates } from '../../lib/tls/pem.ts';
 import { alarmAtMs } from '../../pki/renewal/due.ts';

@@ -1,4 +1,4 @@
-/** Paths that silently drop large packets, and machines whose interfaces differ in MTU. */
+/** Finds network paths that silently drop large packets, and machines whose interfaces differ in MTU. */
 import { readFile } from 'node:fs/promises';
 import { networkInterfaces } from 'node:os';
 import { isMissingTool, runTool } from '../../lib/process/run-tool.ts';

@@ -27,7 +27,8 @@ export function checkPorts(reports: readonly HostReport[]): Finding[] {
     const { host, port: tcpPort, tunnelAddress, tunnelPort: udpPort = tunnelPort, error = '', from } = group[0]!;
     const [protocol, port] = tunnelAddress ? (['udp', udpPort] as const) : (['tcp', tcpPort] as const);
     const members = reports.filter(({ address }) => address === host);
-    // A master that runs as its own user cannot read the firewall's rules; the agent beside it can.
+    // Prefers a report that includes the firewall. A master that runs as its own user cannot read the rules, but an
+    // agent on the same host can.
     const target = members.find(({ firewall }) => firewall?.firewalls.length) ?? members[0];
     const sources = group
       .slice(0, maxNamedSources)

@@ -13,7 +13,10 @@ export function peersOf(node: Node | undefined, peers: readonly BgpPeer[]): BgpP
   return peers.filter(({ zone }) => zone === undefined || zone === node?.metadata?.labels?.[zoneLabel]);
 }
 
-/** Whether the node announces every address that it can serve. */
+/**
+ * Whether the node is ready, not cordoned, not excluded from load balancers, and has a BGP peer. Such a node announces
+ * every address that it can serve.
+ */
 export function isActive(node: Node, peers: readonly BgpPeer[]): boolean {
   const isReady = node.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') ?? false;
   return isReady && !node.spec?.unschedulable && !isExcluded(node) && peersOf(node, peers).length > 0;

@@ -6,7 +6,8 @@ import type { BgpPeer } from './config.ts';
 import { isActive, isExcluded } from './node-state.ts';
 
 /**
- * The holder value for an address that is routed by BGP instead of announced on the link. It is not a valid node name.
+ * The value of the `trimast.io/announced-by` annotation for an address that is routed by BGP instead of announced on
+ * the link. It is not a valid node name.
  */
 export const routedHolder = 'all nodes (BGP)';
 const serviceLabel = 'kubernetes.io/service-name';
@@ -30,8 +31,9 @@ export interface RoutedCluster {
 }
 
 /**
- * {@link routedAddresses}, unless the node is taken out of service. An excluded node announces nothing. A cordoned one
- * keeps only the addresses that no other node announces: a cordon must not cut off pods that still run.
+ * Returns {@link routedAddresses}, unless the node is taken out of service. A node that is excluded from load balancers
+ * announces nothing. A cordoned node keeps only the addresses that no active node announces, because a cordon must not
+ * cut off pods that still run.
  */
 export function announcedAddresses(cluster: RoutedCluster, peers: readonly BgpPeer[], nodeName: string): string[] {
   const { services, endpointSlices, nodes } = cluster;

@@ -29,7 +29,10 @@ const maxRetryMs = 60_000;
 /** How long a router keeps the routes while the agent restarts. */
 const restartSeconds = 120;
 const broken = 'the router has closed the connection';
-/** Some routers also close connections for a while after an error. */
+/**
+ * The problem for a connection that closes before the router's OPEN. The usual cause is missing peer configuration, but
+ * some routers also do this for a while after an error.
+ */
 const unwanted = 'the router closes connections of this node at once: it must know the node as a peer';
 /** The session is closed if a router requests a route refresh while this much data is still unsent. */
 const maxUnsentBytes = 2 ** 20;
@@ -82,7 +85,8 @@ export class BgpSession {
   }
 
   /**
-   * With `isForGood`, the router withdraws the routes immediately. Otherwise it may keep them until the agent restarts.
+   * With `isForGood`, sends a Cease NOTIFICATION, so the router withdraws the routes immediately. Otherwise the router
+   * may keep them while the agent restarts.
    */
   stop(isForGood: boolean): void {
     this.#stopped = true;

@@ -14,8 +14,8 @@ import { type End, judge, type Packet } from './judge.ts';
 
 export interface Question {
   /**
-   * `NAME`, `pod/NAME`, `service/NAME` (each `NAMESPACE/…` too), or an address; with `:PORT`, a number or a Service
-   * port's name.
+   * The target: `NAME`, `pod/NAME`, `service/NAME` (NAME may be `NAMESPACE/NAME`), or an IP address. An optional
+   * `:PORT` suffix is a number or the name of a Service port.
    */
   readonly to: string;
   /** The source pod. Undefined means a client outside the cluster. */
@@ -23,7 +23,10 @@ export interface Question {
   readonly namespace: string;
   /** The protocol in lowercase. */
   readonly protocol: string;
-  /** The host firewall of a node on the way, or why it is unknown. Absent: firewalls are not considered. */
+  /**
+   * Returns the host firewall status of a node on the path, or why it is unknown. If absent, firewalls are not
+   * considered.
+   */
   readonly firewallOf?: (node: string) => FirewallStatus | string | undefined;
 }
 
@@ -284,7 +287,7 @@ function dnsEnd(address: string): End {
   return { address, pod: { ...pod, addresses: [address] } };
 }
 
-/** `web:80`, `10.0.0.1:80`, `[fd00::1]:80`, or without a port. */
+/** Splits `web:80`, `10.0.0.1:80` or `[fd00::1]:80` into name and port. The port is optional. */
 function splitPort(text: string): { name: string; port: string | undefined } {
   if (isIP(text) !== 0) return { name: text, port: undefined };
   const match = /^(?:\[([^\]]+)\]|([^:]+))(?::([a-z0-9-]+))?$/.exec(text);

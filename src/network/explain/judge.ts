@@ -65,7 +65,8 @@ function matches({ peers, ports }: PolicyRule, other: End, packet: Packet, label
 
 function isMeant(peer: Peer, { address, pod }: End, labelsOf: NamespaceLabels): boolean {
   if (peer.kind === 'pods') return pod !== undefined && isSelected(peer.selection, pod, labelsOf);
-  // `::/0` contains the mapped form of every IPv4 address, but no IPv4 packet.
+  // A range never matches an address of the other family. `::/0` contains the IPv4-mapped addresses, but must not match
+  // IPv4 packets.
   if (isIPv6Range(peer.range) !== isIPv6Range(address)) return false;
   return rangeContains(peer.range, address) && !peer.except.some((range) => rangeContains(range, address));
 }

@@ -18,7 +18,8 @@ interface Chain {
 export async function detectBackends(): Promise<FirewallBackend[]> {
   const backends: FirewallBackend[] = [];
   for (const family of ['ip', 'ip6'] as const) {
-    // Running the legacy tool would create its tables. The file is missing where the module is not loaded.
+    // Reads /proc instead of running the legacy iptables tool, which would create its tables. The file is missing if
+    // the kernel module is not loaded.
     const tables = await readFile(`/proc/net/${family}_tables_names`, 'utf8').catch(() => '');
     if (tables.split('\n').includes('filter')) backends.push(iptablesBackend(family, 'legacy'));
   }
@@ -42,7 +43,10 @@ export async function inspectFirewalls(backends?: readonly FirewallBackend[]): P
   return found.filter((firewall) => firewall !== undefined);
 }
 
-/** Removes all rules that an agent added. Returns what failed; one broken firewall does not stop the others. */
+/**
+ * Removes all rules that an agent added. Returns the error messages; a failure in one firewall does not stop the
+ * cleanup of the others.
+ */
 export async function removeFirewallRules(): Promise<string[]> {
   const problems: string[] = [];
   const note = (error: Error) => void problems.push(error.message);

@@ -106,7 +106,7 @@ function settingsOf(listing: string): string {
     .join('\n');
 }
 
-/** Adds before it removes, so that no packet is dropped in between. */
+/** Adds the new rules before removing the old ones, so that no packet is dropped in between. */
 async function setRuntimeRules(policy: string, wanted: readonly string[]): Promise<boolean> {
   const scope = `--policy=${policy}`;
   const present = (await firewallCmd(scope, '--list-rich-rules')).split('\n').filter((line) => line !== '');
@@ -123,7 +123,7 @@ interface RichRule {
   readonly elements: readonly string[];
 }
 
-/** Spelled as `--list-rich-rules` prints it. */
+/** Formats the rule as `--list-rich-rules` prints it. */
 function ruleText({ family, elements }: RichRule): string {
   return `rule family="${family}" ${elements.join(' ')}`;
 }

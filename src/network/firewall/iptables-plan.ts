@@ -64,7 +64,7 @@ export function planFilterTable(table: FilterTable, traffic: PodTraffic): string
   });
 }
 
-/** Spelled as `iptables -S` prints them, so that they compare equal. */
+/** Returns the rule matches in the form that `iptables -S` prints, so that they compare equal to existing rules. */
 function matches(hook: Hook, range: string, { dns, ports }: PodTraffic): string[] {
   if (hook === 'forward') return [`-s ${range}`, `-d ${range}`];
   if (hook === 'output') return [`-d ${range}`];
@@ -102,7 +102,7 @@ function defaultVerdictAt(table: FilterTable, rules: readonly string[]): number 
   return position;
 }
 
-/** Whether no packet gets to the rule after this one. */
+/** Whether the rule drops or rejects every packet, directly or through the chain that it jumps to. */
 function dropsAll(table: FilterTable, rule: string, depth = 0): boolean {
   const [, target] = /^-[jg] (\S+)/.exec(rule) ?? [];
   if (target === undefined || depth > maxJumpDepth) return false;

@@ -14,7 +14,7 @@ const pollMs = 5_000;
 const pollsUntilRetry = 12;
 
 export interface FirewallKeeperOptions extends Omit<PodTraffic, 'ranges'> {
-  /** `never`: only reports, and removes rules that it added earlier. */
+  /** With `never`, the keeper only reports problems, and removes the rules that it added earlier. */
   readonly mode: 'auto' | 'never';
   readonly clock: Clock;
   readonly logger: Logger;
@@ -26,7 +26,7 @@ export class FirewallKeeper {
   #ranges: readonly string[] | undefined;
   #problem: string | undefined;
   #warned = '';
-  /** The last call of a backend that has a fingerprint. */
+  /** The cached result of the last `allow` call on a slow backend, which is one that has a fingerprint. */
   #slowCall: { readonly key: string; readonly problem: string | undefined; polls: number } | undefined;
   #running = false;
   #stopped = false;

@@ -3,7 +3,7 @@
  */
 import { isIP, SocketAddress } from 'node:net';
 
-/** Anything that is not a range with a zero host part is left out. */
+/** Invalid ranges, `/0` ranges and ranges with host bits set are omitted. */
 export function mergeRanges(ranges: readonly string[]): string[] {
   const sorted = ranges.flatMap(parse).sort((a, b) => (a.prefix < b.prefix ? -1 : 1));
   const merged: Range[] = [];

@@ -1,7 +1,7 @@
 /** Types for the traffic that pods need through a host firewall, and for a firewall's state. */
 
 export interface PodTraffic {
-  /** Pod ranges of all nodes. Empty: nothing is needed, and existing rules are removed. */
+  /** The pod ranges of all nodes. If empty, no rules are needed and existing ones are removed. */
   readonly ranges: readonly string[];
   /** TCP ports of the node that pods may connect to, besides DNS. */
   readonly ports: readonly number[];
@@ -38,7 +38,7 @@ export interface FirewallStatus {
 }
 
 export interface FirewallBackend {
-  /** Present where `allow` is slow: it need not be repeated while this value and the traffic stay the same. */
+  /** Set if `allow` is slow. The call need not be repeated while this value and the traffic stay the same. */
   readonly fingerprint?: string;
   /** Inspects the firewall without changing it. Returns undefined if it drops nothing by default. */
   inspect(): Promise<Firewall | undefined>;

@@ -33,7 +33,7 @@ export function changes(from: Table, to: Table): string[] {
     fill.push(...script.addRules(to, name, chain));
   }
   for (const name of from.chains.keys()) if (!to.chains.has(name)) empty.push(script.flushChain(to, name));
-  // Maps first: their elements may refer to chains.
+  // Deletes sets and maps before chains, because map elements may refer to chains.
   for (const [name, { kind }] of from.sets) if (!to.sets.has(name)) remove.push(script.deleteSet(to, name, kind));
   for (const name of from.chains.keys()) if (!to.chains.has(name)) remove.push(script.deleteChain(to, name));
   return [...declare, ...empty, ...remove, ...fill];

@@ -16,7 +16,10 @@ import type { Family, Table } from './types.ts';
 
 const firstRetryMs = 500;
 const lastRetryMs = 30_000;
-/** The minimum time between two repairs of a table, so that a fight with another program cannot starve other work. */
+/**
+ * The minimum time between two repairs of a table, so that another program that keeps changing it cannot starve other
+ * work.
+ */
 const repairPauseMs = 500;
 const monitorPauseMs = 1_000;
 /** The interval of the periodic check that catches changes that the monitor missed. */

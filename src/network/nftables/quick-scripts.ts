@@ -4,7 +4,7 @@
  * has applied. No I/O.
  */
 
-/** Longer scripts would hold up the event loop. */
+/** Longer scripts would block the event loop for too long. */
 const maxLength = 16 * 1024;
 const maxForms = 10_000;
 const elementsPattern = /^(?:add|delete) element |^$/;

@@ -1,7 +1,7 @@
 /**
  * Fallback routes for the cluster DNS. Every node has the DNS addresses locally, but releases them while its agent is
- * down. Queries then follow a route to the next ready node, over the pod network. The route is permanent, because local
- * addresses take precedence over it. Pure.
+ * down. Queries then follow a route to the next ready node, over the pod network. The route can stay installed at all
+ * times, because local addresses take precedence over it. Pure.
  */
 import { isIPv6 } from 'node:net';
 import type { Node } from '../../api/generated/types/core-v1.ts';

@@ -35,7 +35,7 @@ export type Overlay = 'auto' | 'always' | 'never';
 export interface Link {
   readonly name: string;
   readonly mtu: number;
-  /** With their prefix lengths: `192.0.2.1/24`. */
+  /** The link's addresses with their prefix lengths, such as `192.0.2.1/24`. */
   readonly addresses: readonly string[];
 }
 
@@ -46,7 +46,7 @@ export interface PodNetworkInput {
   readonly overlay: Overlay;
   /** The cluster's DNS addresses. */
   readonly dns?: readonly string[];
-  /** Present while pod traffic is encrypted. */
+  /** The WireGuard device's name. Set only while pod traffic is encrypted. */
   readonly wireguardDevice?: string | undefined;
 }
 

@@ -105,7 +105,7 @@ export class PolicyEnforcer {
     for (const stop of this.#stops) stop();
   }
 
-  /** Changes of one turn of the event loop go to the kernel together. */
+  /** Schedules a sync. All changes from one turn of the event loop are sent to the kernel together. */
   #sync(): Promise<void> {
     this.#scheduled ??= new Promise<void>((resolve, reject) => {
       setImmediate(() => {

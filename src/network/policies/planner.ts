@@ -46,7 +46,7 @@ interface CompiledPolicy {
 /** Why the kernel refuses a policy's rules, if it does. */
 type RefusalOf = (policy: NetworkPolicy) => string | undefined;
 
-/** A policy that cannot be loaded still isolates its pods, and allows nothing. */
+/** The empty chain for a policy that cannot be loaded. The policy still isolates its pods, and allows nothing. */
 const closed: Chain = { rules: [] };
 
 const directions: readonly Direction[] = ['ingress', 'egress'];
@@ -141,7 +141,10 @@ export class PolicyPlanner {
     });
   }
 
-  /** Returns the policies that select a local pod, for the search for refused rules. */
+  /**
+   * Returns the policies that select a local pod, and a function that builds tables from subsets of them. `Refusals`
+   * uses it to find rules that the kernel rejects.
+   */
   trial(): Trial<NetworkPolicy> {
     const owners = new Map<string, NetworkPolicy>();
     const whole = this.#table(({ object, policy, chains }, direction) => {

@@ -8,7 +8,7 @@ import type { Direction, Peer, PolicyRule, PortMatch } from './compile.ts';
 
 type Family = 'ip' | 'ip6';
 
-/** A condition; without a family it holds for both. */
+/** An nft match expression. Without `family`, it applies to both IP families. */
 interface Match {
   readonly family?: Family;
   readonly text: string;
@@ -68,7 +68,10 @@ export function shortHash(text: string): string {
   return createHash('sha256').update(text).digest('hex').slice(0, 12);
 }
 
-/** All blocks of a family make one match: the kernel limits the length of a rule, but not the size of a set. */
+/**
+ * Combines all ipBlocks of a family into one match with a set, because the kernel limits the length of a rule but not
+ * the size of a set.
+ */
 function peerMatches(peers: readonly Peer[], direction: Direction): Match[] {
   const side = direction === 'ingress' ? 'saddr' : 'daddr';
   const blocks = peers.filter((peer) => peer.kind === 'block');

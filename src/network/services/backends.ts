@@ -6,7 +6,7 @@ import type { Service, ServicePort } from '../../api/generated/types/core-v1.ts'
 import type { Endpoint, EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
 import { printedAddress } from '../intervals.ts';
 
-/** Where this proxy runs. */
+/** The node on which this proxy runs. */
 export interface Place {
   readonly node: string;
   readonly zone: string | undefined;
@@ -30,9 +30,9 @@ interface Candidate extends Backend {
 }
 
 export interface Backends {
-  /** For traffic that may go anywhere in the cluster. */
+  /** The endpoints for the traffic policy Cluster. */
   readonly cluster: readonly Backend[];
-  /** For traffic that stays on the node. */
+  /** The endpoints on this node, for the traffic policy Local. */
   readonly local: readonly Backend[];
   /**
    * Whether any node has a usable endpoint. If so, local-only traffic without a local endpoint is dropped instead of

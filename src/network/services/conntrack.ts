@@ -32,8 +32,8 @@ export function conntrackCommands(listing: string, flows: readonly StaleFlows[])
     const [, address, port, end, endPort] = listed.exec(line) ?? [];
     const front = byFront.get(`${address} ${port}`) ?? byFront.get(port ?? '');
     if (!address || !port || !end || !endPort || !front || front.kept.has(`${end} . ${endPort}`)) continue;
-    // A flow without NAT belongs to another service on the same port, unless it began while this node port had no
-    // endpoints.
+    // Skips a node port flow without NAT, which belongs to a host program on the same port. It is stale only if the
+    // node port had no endpoints when it began.
     if (front.isNodePort && end === address && endPort === port && !front.wasEmpty) continue;
     const family = address.includes(':') ? 'ipv6' : 'ipv4';
     const args = ['-D', '-f', family, '-p', 'udp', '--orig-dst', address, '--orig-port-dst', port];

@@ -23,11 +23,11 @@ export interface Contribution {
   readonly elements: ReadonlyMap<string, ReadonlyMap<string, string>>;
   readonly chains: ReadonlyMap<string, Chain>;
   readonly sets: ReadonlyMap<string, NftSet>;
-  /** Names of the shared chains that its elements go to. */
+  /** The names of the shared chains that this Service's elements jump to. */
   readonly shared: ReadonlySet<string>;
-  /** The slot order of its endpoints, which the next plan preserves. */
+  /** The order of this Service's endpoints in the lookup maps, which the next plan preserves. */
   readonly order: ReadonlyMap<string, readonly string[]>;
-  /** Its UDP fronts with their backends. Flows to any other backend are stale. */
+  /** This Service's UDP addresses and ports with their backends. Flows to any other backend are stale. */
   readonly udp: readonly { readonly front: Front; readonly backends: readonly string[] }[];
 }
 
@@ -36,7 +36,7 @@ export interface Subject {
   readonly slices: readonly EndpointSlice[];
   readonly family: IpFamily;
   readonly place: Place;
-  /** The fronts that an older Service already claims. */
+  /** The keys of the addresses, ports and node ports (fronts) that an older Service already claims. */
   readonly lost: ReadonlySet<string>;
   readonly before: Contribution | undefined;
   /** The Service addresses that this node's DNS server handles directly. */
@@ -45,7 +45,7 @@ export interface Subject {
    * The maximum number of sets that the Service may own. The kernel looks up a set by scanning all sets of the table.
    */
   readonly maxSets: number;
-  /** Its ports that this node serves on its own addresses. */
+  /** The Service's ports that this node serves on its own addresses. */
   readonly onNode?: Grant | undefined;
 }
 
@@ -66,7 +66,10 @@ export function contribution(subject: Subject): Contribution {
   return new Builder(subject).build(fronts);
 }
 
-/** For a Service that cannot be loaded: its cluster IP refuses connections, and its other fronts forward nothing. */
+/**
+ * The contribution of a Service whose rules cannot be loaded: its cluster IP refuses connections, and its other
+ * addresses and node ports forward nothing.
+ */
 export function closedContribution({ service, family, ownDns }: Subject): Contribution {
   if (!isProxied(service)) return nothing;
   const address = (service.spec?.clusterIPs ?? [service.spec?.clusterIP])
@@ -101,8 +104,8 @@ class Builder {
     this.#admitted = ranges.length > 0 || invalid !== undefined ? rules : undefined;
     this.#isOfOtherFamily = ranges.length > 0 && own.length === 0;
     const endpoints = slices.reduce((sum, slice) => sum + (slice.endpoints?.length ?? 0), 0);
-    // Above the limit, affinity uses a hash of the client's address, which is stable until the number of endpoints
-    // changes.
+    // Affinity needs one set per port and endpoint. Above `maxSets`, it uses a hash of the client's address instead,
+    // which is stable until the number of endpoints changes.
     this.#remembersClients = (service.spec?.ports?.length ?? 0) * endpoints <= maxSets;
   }
 
@@ -134,7 +137,10 @@ class Builder {
     };
   }
 
-  /** With the external policy Local, clients inside the cluster still reach every endpoint. */
+  /**
+   * Records the valid backends of a UDP address and port. With the external policy Local these are still all endpoints,
+   * because clients inside the cluster reach them all.
+   */
   #noteUdp(front: Front, cluster: readonly string[], local: readonly string[]): void {
     const isLocalOnly = front.kind === 'cluster' && this.#subject.service.spec?.internalTrafficPolicy === 'Local';
     this.#udp.push({ front, backends: isLocalOnly ? local : [...new Set([...cluster, ...local])] });
@@ -175,8 +181,8 @@ class Builder {
   }
 
   /**
-   * A port of the Service on every address of the node, looked up like a node port. Without endpoints it needs no rule:
-   * nothing listens there, so the kernel refuses connections.
+   * Serves a port of the Service on every address of the node, through the node port map. Without endpoints it needs no
+   * rule: nothing listens there, so the kernel refuses connections.
    */
   #nodeFront(port: Front['port'], cluster: readonly string[], local: readonly string[], backends: Backends): void {
     const { service, family, ownDns, onNode } = this.#subject;
@@ -192,8 +198,8 @@ class Builder {
       this.#chains.set(firewall, { rules: [...this.#admitted, 'drop'] });
       rules.push(`jump ${firewall}`);
     }
-    // The virtual address follows the leader, not the endpoints, so forward its traffic to other nodes. That loses the
-    // client's address but serves the request.
+    // The cluster's virtual IP follows the leader, not the endpoints, so its traffic is forwarded to other nodes if
+    // there is no local endpoint. That loses the client's address but serves the request.
     const virtual = onNode?.virtualAddress;
     if (usesLocal && backends.localReady === 0 && virtual !== undefined && ofFamily(virtual))
       rules.push(`${ip} daddr ${virtual} goto ${this.#target(front, false, cluster, local, 'virtual')}`);
@@ -203,7 +209,7 @@ class Builder {
     this.#add('service-nodeports', front.key, `goto ${name}`);
   }
 
-  /** Returns the chain that picks an endpoint. `variant` distinguishes two chains of one front. */
+  /** Returns the name of the chain that picks an endpoint. `variant` distinguishes two chains for the same `front`. */
   #target(
     front: Front,
     usesLocal: boolean,
@@ -235,7 +241,7 @@ class Builder {
   }
 
   #firewall(front: Front): void {
-    // As in kube-proxy, ranges of one family do not restrict the balancer's address of the other.
+    // As in kube-proxy, source ranges of one IP family do not restrict a load balancer address of the other family.
     if (front.kind !== 'balancer' || !this.#admitted || this.#isOfOtherFamily) return;
     const address = front.key.split(' . ')[0]!;
     const name = this.#firewalls.get(address) ?? `firewall-${this.#id(front.key)}`;

@@ -62,7 +62,7 @@ async function conntrack(args: string[], logger: Logger): Promise<string> {
   }
 }
 
-/** The delay before a cleanup, in which a live endpoint, even a terminating one, completes its handshakes. */
+/** The delay before a cleanup. It lets a live endpoint, even a terminating one, complete its handshakes. */
 const answerMs = 200;
 /**
  * The pause after a cleanup, as a multiple of its duration. Scanning a large table then takes at most a fifth of the

@@ -1,6 +1,6 @@
 /**
- * Serves the health check node ports for load balancers: 200 if this node has ready endpoints of the Service, otherwise
- * 503.
+ * Serves the health check node ports for load balancers. The status is 200 if this node has ready endpoints of the
+ * Service, and 503 otherwise.
  */
 import type { Server } from 'node:http';
 import { createServer } from '../../lib/http/node-http.ts';

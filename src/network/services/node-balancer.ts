@@ -25,7 +25,10 @@ const holdMs = 10_000;
 export interface NodeBalancerOptions {
   readonly nodeName: string;
   readonly view: Pick<NetworkView, 'nodes'>;
-  /** Addresses of the cluster DNS. The proxy leaves them alone, so the agent's own listener is no conflict. */
+  /**
+   * The addresses of the cluster DNS. The proxy does not redirect them, so the agent's own listener does not count as a
+   * conflict.
+   */
   readonly ownDns: readonly string[];
   readonly clock: Clock;
   readonly logger: Logger;
@@ -35,7 +38,7 @@ export interface NodeBalancerOptions {
 }
 
 export interface NodeBalancerDecision {
-  /** By Service key. No port appears twice. */
+  /** The ports that this node serves, by Service key. No port appears twice. */
   readonly served: ReadonlyMap<string, Grant>;
   readonly report: PortReport;
 }
@@ -45,7 +48,10 @@ export class NodeBalancer {
   readonly #grants = new Map<string, Grant>();
   /** The hostPorts of this node's pods, by pod key. */
   readonly #hostPorts = new Map<string, readonly string[]>();
-  /** By granted port: when a program last listened there. A port without an entry has not been checked. */
+  /**
+   * For each port that the masters have granted to a Service, when a host program last listened on it. A port without
+   * an entry has not been checked.
+   */
   #listenedMs = new Map<string, number>();
   #last: NodeBalancerDecision | undefined;
   #cancelPoll: (() => void) | undefined;
@@ -63,7 +69,10 @@ export class NodeBalancer {
     return put(this.#hostPorts, change.key, ports.length > 0 ? ports : undefined) && this.#grants.size > 0;
   }
 
-  /** A granted port has not been checked yet; {@link decide} leaves it out until {@link check} has run. */
+  /**
+   * Whether a granted port has not been checked for listeners yet. {@link decide} omits such a port until {@link check}
+   * has run.
+   */
   get needsCheck(): boolean {
     return this.#granted().some((port) => !this.#listenedMs.has(port));
   }

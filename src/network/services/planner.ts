@@ -25,15 +25,15 @@ export interface PlannerPlace extends Place {
   readonly podRanges: readonly string[];
 }
 
-/** A UDP flow to `front` that ends anywhere but at `kept` is stale. */
+/** A UDP flow to the Service address and port `front` is stale unless its backend is in `kept`. */
 export interface StaleFlows {
   readonly family: 'ipv4' | 'ipv6';
   readonly kind: FrontKind;
   readonly front: string;
   readonly kept: readonly string[];
   /**
-   * The front had no endpoints before, or its previous state is unknown. Flows that passed without NAT are then stale
-   * too.
+   * Whether `front` previously had no endpoints, or its previous state is unknown. Flows that passed without NAT are
+   * then stale too.
    */
   readonly wasEmpty: boolean;
 }
@@ -100,7 +100,7 @@ export class ServicePlanner {
     this.#place = { ...place, suspects };
   }
 
-  /** By Service key, the ports that this node serves on its own addresses. */
+  /** Sets the ports that this node serves on its own addresses, by Service key. */
   servesOnNode(served: ReadonlyMap<string, Grant>): void {
     for (const key of [...served.keys(), ...this.#onNode.keys()])
       if (!isDeepStrictEqual(served.get(key), this.#onNode.get(key))) this.#dirty.add(key);
@@ -209,8 +209,8 @@ type Subject = {
   readonly slices: readonly EndpointSlice[];
   readonly onNode: Grant | undefined;
   /**
-   * If `oversize` or `refusal` is set, the Service forwards nothing. A refused Service keeps its fronts, so that no
-   * other Service gets its traffic.
+   * If `oversize` or `refusal` is set, the Service forwards nothing. A refused Service keeps its claim to its addresses
+   * and ports, so that no other Service gets its traffic.
    */
   readonly oversize: string | undefined;
   readonly refusal: string | undefined;
@@ -220,7 +220,10 @@ class FamilyPlanner {
   readonly #family: IpFamily;
   readonly #tables: TablePlanner;
   readonly #contributions = new Map<string, Contribution>();
-  /** The Services that claim each front, oldest first. Two Services may name the same external address. */
+  /**
+   * The Services that claim each address and port (front), oldest first. Two Services may name the same external
+   * address.
+   */
   readonly #claims = new Map<string, { key: string; since: string }[]>();
   readonly #fronts = new Map<string, readonly string[]>();
   #isUsed: boolean;
@@ -295,7 +298,10 @@ class FamilyPlanner {
     return this.#tables.table(own);
   }
 
-  /** Updates a Service's claims on fronts. Returns the other Services that may have gained or lost a front. */
+  /**
+   * Updates a Service's claims on addresses and ports (fronts). Returns the other Services that may have gained or lost
+   * one.
+   */
   #claim(key: string, service: Service | undefined): string[] {
     const fronts = service && isProxied(service) ? frontsOf(service, this.#family).map((front) => front.key) : [];
     const touched: string[] = [];

@@ -8,7 +8,10 @@ import type { IpFamily } from './fronts.ts';
  */
 export const masqueradeBit = '0x4000';
 export const markForMasquerade = `meta mark set meta mark or ${masqueradeBit}`;
-/** The first index of a front's local endpoints. Lower indexes hold its cluster-wide endpoints. */
+/**
+ * The index at which a Service port's local endpoints start in the endpoint map. Lower indexes hold its cluster-wide
+ * endpoints.
+ */
 export const localOffset = 1 << 16;
 
 export function words(family: IpFamily) {
@@ -65,12 +68,15 @@ export function sharedChain(name: string, family: IpFamily): Chain {
   };
 }
 
-/** Returns the name of the map in which a front's endpoints are looked up. */
+/** Returns the name of the nft map in which a Service port's endpoints are looked up. */
 export function endpointMap(isNodePort: boolean, protocol: Protocol): string {
   return `${isNodePort ? 'nodeport-' : ''}endpoints-${protocol}`;
 }
 
-/** Returns the type of an {@link endpointMap}, which maps a front and an index to an endpoint. */
+/**
+ * Returns the type of an {@link endpointMap}, which maps a Service address and port (or a node port) and an index to an
+ * endpoint.
+ */
 export function endpointMapType(isNodePort: boolean, protocol: Protocol, family: IpFamily): string {
   const { ip } = words(family);
   return `typeof ${lookupKey(isNodePort, protocol, family)} . numgen random mod 1 : ${ip} daddr . ${protocol} dport`;

@@ -62,7 +62,7 @@ export class ServiceProxy {
   readonly #reporter: ProblemReporter;
   readonly #unsubscribe: () => void;
   readonly #unsubscribeSuspects: () => void;
-  /** The flows to delete once the kernel has the new rules. They are kept across a refused plan. */
+  /** The flows to delete once the kernel has the new rules. They stay queued if the kernel refuses a table. */
   readonly #staleFlows = new Map<string, StaleFlows>();
   #hasLost = false;
   #complete = false;

@@ -36,7 +36,7 @@ export class Generator {
       this.#spell(0x0a60_0001n + BigInt(index), 'IPv4'),
       this.#spell((0xfd96n << 112n) + BigInt(index + 1), 'IPv6'),
     ];
-    // Few values, so that Services name the same address in different spellings.
+    // Draws from only nine values, so that Services name the same address in different spellings.
     const shared = () => this.#spell((0x64_ff9bn << 96n) + 0xc000_0200n + BigInt(prng.integer(1, 9)), 'IPv6');
     const outside = () => (prng.chance(0.5) ? shared() : this.#address(this.#family()));
     const service: Service = {
@@ -59,7 +59,7 @@ export class Generator {
     return { service, slices };
   }
 
-  /** Mostly short, sometimes up to `long`. */
+  /** Returns a list that usually has up to 2 items, and sometimes up to `long`. */
   #list<T>(make: () => T, long: number): T[] {
     return Array.from({ length: this.#prng.integer(0, this.#prng.chance(0.15) ? long : 2) }, make);
   }
@@ -94,7 +94,10 @@ export class Generator {
     return this.#spell(this.#value(family), family);
   }
 
-  /** Groups of only zeros or ones are frequent: they make `::` and the ends of the address space. */
+  /**
+   * Returns a random address. 16-bit groups of all zeros or all ones are frequent, to produce `::` and the ends of the
+   * address space.
+   */
   #value(family: IpFamily): bigint {
     let value = 0n;
     for (let bits = 0; bits < widthOf(family); bits += 16)

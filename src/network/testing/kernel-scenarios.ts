@@ -55,7 +55,7 @@ const common = {
 const proxy = new ServiceProxy({ ...common, forget: async () => {}, forgetHalfOpen: async () => {} });
 const enforcer = new PolicyEnforcer({ ...common, dns: [], live: Promise.resolve() });
 
-// Both become ready in a later microtask.
+// The proxy and the enforcer become ready in a later microtask.
 await sleep(0);
 
 let revision = 0n;
@@ -203,7 +203,7 @@ const scenarios: Record<string, (...numbers: number[]) => Promise<void>> = {
     assert.match(events.join('\n'), /^s3 InvalidSourceRanges: .*"office"[^\n]*$/);
   },
 
-  /** Each round replaces the objects of the round before, so that differences are loaded too. */
+  /** Each round replaces the previous round's objects, so that incremental updates are tested too. */
   async generated(seed, rounds, perRound) {
     const generator = new Generator(new Prng(seed));
     const verdicts = new Set<boolean>();

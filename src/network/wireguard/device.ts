@@ -46,7 +46,7 @@ export async function removeDevices(namespaceFile?: string): Promise<void> {
   // Routing rules disappear with their namespace.
   if (namespaceFile !== undefined) return;
   for (const family of ['-4', '-6']) {
-    // This fails on a kernel without policy routing or IPv6, which has no rules either.
+    // Listing fails on a kernel without policy routing or IPv6, which has no rules to delete either.
     const rules = await ip(family, 'rule', 'show', 'table', String(routeTable)).catch(() => '');
     for (const _ of rules.matchAll(/^\d+:/gm)) await ip(family, 'rule', 'delete', 'table', String(routeTable));
   }

@@ -12,7 +12,7 @@ import { makeDirectory, renameDurably, replaceFile } from '../../lib/fs/durable-
 
 export const keyLifeMs = 30 * 24 * 3_600_000;
 const keyBytes = 32;
-/** What precedes a raw X25519 key in PKCS #8 (RFC 8410). */
+/** The bytes that precede a raw X25519 key in PKCS #8 (RFC 8410). */
 const pkcs8Prefix = Buffer.from('302e020100300506032b656e04220420', 'hex');
 
 export interface KeyRequest {
@@ -25,7 +25,7 @@ export interface KeyRequest {
 export interface PublicKeys {
   /** The public key of {@link KeyStore.file}. */
   readonly current: string;
-  /** Differs from `current` during a rotation. */
+  /** The public key to put on the Node. It differs from `current` during a rotation. */
   readonly toPublish: string;
 }
 
@@ -45,7 +45,7 @@ export class KeyStore {
     return existsSync(this.#directory);
   }
 
-  /** Creates a missing or damaged key, and begins or completes a rotation. */
+  /** Creates the key if it is missing or damaged, and begins or completes a rotation. */
   async reconcile({ published, isRotationRequested, nowMs }: KeyRequest): Promise<PublicKeys> {
     const next = await readPublicKey(this.#next);
     if (next !== undefined && next === published) {

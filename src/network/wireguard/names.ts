@@ -19,7 +19,7 @@ export const wireguardPort = 51_884;
 export const wireguardOverheadBytes = 80;
 export const devicePrefix = 'trimast-wg';
 
-/** On a Node. Node restriction lets a node write only its own. */
+/** The Node annotation that holds the node's public key. Node restriction lets a node write only its own Node. */
 export const publicKeyAnnotation = 'network.trimast.io/wireguard-public-key';
 /** A Node annotation, with any value, that requests a key rotation. The node removes it. */
 export const rotateAnnotation = 'network.trimast.io/rotate-wireguard-key';
@@ -29,7 +29,10 @@ export const routeTable = 51_884;
 /** The packet mark bit of Service traffic that goes to another node's own address. */
 export const serviceMark = '0x1000';
 
-/** `wireguard-go` names its control socket after the device, and nodes of local clusters share that directory. */
+/**
+ * Derives a unique device name from the data directory. `wireguard-go` names its control socket after the device, and
+ * the nodes of a local cluster share the socket directory.
+ */
 export function deviceName(dataDir: string): string {
   return devicePrefix + createHash('sha256').update(dataDir).digest('hex').slice(0, 5);
 }

@@ -30,7 +30,7 @@ export interface PeerInput {
 
 export interface PeerPlan {
   readonly peers: readonly Peer[];
-  /** Pod traffic to these nodes is dropped. */
+  /** One message for each node or address to which pod traffic is dropped. */
   readonly problems: readonly string[];
 }
 

@@ -38,8 +38,8 @@ export function deviceCommands(present: DeviceState, wanted: WantedDevice): stri
   const wantedKeys = new Set(wanted.peers.map(({ publicKey }) => publicKey));
   const removed = present.peers.filter(({ publicKey }) => !wantedKeys.has(publicKey));
   const changed = wanted.peers.filter((peer) => describe(peer) !== describe(known.get(peer.publicKey)));
-  // Turning a keepalive on starts a handshake at once. After a key change both sides do that, and the later attempt
-  // succeeds. Otherwise a peer could wait 5 to 15 seconds before it tries again.
+  // The peers to start a handshake with, by briefly turning a keepalive on. After a key change both sides do that, and
+  // the later attempt succeeds. Otherwise a peer could wait 5 to 15 seconds before it tries again.
   const greeted = wanted.peers.filter(({ publicKey }) => isNewKey || !known.has(publicKey));
   return [
     ...(present.port === wireguardPort ? [] : [['listen-port', String(wireguardPort)]]),

@@ -24,7 +24,7 @@ import {
 } from './messages.ts';
 import { readPreviousIdentity, savePreviousIdentity } from './previous-identity.ts';
 
-/** The delay before the first round, so that more urgent startup work runs first. */
+/** The minimum delay before the first certificate check, so that more urgent startup work runs first. */
 const firstMs = 2_000;
 const retryMs = 10_000;
 /**
@@ -34,7 +34,10 @@ const reloadMs = 3_000;
 const shortestPauseMs = 500;
 
 export interface KeeperOptions {
-  /** The first is the member's own. The others belong to nodes that this process simulates, and share its `caFile`. */
+  /**
+   * The certificates to renew. The first is the member's own. The others belong to nodes that this process simulates,
+   * and share its `caFile`.
+   */
   readonly identities: readonly TlsFiles[];
   /** Returns the current host:port addresses of the masters. */
   readonly masters: () => readonly string[];
@@ -78,7 +81,7 @@ class Keeper {
     this.#timer = setTimeout(() => void this.#round().then((ms) => this.#plan(ms)), pauseMs).unref();
   }
 
-  /** Runs one round. Resolves with the delay until the next. */
+  /** Reports to a master and renews the certificates that are due. Resolves with the delay until the next check. */
   async #round(): Promise<number> {
     const { identities, logger } = this.#options;
     let pauseMs = Number.POSITIVE_INFINITY;
@@ -87,7 +90,8 @@ class Keeper {
       try {
         const answer = await this.#keep(files).catch((error: unknown) => this.#recover(files, error));
         pauseMs = Math.min(pauseMs, answer.againMs);
-        // Simulated nodes share the member's CA state, so skip them unless it changed or one of them is due.
+        // Simulated nodes share the member's CA file, so they are skipped unless the CAs or the member's certificate
+        // are changing, or one of their certificates is due.
         if (index === 0 && !answer.busy && !this.#anyDue(identities)) break;
       } catch (error) {
         if (this.#stopped) break;
@@ -114,7 +118,8 @@ class Keeper {
         'the set of trusted CAs has changed',
       );
     const due = this.#isDue(certificate);
-    // During a CA rotation, trust the new CA in one round and renew with it only in a later one.
+    // During a CA rotation, the member first trusts the new CA, and renews early only after a later report. A
+    // certificate that is due is renewed at once.
     if (due || (answer.renew && !changed)) {
       await this.#renew(files, pems, certificate, master);
       changed = true;
@@ -124,9 +129,10 @@ class Keeper {
   }
 
   /**
-   * Uses the previous identity to replace a certificate that was issued under a wrong clock.
+   * If the current certificate is invalid by the local clock, for example because it was issued under a wrong clock,
+   * renews it using the previous certificate.
    *
-   * @throws `failure` if that is not the problem
+   * @throws `failure` if the current certificate is valid, or there is no valid previous one
    */
   async #recover(files: TlsFiles, failure: unknown): Promise<{ againMs: number; busy: boolean }> {
     const certificate = new X509Certificate(readFileSync(files.certFile));
@@ -173,7 +179,10 @@ class Keeper {
     throw failure;
   }
 
-  /** Checks only the first and last certificates. There may be thousands, and they were issued in sequence. */
+  /**
+   * Checks only the first and last simulated nodes' certificates. There may be thousands, and they were issued in
+   * sequence.
+   */
   #anyDue(identities: readonly TlsFiles[]): boolean {
     return [identities[1] ?? identities[0]!, identities.at(-1)!].some((files) =>
       this.#isDue(new X509Certificate(readFileSync(files.certFile))),

@@ -1,6 +1,7 @@
 /**
  * The certificate and key that a member had before its last renewal, as one PEM file beside its key. A certificate that
- * was signed while clocks were ahead is refused once they are corrected. The previous one can then request another.
+ * was signed while clocks were ahead is refused once they are corrected. The member can then authenticate with the
+ * previous certificate to request a new one.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import type { TlsFiles } from '../../lib/grpc/service.ts';

@@ -2,7 +2,10 @@
 import { type CertificateAuthority, pemOf, serialNumber } from '../certificate-authority.ts';
 import { x509 } from '../x509-library.ts';
 
-/** The status that issues a certificate of one hour with the earliest `beginRefreshAt` that the API allows. */
+/**
+ * Returns a PodCertificateRequest status with a one-hour certificate and the earliest `beginRefreshAt` that the API
+ * allows.
+ */
 export async function issuedStatus(ca: CertificateAuthority, stubBase64: string, notBeforeMs: number) {
   const at = (minutes: number) => new Date(Math.floor(notBeforeMs / 1000) * 1000 + minutes * 60_000);
   const text = (minutes: number) => at(minutes).toISOString().replace('.000', '');

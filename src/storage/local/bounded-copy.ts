@@ -13,18 +13,21 @@ import { type ByteRange, MissedWritesError } from './changed-chunks.ts';
 import { PauseError } from './freeze.ts';
 import type { WriteTracker } from './write-tracker.ts';
 
-/** A pre hook may hold a lock in a database, so few passes run between the hooks. */
+/** The limits on catch-up passes. A pre hook may hold a lock in a database, so few passes run between the hooks. */
 const maxPasses = { beforeHooks: 10, betweenHooks: 3 };
-/** Further passes are not worth their time once one is this short. */
+/** Catch-up passes stop once one takes no longer than this. */
 const shortPassMs = 1_000;
-/** The share of the limit that a trial may take. The rest is for variation, and for the freeze itself. */
+/**
+ * The share of the pause limit that a trial copy may take. The rest is a margin for variation and for the freeze
+ * itself.
+ */
 const trialShare = { pass: 0.5, whole: 0.7 };
 
 export interface CopySteps {
   nowMs(): number;
-  /** Writes the volume's dirty pages to its image, which a freeze would do with the writers waiting. */
+  /** Writes the volume's dirty pages to its image. Otherwise the freeze would do so while writers are blocked. */
   flush(): Promise<void>;
-  /** Changes with every write to the image. */
+  /** Returns the device's count of written sectors, which changes with every write to the image. */
   writtenSectors(): Promise<number>;
   whileFrozen(limitMs: number, work: (signal: AbortSignal) => Promise<void>): Promise<void>;
   track(): Promise<WriteTracker | undefined>;
@@ -35,8 +38,8 @@ export interface CopySteps {
 }
 
 /**
- * Calls `take` once. It is called again for each fallback method, and the copy reflects a moment during the last
- * `take`.
+ * Wraps the copy, for example in hooks, and must call `take` once. The wrapper is called again for each fallback
+ * method, and the copy reflects a moment during the last `take`.
  */
 export type Around = (take: () => Promise<void>) => Promise<void>;
 
@@ -57,7 +60,8 @@ export async function copyWithinPause(steps: CopySteps, limits: CopyLimits): Pro
     await around(async () => {
       await catchUp(steps, maxPauseMs, maxPasses.betweenHooks);
       await underFreeze(steps, maxPauseMs, steps.reflink).catch((error: unknown) => {
-        // A reflink takes time for each extent, so that of a fragmented image can be too slow.
+        // Falls back to a plain copy if there is space. A reflink takes time for each extent, so it can be too slow for
+        // a fragmented image.
         if (!limits.hasRoomForCopy()) throw error;
         isShared = false;
       });
@@ -80,7 +84,7 @@ async function copyTracked(
   around: Around,
 ): Promise<string | undefined> {
   await steps.copyAll();
-  // Otherwise the freeze would compete for the disk with the writeback of the copy.
+  // Syncs the copy first, because otherwise its writeback would compete for the disk during the freeze.
   await steps.syncCopy();
   await catchUp(steps, maxPauseMs, maxPasses.beforeHooks, tracker);
   let missed: string | undefined;
@@ -98,8 +102,8 @@ async function copyTracked(
 }
 
 /**
- * Flushes, and copies the tracked changes, until a pass is short. The next one then has only the writes of that short
- * time to handle.
+ * Repeatedly flushes the volume and copies the tracked changes, until one pass is short enough. The freeze that follows
+ * then handles only the writes of that short time.
  */
 async function catchUp(steps: CopySteps, maxPauseMs: number, passes: number, tracker?: WriteTracker): Promise<void> {
   for (let pass = 1; ; pass++) {

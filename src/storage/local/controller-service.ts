@@ -169,7 +169,10 @@ function sourceMessage({ kind, id }: ContentSource): MessageInitShape<typeof Vol
   return { type: { case: 'volume', value: { volumeId: id } } };
 }
 
-/** The driver has no parameters, so any is rejected to expose typos. The metadata that provisioners add is allowed. */
+/**
+ * The driver has no parameters of its own, so it rejects all of them to expose typos. Only the `csi.storage.k8s.io/`
+ * metadata that provisioners add is allowed.
+ */
 function refuseParameters(parameters: Readonly<Record<string, string>>): void {
   const unknown = Object.keys(parameters).find((name) => !name.startsWith('csi.storage.k8s.io/'));
   if (unknown !== undefined) throw new GrpcError(grpcStatus.invalidArgument, `there is no parameter "${unknown}"`);

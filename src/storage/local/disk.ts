@@ -50,7 +50,10 @@ export class Disk {
     });
   }
 
-  /** The bytes that can be allocated now without using the free-space reserve. Unallocated commitments are ignored. */
+  /**
+   * The bytes that can be allocated now without using the free-space reserve. Space that is promised to volumes but not
+   * yet allocated is not subtracted.
+   */
   async allocatable(): Promise<number> {
     const [{ blocks, bavail, bsize }, isShared] = await Promise.all([statfs(this.folder), this.#isShared()]);
     return roomOf({ sizeBytes: blocks * bsize, freeBytes: bavail * bsize, isShared, held: [] });

@@ -122,7 +122,7 @@ describe.skipIf(!canMount)('local volume driver', () => {
     const place = await driver.mount(volumeId);
     const file = join(place, 'data');
     const data = Buffer.alloc(30 * 1024 ** 2, 'data');
-    // Deleting a file must not give its space away.
+    // Deleting a file in the volume must not release the image's space to the host disk.
     await writeFile(file, data, { flush: true });
     await run('rm', [file]);
     for (const path of [place, disk]) await run('sync', ['--file-system', path]);

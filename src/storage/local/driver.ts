@@ -27,7 +27,7 @@ export interface LocalStorageOptions {
   readonly nodeName: string;
   /** The directories for volumes, one per disk. */
   readonly disks: readonly string[];
-  /** Directories that may hold volumes and get no new ones, besides those that the driver remembers. */
+  /** Directories that may still hold volumes but get no new ones, in addition to those in `used-disks.json`. */
   readonly formerDisks?: readonly string[];
   /** The directory for the driver's own state. */
   readonly stateFolder: string;

@@ -22,7 +22,7 @@ export async function formatImage(image: string, inodes = 0): Promise<void> {
   // mkfs rounds the inodes of each block group down to a multiple of 8, so the first request can fall short.
   for (const wanted of [inodes, Math.ceil(inodes * 1.05) + 64])
     if ((await inodeCount(image)) < inodes) await format('-N', String(wanted));
-  // mkfs has root_perms only since e2fsprogs 1.47.1.
+  // Sets the root directory's mode with debugfs, because mkfs has `root_perms` only since e2fsprogs 1.47.1.
   await run('debugfs', ['-w', '-R', 'set_inode_field / mode 040777', image]);
 }
 
@@ -50,13 +50,15 @@ async function readSuperblock(image: string, field: number): Promise<number> {
  * retried.
  */
 export async function mountImage(image: string, target: string, options: readonly string[]): Promise<void> {
-  // A loop device turns discards and the zeroing of inode tables into holes in the image.
+  // Disables discards and lazy inode table zeroing, which a loop device would turn into holes in the image.
   const all = ['loop', ...options, 'nodiscard', 'noinit_itable'];
-  // Otherwise mount would reuse the read-only loop device of a backup that is ending, and give pods a read-only volume.
+  // Forces read-write, because otherwise mount would reuse the read-only loop device of a backup that is ending, and
+  // give pods a read-only volume.
   const access = options.some((flags) => flags.split(',').includes('ro')) ? [] : ['--read-write'];
   const mount = () => run('mount', [...access, '-t', 'ext4', '-o', all.join(','), image, target]);
   await mount().catch(async (error) => {
-    // e2fsck cannot detect that an image is mounted through a loop device.
+    // Runs e2fsck only if no loop device is attached, because e2fsck cannot detect that an image is mounted through
+    // one.
     if (!(await isDetached(image))) throw error;
     if ((await runForCode('e2fsck', ['-p', image])) > mended) throw error;
     await mount();

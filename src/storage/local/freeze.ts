@@ -12,7 +12,8 @@ export const freezeGuardName = 'trimast-freeze';
 const thawAllowanceMs = 500;
 
 /**
- * The working directory keeps the volume mounted, so the script cannot freeze the file system below the mount point.
+ * The guard script. Its working directory keeps the volume mounted, so it cannot freeze the parent file system by
+ * accident after an unmount.
  */
 const guarding = `
 timeout --foreground -s KILL "$4" cat <&3 >/dev/null 2>&1 3>&- &

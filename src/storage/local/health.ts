@@ -25,7 +25,7 @@ export async function problemsOf({ disk, record }: Found<VolumeRecord>): Promise
       const message = `its file system has errors. ${log}, stop its pods and run "e2fsck -f ${image}" there`;
       problems.push({ status: Health.DATA_LOSS, reason: 'FileSystemErrors', message });
     }
-    // A failed write of file content is only a warning to ext4.
+    // ext4 counts a failed write of file content only as a warning.
     else if ((await counter(device, 'warning_count')) > 0) {
       const message = `the kernel warned about its file system, as it does when a write fails. ${log}`;
       problems.push({ status: Health.DEGRADED, reason: 'FileSystemWarnings', message });

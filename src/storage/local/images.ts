@@ -54,7 +54,10 @@ export async function allocatedBytes(path: string): Promise<number> {
   return (found?.blocks ?? 0) * sectorBytes;
 }
 
-/** A user waits for a CSI snapshot or clone, so its limit allows a whole copy under the freeze even on a slow disk. */
+/**
+ * The default pause limit, used for CSI snapshots and clones. A user is waiting for those, so it allows a whole copy
+ * under the freeze even on a slow disk.
+ */
 const patientPause = { baseMs: 60_000, bytesPerMs: 5_000 };
 
 export interface CopyOptions extends Partial<Pick<CopyLimits, 'around' | 'hasRoomForCopy'>> {

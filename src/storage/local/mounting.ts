@@ -46,8 +46,8 @@ export class Mounting {
   }
 
   /**
-   * `options` are those of `mount -o`. `asBlock` is the requested volume mode, which settles the mode of a rebuilt
-   * record.
+   * `options` are those of `mount -o`. `asBlock` is the requested volume mode. It replaces the guessed mode of a record
+   * that was rebuilt from its image.
    */
   stage(id: string, path: string, options: readonly string[], asBlock?: boolean): Promise<void> {
     return this.#turns.run(id, async () => {
@@ -69,7 +69,8 @@ export class Mounting {
       }
       if (options.includes('ro')) return;
       await this.#grow(found).catch(async () => {
-        // A volume that pods may be using keeps its size, and NodeExpandVolume says why.
+        // Online growth failed. If pods may be using the volume, it keeps its size and NodeExpandVolume reports why.
+        // Otherwise it is unmounted and grown offline.
         if (places.some((place) => place !== staging)) return;
         await unmountAll(staging);
         const isUnused = await isDetached(image);
@@ -77,13 +78,13 @@ export class Mounting {
         await mountImage(image, staging, options);
         if (isUnused) await this.#hasGrown(found);
       });
-      // Some programs require an empty directory. e2fsck recreates lost+found when it needs it.
+      // Removes lost+found, because some programs require an empty directory. e2fsck recreates it when needed.
       await rmdir(join(staging, 'lost+found')).catch(() => undefined);
     });
   }
 
   unstage(id: string, path: string): Promise<void> {
-    // Otherwise the next pod would wait for a backup's hooks and its whole copy.
+    // Cancels a backup's snapshot in progress, or the next pod would wait for the backup's hooks and its whole copy.
     this.#volumes.readers.cancelCopies(id);
     return this.#turns.run(id, async () => {
       await unmountAll(await realPlace(path));

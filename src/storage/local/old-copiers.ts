@@ -33,11 +33,12 @@ export async function findCopiers(): Promise<Copier[]> {
 export async function endOldCopiers(isOwnVolume: (id: string) => boolean): Promise<string[]> {
   const copiers = (await findCopiers()).filter(({ volumeId }) => isOwnVolume(volumeId));
   for (const { pid } of copiers) {
-    // A stopped script starts no further child.
+    // Stops the script first, so that it starts no further child.
     signalProcess(pid, 'SIGSTOP');
     const children = (await listProcesses()).filter(({ parent }) => parent === pid);
     for (const child of children) signalProcess(child.pid, 'SIGKILL');
-    // A copy can take long to die on a busy disk, and is harmless. An `fsfreeze` must exit before the volume is thawed.
+    // Does not wait for `cp` and `sync`, which are harmless and can take long to die on a busy disk. An `fsfreeze` must
+    // exit before the volume is thawed.
     const awaited = children.filter(({ name }) => name !== 'cp' && name !== 'sync').map((child) => child.pid);
     await endProcesses([pid, ...awaited], endWithinMs);
   }

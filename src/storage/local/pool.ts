@@ -53,7 +53,8 @@ export class Pool {
       const missing: string[] = [];
       for (const folder of this.#missing) if (!(await this.#openDisk(folder))) missing.push(folder);
       this.#missing = missing;
-      // A former disk may hold a stale copy of a volume that was moved to the missing one.
+      // Formerly configured disks stay closed while a configured disk is missing, because they may hold a stale copy of
+      // a volume that was moved to the missing disk.
       if (missing.length > 0) return;
       await this.#openFormerDisks();
       this.#isComplete = true;
@@ -197,7 +198,7 @@ export class Pool {
   /** Disks that are no longer configured keep serving the volumes that they hold. */
   async #openFormerDisks(): Promise<void> {
     const { stateFolder, formerDisks = [] } = this.#options;
-    // A link or a bind mount gives one directory two paths.
+    // Compares directories by device and inode, because a symbolic link or a bind mount gives one directory two paths.
     const identityOf = (folder: string) =>
       stat(folder).then(
         ({ dev, ino }) => `${dev}:${ino}`,

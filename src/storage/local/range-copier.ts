@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import type { ByteRange } from './changed-chunks.ts';
 
-/** Inline, so that the thread needs no installed file. */
+/** The worker's source code. It is inline, so that the thread needs no installed file. */
 const copying = `
 const { closeSync, openSync, readSync, writeSync } = process.getBuiltinModule('node:fs');
 const { parentPort, workerData: { from, to } } = process.getBuiltinModule('node:worker_threads');

@@ -50,7 +50,7 @@ export class Readers {
   }
 
   /**
-   * Aborts a conflicting reader, and resolves to whether there was one once it has stopped. The caller must hold the
+   * Aborts a conflicting reader and waits for it to stop. Resolves to whether there was one. The caller must hold the
    * volume's lock.
    */
   async end(id: string, cause: 'mounted' | 'moved' | 'deleted'): Promise<boolean> {

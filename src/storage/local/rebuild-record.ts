@@ -3,7 +3,7 @@ import { open } from 'node:fs/promises';
 import type { VolumeRecord } from './records.ts';
 
 const volumeId = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
-/** `s_magic` of the superblock. */
+/** The offset and value of `s_magic` in the ext4 superblock. */
 const ext4Magic = { offset: 1080, value: 0xef53 };
 
 /**

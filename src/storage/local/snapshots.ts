@@ -58,7 +58,8 @@ export class Snapshots {
       };
       return disk.snapshots.add(draft, async (image) => {
         let { createdMs } = draft;
-        // The copy shows the volume as it is when the freeze ends, which can be long after the start.
+        // Sets the creation time after the copy, which shows the volume as of the freeze. That can be long after the
+        // start.
         const around: Around = async (take) => {
           await take();
           createdMs = Date.now();

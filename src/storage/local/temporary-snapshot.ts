@@ -79,11 +79,12 @@ export async function withTemporarySnapshot<T>(
     const canceled = options.signal ? AbortSignal.any([options.signal, unstaged]) : unstaged;
     const mountPoint = await volumes.frozenPlace(source, isBlock);
     if (!isShared) await reserve(image);
-    // A pre hook may have written a dump, which needs space too.
+    // Reserves space again before the copy, because a pre hook may have written a dump.
     const around: Around = (copy) => options.around(() => reserve(image).then(copy), canceled);
     const limits = { ...options, around, hasRoomForCopy: () => guard === undefined, isDurable: false };
     const copy = (signal: AbortSignal) => copyImage(source, image, mountPoint, { ...limits, signal });
-    // Shared blocks take space later, when the volume overwrites them.
+    // Releases the reservation after a plain copy. A reflink keeps it, because shared blocks take space later, when the
+    // volume overwrites them.
     if (!(await (isShared ? copy(canceled) : whileRoomLasts(disk, canceled, copy))))
       disk.reservations.delete(reservation);
   };
@@ -93,7 +94,7 @@ export async function withTemporarySnapshot<T>(
         await volumes.readers.copying(id, (unstaged) => turns.run(id, () => take(image, unstaged)));
         return await use({ image, record, signal: guard?.signal ?? new AbortController().signal });
       } finally {
-        // The guard's error replaces the reader's, which is only a consequence.
+        // If the space guard dropped the snapshot, its error replaces that of `use`, which is only a consequence.
         await guard?.release();
       }
     });
@@ -166,7 +167,8 @@ async function chooseDisk({ pool, volumes }: SnapshotParts, found: Found<VolumeR
  */
 async function trimFor(roomBytes: number, mountPoint: string, disk: Disk): Promise<boolean> {
   const { blocks, bfree, bsize } = await statfs(mountPoint);
-  // The holes must be allocated again, which a disk that is nearly full might not allow.
+  // Skips the trim if the live data would not fit anyway, or if the disk is full, because the holes must be allocated
+  // again afterwards.
   if ((blocks - bfree) * bsize > roomBytes || (await disk.room()) === 0) return false;
   // If the disk does not support discards, the snapshot is refused for its size.
   await run('fstrim', [mountPoint]).catch(() => undefined);

@@ -45,7 +45,10 @@ export class Transfers {
     return Math.max(0, ...(await Promise.all(this.#pool.configuredDisks.map((disk) => disk.room()))));
   }
 
-  /** Refuses new mounts from now on. Resolves to whether an earlier mount still exists. */
+  /**
+   * Seals the volume for a move to the node `reader`, so that new mounts are refused. Resolves to whether an earlier
+   * mount still exists.
+   */
   seal(id: string, reader: string): Promise<boolean> {
     return this.#turns.run(id, async () => {
       const { image } = await this.#find(id);

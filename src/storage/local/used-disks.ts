@@ -12,7 +12,7 @@ export function readUsedDisks(stateFolder: string): string[] {
   return Array.isArray(kept) ? kept.filter((entry) => typeof entry === 'string') : [];
 }
 
-/** Whether a directory holds a volume or a snapshot. An unreadable directory is assumed to. */
+/** Whether a directory holds a volume or a snapshot. Returns true if the directory cannot be read. */
 export function holdsVolumes(disk: string): boolean {
   try {
     return ['volumes', 'snapshots'].some(

@@ -34,7 +34,7 @@ export class Volumes {
   readonly #pool: Pool;
   readonly #turns: KeyedSemaphore;
 
-  /** `turns` holds one lock per volume or snapshot ID. Its holder may read and change the image. */
+  /** `turns` holds one lock per volume or snapshot ID. The holder of a lock may read and change that image. */
   constructor(pool: Pool, turns: KeyedSemaphore) {
     this.#pool = pool;
     this.#turns = turns;

@@ -17,9 +17,9 @@ const event = 'events/block/block_rq_complete';
 const bufferKib = 16 * 1024;
 const leastBufferKibPerCpu = 512;
 const drainEveryMs = 50;
-/** The kernel returns a page or two for each read. */
+/** The limit on reads per drain. It is high because the kernel returns only a page or two for each read. */
 const maxReadsPerDrain = 10_000;
-/** A child process holds the trace open for a moment between its fork and its exec. */
+/** Removal is retried, because a child process holds the trace open for a moment between its fork and its exec. */
 const removal = { tries: 20, pauseMs: 100 };
 
 export interface WriteTracker {

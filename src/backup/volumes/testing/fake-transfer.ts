@@ -40,7 +40,7 @@ export class FakeTransfer {
   lastWrite = 0;
   effects = 0;
   copiesFail = false;
-  /** The volume that the pod has open. It stays open for one pass after the pod is deleted. */
+  /** The volume that the pod has open. It stays open for one more reconciliation after the pod is deleted. */
   #mounted: string | undefined = 'n1/id-a';
   readonly #running = new Set<string>();
   #hasCrashed = false;
@@ -73,7 +73,7 @@ export class FakeTransfer {
     this.#running.clear();
   }
 
-  /** One pass of the controller, and then of the workload. */
+  /** Runs one reconciliation of the controller, and then one step of the workload. */
   async pass(): Promise<void> {
     const { transfer, volume, podNode, nodes } = structuredClone(this.api);
     const app = pod('a');
@@ -101,7 +101,8 @@ export class FakeTransfer {
     if (!api.podNode || !this.disks.has(this.#mounted ?? '')) this.#mounted = undefined;
     if (!api.isHeld) api.podNode ??= bound.split('/')[0];
     const canMount = this.disks.has(bound) && !this.seals.has(bound) && bound.startsWith(`${api.podNode}/`);
-    // Only a move has writes to lose. The pod of a restore is left waiting, so that the restored content can be seen.
+    // Only the pod of a move mounts the new volume, to show lost writes. After a restore the pod stays pending, so that
+    // it does not overwrite the restored content.
     if (canMount && !api.transfer.spec.restore) this.#mounted ??= bound;
   }
 
@@ -177,7 +178,8 @@ export class FakeTransfer {
   }
 
   /**
-   * Takes two calls. Like the real agent, it never replaces a volume, and serves only one that is sealed and unused.
+   * Simulates a copy job, which finishes on the second call. Like the real agent, it never replaces a volume, and
+   * copies only from a source that is sealed against new mounts and is unused.
    */
   #copy(key: string, source: string | undefined): JobAnswer {
     const isServed = !source || (this.disks.has(source) && this.seals.has(source) && this.#mounted !== source);

@@ -12,7 +12,10 @@ import { completionTags, failureTags, ownerTags } from '../records.ts';
 import { planExpiry, removalSteps } from '../retention.ts';
 import { claim, node, stored, volume } from './objects.ts';
 
-/** `partial` data has a failure record and `interrupted` data has none. The last two come from an outdated agent. */
+/**
+ * `partial` data has a failure record and `interrupted` data has none. The two `unverified` outcomes come from an agent
+ * that writes no records.
+ */
 export type Outcome = 'complete' | 'failed' | 'partial' | 'interrupted' | 'unverified' | 'unverified partial';
 
 export interface Truth {

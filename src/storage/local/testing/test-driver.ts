@@ -69,7 +69,7 @@ export class TestDriver {
     await this.controller.unary(Controller.method.deleteVolume, { volumeId });
   }
 
-  /** Stages and publishes. Resolves to where a pod would see it. */
+  /** Stages and publishes the volume. Resolves to the target path. */
   async mount(volumeId: string, volumeCapability: Capability = asFileSystem, name = ''): Promise<string> {
     const stagingTargetPath = this.staging + name;
     const targetPath = this.target + name;
@@ -98,7 +98,8 @@ export class TestDriver {
     const mounts = (await readMounts()).filter(({ target }) => target.startsWith(this.folder));
     for (const { target } of mounts.reverse()) {
       await run('fsfreeze', ['--unfreeze', target]).catch(() => undefined);
-      // A disk stays busy while the mount namespace of another test still has a copy of its volume's mount.
+      // Unmounts lazily, because a disk stays busy while another test's mount namespace still has a copy of its
+      // volume's mount.
       await run('umount', ['--lazy', target]);
     }
     const devices = await run('losetup', ['--noheadings', '--raw', '--output', 'NAME,BACK-FILE']);
@@ -106,7 +107,7 @@ export class TestDriver {
       const [name = '', file = ''] = line.trim().split(' ');
       if (file.startsWith(this.folder)) await run('losetup', ['--detach', name]);
     }
-    // The driver may still be accessing its disks.
+    // Retries, because the driver may still be accessing its disks.
     await rm(this.folder, { recursive: true, force: true, maxRetries: 10 });
   }
 
