@@ -109,7 +109,7 @@ describe('directory target', () => {
   });
 });
 
-test('retention keeps the newest of this cluster and leaves other files alone', () => {
+test("retention keeps this cluster's newest backups and ignores other files", () => {
   const named = (clusterId: string, day: number, revision = day) => ({
     name: backupName(manifest('none', { clusterId, revision, takenAt: `2026-01-0${day}T00:00:00.000Z` })),
     bytes: 1,

@@ -27,7 +27,7 @@ it('createInspector shares measurements, reports those that fail, and leaves no 
   expect(readdirSync(dataDir)).toEqual([]);
 });
 
-it('nodeTargets picks a limited number of the nodes whose names follow its own', () => {
+it("nodeTargets picks a limited number of nodes, starting after the caller's name and wrapping around", () => {
   const nodes = Array.from({ length: 100 }, (_, index) => ({
     metadata: { name: `n${100 + index}` },
     status: {

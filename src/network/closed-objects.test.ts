@@ -28,7 +28,7 @@ test.each([
     ]);
 });
 
-test('an oversize Service of another proxy is left alone', () => {
+test('an oversize Service that belongs to another proxy gets no rules', () => {
   const many = <T>(make: (index: number) => T) => Array.from({ length: 2_000 }, (_, index) => make(index + 1));
   const service: Service = {
     metadata: { namespace: 'a', name: 'one', labels: { 'service.kubernetes.io/service-proxy-name': 'other' } },

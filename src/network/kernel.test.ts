@@ -12,11 +12,14 @@ async function runScenario(name: string, ...numbers: number[]): Promise<void> {
 }
 
 describe.runIf(canLoadRules)('the kernel', { timeout: 180_000 }, () => {
-  it('loads 5,000 exceptions, and an IPv6 address with a dotted end', () => runScenario('long-lists'));
+  it('loads an ipBlock with 5,000 exceptions, and an IPv6 address that ends in dotted IPv4 notation', () =>
+    runScenario('long-lists'));
   it('enforces the other policies when it rejects one, and the rejected one allows nothing', () =>
     runScenario('refused-policy'));
-  it('serves the other Services when it refuses one', () => runScenario('refused-service'));
+  it('serves the other Services when it rejects the rules of one', () => runScenario('refused-service'));
   it('never receives objects whose rules would exceed the size limits', () => runScenario('oversize'));
-  it('admits clients by the source ranges of the field, or else the annotation', () => runScenario('source-ranges'));
-  it('loads generated objects, and packets agree with net explain', () => runScenario('generated', 1, 2, 40));
+  it('admits clients by loadBalancerSourceRanges, or by the annotation if the field is unset', () =>
+    runScenario('source-ranges'));
+  it('loads generated objects, and passes exactly the packets that "net explain" allows', () =>
+    runScenario('generated', 1, 2, 40));
 });

@@ -41,7 +41,7 @@ test('no object is blamed if the kernel starts to refuse everything during the s
   expect(await setUp(() => ++checks > 1).refused()).toBe('');
 });
 
-test('an object is accepted again when the cause has passed', async () => {
+test('a refused object is accepted again at the next recheck after the cause is gone', async () => {
   let isBroken = true;
   const { refused, clock, changes } = setUp((names) => isBroken && names.includes('d'));
   expect(await refused()).toBe('d');
@@ -55,7 +55,7 @@ test('no object is blamed for a single failure of its check', async () => {
   expect(await setUp((names) => names !== '' && ++failures <= 4).refused()).toBe('');
 });
 
-test.each([1, 2])('a search is repeated if nft has stopped working at check %i', async (first) => {
+test.each([1, 2])('a search is retried if nft stops working at check %i', async (first) => {
   let [checks, isBroken] = [0, true];
   const { refused, clock } = setUp((names) => (isBroken && ++checks >= first) || names.includes('d'));
   expect(await refused()).toBe('');

@@ -33,7 +33,7 @@ it('reports each message as one batch, and completeness with the last one', () =
   expect(view.revision).toBe(12n);
 });
 
-it('ignores older objects when resuming from a lagging master, but accepts them in a full set', () => {
+it('ignores older objects when resuming from a lagging master, but accepts them in a full resync', () => {
   const view = new NetworkView();
   view.begin(true);
   view.apply([told('services', 'a', 5), told('services', 'b', 5)], 5n);

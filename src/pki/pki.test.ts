@@ -79,12 +79,12 @@ describe('PkiDirectory', () => {
     expect(result.subject.O).toEqual(['trimast:masters', 'system:masters']);
   });
 
-  it('a server certificate is valid only for its own names', async () => {
+  it('issues a server certificate that is valid only for its own names', async () => {
     await expect(handshake(pair('master-1'), pair('admin'), 'kubernetes.default.svc')).resolves.toBeDefined();
     await expect(handshake(pair('master-1'), pair('admin'), 'example.com')).rejects.toThrow(/altname|alternative/i);
   });
 
-  it('refuses a client of another CA, and a client certificate as a server', async () => {
+  it('issues chains whose handshake fails for a client of another CA, or with a client certificate as server', async () => {
     const other = await createCa('other');
     const stranger = await issueCertificate(other, adminCertificate);
     const client = { cert: stranger.certificatePem, key: stranger.keyPem, ca: pair('admin').ca };
@@ -92,7 +92,7 @@ describe('PkiDirectory', () => {
     await expect(handshake(pair('admin'), pair('master-1'))).rejects.toThrow();
   });
 
-  it('backdates by five minutes and carries the addresses', () => {
+  it('backdates certificates by five minutes and includes the IP addresses', () => {
     const certificate = new X509Certificate(readFileSync(pki.files('master-1').certFile));
     const ageMs = Date.now() - Date.parse(certificate.validFrom);
     expect(ageMs).toBeGreaterThanOrEqual(5 * 60_000);
@@ -153,7 +153,7 @@ describe('issueCertificate', () => {
     await expect(issueCertificate(ca, { ...adminCertificate, commonName: '' })).rejects.toThrow('common name');
   });
 
-  it('never outlives its CA', async () => {
+  it('never issues a certificate that outlives its CA', async () => {
     const ca = await createCa('ca', 10);
     const { certificatePem } = await issueCertificate(ca, { ...adminCertificate, days: 100 });
     expect(new X509Certificate(certificatePem).validTo).toBe(new X509Certificate(ca.certificatePem).validTo);

@@ -26,7 +26,7 @@ test.each([{ waiting: {} }, { terminated: {} }, undefined])(
   },
 );
 
-test('a live backup needs a sidecar with a hook, but not an init container that has ended', () => {
+test('a live backup fails if a sidecar with a hook is not running, but not if an init container has exited', () => {
   const withInit = (restartPolicy?: string) => [
     podWith(running, { initContainers: [{ name: 'x', env, restartPolicy }] }),
   ];
@@ -37,7 +37,7 @@ test('a live backup needs a sidecar with a hook, but not an init container that 
   expect(() => backupInputOf(dumped, withInit('Always'))).toThrow('container "x" is not running');
 });
 
-test('a live directory needs a pre hook', () => {
+test('a live backup of one directory needs a pre hook', () => {
   const plain = [podWith(running, { containers: [{ name: 'main' }] })];
   expect(() => backupInputOf(dumped, plain)).toThrow(hookVariables.pre);
   expect(backupInputOf(live, plain).source.consistency).toBe('live');
@@ -47,7 +47,7 @@ test('without a pod the whole volume is backed up, and never live, even if it is
   expect(backupInputOf(dumped, []).source).toMatchObject({ consistency: undefined, directory: undefined });
 });
 
-test('only a policy without limitPause allows a longer pause; status notes this, and a claim can forbid it', () => {
+test("only a policy without limitPause allows a longer pause, the status notes it, and a claim's max-pause forbids it", () => {
   const released = { spec: { to: '/backups', schedule: '24h', keep: { last: 7 } } };
   const strict = { spec: { ...released.spec, limitPause: true } };
   const limited = claimWith({ [sourceAnnotations.maxPause]: '2s' });

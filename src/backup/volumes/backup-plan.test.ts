@@ -45,7 +45,7 @@ test('each node backs up one claim at a time, the longest waiting first', () => 
   expect(plan([succeeded('a', 20)])).toMatchObject({ start: [], wakeAtMs: Date.parse(hoursAgo(-4)) });
 });
 
-test('backs up an old claim at once, a new claim after an hour, and at once if the last backup is dated in the future', () => {
+test('an old claim is due at once, a new claim after an hour, and a claim whose last backup is dated in the future at once', () => {
   expect(started([backup('a')])).toEqual(['a']);
   expect(plan([backup('a')], { claims: [claim('a', 0.5)] }).wakeAtMs).toBe(Date.parse(hoursAgo(-0.5)));
   expect(started([succeeded('a', -1000)])).toEqual(['a']);
@@ -58,7 +58,7 @@ test('a failure is retried with a back-off, and at once for a new volume or on r
   expect(started([{ ...backup('a', failed), spec: { requestedAt: hoursAgo(0) } }])).toEqual(['a']);
 });
 
-test('a backup that needs too long a pause is retried only after hours', () => {
+test('a backup that needs too long a write pause is retried only after six hours', () => {
   const failed = { phase: 'Failed', failures: 1, finishedAt: hoursAgo(0), volumeId: 'id-a' } as const;
   const problem = `on node "n1": ${pauseProblem}: the copy did not end`;
   expect(plan([backup('a', { ...failed, problem })]).wakeAtMs).toBe(Date.parse(hoursAgo(-6)));
@@ -69,7 +69,7 @@ test("a claim that names another claim's volume is not backed up", () => {
   expect(plan([], { claims: [thief, claim('a')] }).create).toEqual([claim('a')]);
 });
 
-test('a claim without its volume goes stale twelve hours after it was due', () => {
+test('the backup of a claim without its volume becomes stale twelve hours after it was due', () => {
   const old = succeeded('a', 37);
   const { staleAt, remove } = plan([old], { volume: () => undefined });
   expect([staleAt[0]?.at, remove]).toEqual([hoursAgo(1), []]);
@@ -88,7 +88,7 @@ test('maintenance follows backups and runs alone; only a changed policy may crea
   expect(changed).toMatchObject({ start: [], maintain: { mayCreate: true, expire: false } });
 });
 
-test.each(['sometimes', '0 0 31 2 *'])('the schedule "%s" is reported', (schedule) => {
+test.each(['sometimes', '0 0 31 2 *'])('reports the unusable schedule "%s" as a problem', (schedule) => {
   expect(plan([], { policy: { ...policy, spec: { ...policy.spec, schedule } } }).problem).toContain(schedule);
 });
 
@@ -107,7 +107,7 @@ test('a check and a prune are due daily and after a change of settings, also whi
   expect(plan([full]).maintain).toEqual({ ...thorough, check: undefined });
 });
 
-test('a failing claim expires nothing until the retention is changed, and a damaged repository nothing at all', () => {
+test("a failing claim's backups expire only once the retention is changed, and none expire in a damaged repository", () => {
   const backups = [backup('a', { problem: 'full' }), backup('b', { verifyProblem: 'damaged' }), succeeded('c', 1)];
   const maintenance = { node: 'n1', mayCreate: false, expire: true, prune: true };
   const order = (status: PolicyStatus) => maintenanceOrder(withStatus(status).policy, maintenance, backups, 'c#1');
@@ -116,7 +116,7 @@ test('a failing claim expires nothing until the retention is changed, and a dama
   expect(order({ damage: 'pack 1' })).toMatchObject({ keep: undefined, prune: false });
 });
 
-test('a new repository has no backups, and makes every claim due', () => {
+test('after a change of repository, no claim counts as backed up and every claim is due', () => {
   const backups = [succeeded('a', 2)];
   const first = { to: '/backups', repository: 'one', firstRepository: 'one' };
   const backedUp = (world: ReturnType<typeof withStatus>) => healthOf({ ...world, backups }, nowMs)?.backedUp;
@@ -126,7 +126,7 @@ test('a new repository has no backups, and makes every claim due', () => {
   expect([backedUp(moved), started(backups, moved)]).toEqual([0, ['a']]);
 });
 
-test('a restored cluster takes no backups and says why, also beside an outdated agent', () => {
+test('a restored cluster takes no backups and says why, even if an outdated agent ran the maintenance', () => {
   const cluster = 'c#9/0a0b0c0d';
   const restored = withStatus({ cluster, owner: 'c#1', openedBy: 'c#1' }).policy;
   expect(healthOf({ policy: restored, backups: [] }, nowMs)?.problems).toEqual([expect.stringContaining('take-over')]);
@@ -140,14 +140,14 @@ test('a restored cluster takes no backups and says why, also beside an outdated 
   expect([afterOutdatedAgent('c#1'), afterOutdatedAgent(cluster)]).toEqual([['a'], []]);
 });
 
-test('a trial restore waits for its node, and needs no ownership', () => {
+test('a trial restore waits until its node is idle, and also runs in a cluster that does not own the repository', () => {
   const asked = { ...succeeded('a', 2), spec: { verifyRequestedAt: hoursAgo(0) } };
   const reader = { ...withStatus({ owner: 'other#1', openedBy: 'c#1', finishedAt: hoursAgo(0) }), cluster: 'c#1' };
   expect(plan([asked], reader).verify).toHaveLength(1);
   expect(plan([asked], { ...reader, running: new Map([['shop/b', 'n1']]) }).verify).toEqual([]);
 });
 
-test('a maintenance that only opens the repository leaves the check and the new retention due', () => {
+test('a maintenance run that only opens the repository leaves the check and the new retention pending', () => {
   const before = { appliedKeep: '9,0,0,0', checkedGeneration: 0, prunedAt: hoursAgo(30) };
   const changed = withStatus(before).policy;
   const order = maintenanceOrder(changed, { node: 'n1', mayCreate: true, expire: false, prune: false }, [], 'c#1');
@@ -165,7 +165,7 @@ function afterReport(report: MaintenanceReport, before = policy) {
   return { policy: { ...before, status }, cluster: 'c#1' };
 }
 
-test('a change of the owner makes every claim due once, including a claim that waits for a retry', () => {
+test("a change of the repository's owner makes every claim due once, including a claim that waits for a retry", () => {
   const failed = { phase: 'Failed', failures: 9, finishedAt: hoursAgo(0), volumeId: 'id-c' } as const;
   const backups = [succeeded('a', 2), backup('c', failed)];
   expect(started(backups, afterReport({ term: 1 }))).toEqual([]);
@@ -181,7 +181,7 @@ test('reports an inherited repository as a note, not as a problem', () => {
   expect(health(afterReport({ term: 3, isInherited: false }, inherited.policy))?.notes).toBeUndefined();
 });
 
-test('a claim whose newest backup has vanished has no backup, and is due', () => {
+test('a claim whose newest backup has vanished counts as not backed up, and is due', () => {
   const backups = ['a', 'c'].map((name) => backup(name, { ...succeeded(name, 2).status, snapshot: `of-${name}` }));
   const world = afterReport({}, afterReport({ damage: 'gone', lostSnapshots: ['of-a'] }).policy);
   expect([started(backups, world), healthOf({ ...world, backups }, nowMs)?.backedUp]).toEqual([['a'], 1]);
@@ -195,7 +195,7 @@ test('reports an overdue check only in the cluster that owns the repository', ()
   expect([problems(30), problems(100), problems(100, 'other#1')].map((all) => all?.length)).toEqual([0, 1, 0]);
 });
 
-test('the fields that an agent without records reads never ask it to expire or prune', async () => {
+test('a maintenance job never tells an agent that predates completion records to expire or prune', async () => {
   const jobs: object[] = [];
   const context = {
     ...{ cluster: 'c#1', signal: new AbortController().signal, clock: { nowMs: () => nowMs, monotonicMs: () => 0 } },
@@ -229,7 +229,7 @@ test.each([
   expect(started([backup('a', status)], world)).toEqual([]);
 });
 
-test('the node is told to expect the newest backups that this owner took', () => {
+test("a maintenance order expects each claim's newest backup, if the current owner took it", () => {
   const taken = (name: string, successTerm: number, phase: 'Succeeded' | 'Failed') =>
     backup(name, { ...succeeded(name, 2).status, snapshot: name, successTerm, term: 2, phase });
   const backups = [taken('a', 2, 'Succeeded'), taken('b', 1, 'Failed'), taken('c', 2, 'Failed')];
@@ -238,7 +238,7 @@ test('the node is told to expect the newest backups that this owner took', () =>
   expect(maintenanceOrder(owned, expiring, backups, 'c#2').expected).toEqual([]);
 });
 
-test('a backup that is gone with its record stays expected until enable is run again', () => {
+test('a backup that vanished together with its record stays expected until "enable" is run again', () => {
   const { policy: damaged } = afterReport({ damage: 'gone', lostSnapshots: ['a'], missingSnapshots: ['a'] });
   const expected = (of: typeof policy) => maintenanceOrder(of, expiring, [], 'c#1').expected;
   const changed = { ...damaged, metadata: { generation: damaged.metadata!.generation! + 1 } };
@@ -247,14 +247,14 @@ test('a backup that is gone with its record stays expected until enable is run a
   expect([damaged, changed, saved, checked].map(expected)).toEqual([['a'], ['a'], [], []]);
 });
 
-test('removed backups of deleted claims are a note until their records are gone', () => {
+test('removed backups of deleted claims are reported as a note until their records are gone', () => {
   const noted = afterReport({}, afterReport({ removed: '4f1c09ab of shop/a' }).policy);
   const health = (world: typeof noted) => healthOf({ ...world, backups: [] }, nowMs);
   expect(health(noted)).toMatchObject({ problems: [], notes: [expect.stringContaining('4f1c09ab')] });
   expect(health(afterReport({ removed: '' }, noted.policy))?.notes).toBeUndefined();
 });
 
-test('maintenance on a node that was deleted is no failure of the repository', async () => {
+test('failed maintenance on a deleted node does not count as a repository failure', async () => {
   const lastPatch = async (present: object | undefined) => {
     let elapsedMs = 0;
     const patches: object[] = [];

@@ -5,7 +5,7 @@ import { healthOf } from './health.ts';
 const spec = { to: '/backups', schedule: '24h', keep: { last: 7 }, limitPause: true };
 const notes = (status: PolicyStatus) => healthOf({ policy: { spec, status }, backups: [] }, 0)?.notes;
 
-test('notes a leader that predates records, because upgraded agents expire no backups under it', () => {
+test('notes that upgraded agents expire no backups while the leader predates completion records', () => {
   expect(notes({ observedGeneration: 1 })).toEqual([expect.stringContaining('until the masters are upgraded')]);
   expect(notes({ observedGeneration: 1, cluster: 'a#1', owner: 'a#1' })).toBeUndefined();
   expect(notes({})).toBeUndefined();

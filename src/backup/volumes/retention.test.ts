@@ -18,7 +18,7 @@ test('each rule keeps the newest backup of its periods', () => {
   expect(expired(all, { last: 1, weekly: 2, monthly: 2 })).toEqual(['a-2', 'a-24', 'a-25', 'a-97']);
 });
 
-test('neither a new claim of the same name nor a backup from the future pushes out a backup', () => {
+test('neither a new claim of the same name nor a backup dated in the future causes a backup to expire', () => {
   expect(expired([stored('a', -999), stored('a', 1, { uid: 'new' }), stored('a', 2)], { last: 1 })).toEqual([]);
 });
 
@@ -45,7 +45,7 @@ function history() {
   return { repository, catalog, own, backUp, expiry };
 }
 
-test("the uid tag is the claim's UID, by which versions without records find its backups", () => {
+test("the uid tag is the claim's UID, which versions that predate completion records use to find its backups", () => {
   expect(attemptArguments(stored('a', 0), '0f')).toEqual(
     expect.arrayContaining(['--tag=uid=uid-a', '--tag=attempt=0f']),
   );
@@ -67,7 +67,7 @@ test('a recovered cluster expires only its own backups until it takes over', () 
   expect(expiry(1).data).toEqual([first, earlier]);
 });
 
-test("a former owner neither pushes out the owner's backups nor inherits the repository again", () => {
+test("a former owner's backups do not displace the owner's, and the former owner does not inherit the repository again", () => {
   const { catalog, own, backUp, expiry } = history();
   backUp();
   own('c#2');
@@ -100,7 +100,7 @@ test('vanished data counts as lost unless the retention would have expired it', 
   expect(lost(1)).toEqual([ids[2]]);
 });
 
-test('small live backups never expire the newest one with far more data', () => {
+test('small live backups never cause the newest backup with far more data to expire', () => {
   const { backUp, expiry } = history();
   const ids = [5e8, 5e8, 900, 900, 0, 0].map((dataBytes) => backUp('live', dataBytes));
   expect(expiry(1).data).toEqual([ids[4], ids[2], ids[0]]);

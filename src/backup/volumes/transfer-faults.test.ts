@@ -105,20 +105,25 @@ describe('a move', () => {
 });
 
 describe('a restore', () => {
-  test.each(Object.keys(events))('never deletes the volume of a node that has left when %s', async (name) => {
-    const create = (fault?: Fault) => {
-      const world = new FakeTransfer(restore, fault);
-      world.api.nodes = ['n2'];
-      return world;
-    };
-    const event: Event = (world) => {
-      events[name]!(world);
-      world.api.nodes = world.api.nodes.filter((node) => node !== 'n1');
-    };
-    const atEnd = ({ api, disks, bound = '' }: FakeTransfer) =>
-      api.transfer.status?.phase === 'Succeeded' ? disks.get(bound) === backupContent : bound === 'n1/id-a';
-    expect(await explore({ create, event, always: ({ disks }) => disks.has('n1/id-a'), atEnd })).toContain('Succeeded');
-  });
+  test.each(Object.keys(events))(
+    'never deletes the volume on a node that has left the cluster, even when %s',
+    async (name) => {
+      const create = (fault?: Fault) => {
+        const world = new FakeTransfer(restore, fault);
+        world.api.nodes = ['n2'];
+        return world;
+      };
+      const event: Event = (world) => {
+        events[name]!(world);
+        world.api.nodes = world.api.nodes.filter((node) => node !== 'n1');
+      };
+      const atEnd = ({ api, disks, bound = '' }: FakeTransfer) =>
+        api.transfer.status?.phase === 'Succeeded' ? disks.get(bound) === backupContent : bound === 'n1/id-a';
+      expect(await explore({ create, event, always: ({ disks }) => disks.has('n1/id-a'), atEnd })).toContain(
+        'Succeeded',
+      );
+    },
+  );
 
   test('skips a claim that still has its data', async () => {
     const create = (fault?: Fault) => new FakeTransfer(restore, fault);
@@ -127,7 +132,7 @@ describe('a restore', () => {
   });
 });
 
-test("a restore suspends the claim's backups before its volume appears, unless the claim still has its data", async () => {
+test("suspends the claim's backups before the restored volume is bound, unless the claim still has its data", async () => {
   for (const isLost of [true, false]) {
     const world = new FakeTransfer({ ...restore, holdBackups: true });
     if (isLost) world.disks.clear();

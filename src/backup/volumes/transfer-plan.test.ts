@@ -28,7 +28,7 @@ test.each<[string, Partial<TransferFacts>]>([
   ['"n2" is not ready', { node: (name) => (name === 'n1' ? node(name) : undefined) }],
   ['which has the volume', { node: (name) => (name === 'n2' ? node(name) : undefined) }],
   ['no controller', { pods: [pod('a')] }],
-])('a move stops: %s', (words, change) => {
+])('a move stops with the reason: %s', (words, change) => {
   expect(obstacleOf(facts)).toBeUndefined();
   expect(obstacleOf({ ...facts, ...change })).toContain(words);
 });

@@ -18,7 +18,7 @@ test('doctor warns about a claim whose backups a restore has suspended', () => {
   ]);
 });
 
-test('a gauge names the held claims', () => {
+test('the trimast_volume_backup_held gauge lists claims whose backups a restore has suspended', () => {
   const samples = new Map<string, unknown>();
   const sampled = ({ name }: { name: string }, read: () => unknown) => samples.set(name, read());
   addBackupMetrics(

@@ -38,7 +38,7 @@ describe('AddressBook', () => {
     expect(book.held()).toEqual([address]);
   });
 
-  it("drops a peer's claim once a master's revision covers it or does not confirm it for 10 s", () => {
+  it("drops a peer's claim once a master's revision covers it, or if no master has confirmed it after 10 s", () => {
     const book = new AddressBook('a');
     book.give(given('a', 5));
     book.tell([{ address, holder: 'b', revision: 9 }], 0);
@@ -52,7 +52,7 @@ describe('AddressBook', () => {
     expect(book.held()).toEqual([address]);
   });
 
-  it('keeps an address yielded until it is reclaimed or the masters reassign it', () => {
+  it('does not hold a yielded address until it is reclaimed, and forgets it when the masters reassign it', () => {
     const book = new AddressBook('a');
     book.give(given('a', 5));
     book.yield(address);

@@ -3,12 +3,12 @@ import { announcement, probe, readClaim } from './link-frames.ts';
 
 const mac = '02:00:00:00:00:0a';
 
-it('an IPv4 or IPv6 announcement is read as a claim', () => {
+it('an IPv4 or IPv6 announcement is parsed as a claim to its address', () => {
   expect(readClaim(announcement('192.0.2.1', mac))).toEqual({ address: '192.0.2.1', mac });
   expect(readClaim(announcement('2001:db8::1', mac))).toEqual({ address: '2001:db8::1', mac });
 });
 
-it('a probe claims nothing', () => {
+it('a probe is not parsed as a claim to its address', () => {
   expect(readClaim(probe('192.0.2.1', mac))).toBeUndefined();
   expect(readClaim(probe('2001:db8::1', mac))).toBeUndefined();
 });

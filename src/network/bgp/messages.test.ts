@@ -37,7 +37,7 @@ describe('BGP messages', () => {
     }
   });
 
-  it('an OPEN without capabilities implies IPv4', () => {
+  it('decode an OPEN without capabilities as IPv4 only', () => {
     const old = Buffer.from(`${'ff'.repeat(16)}001d0104fc01005ac000020100`, 'hex');
     expect(decodeMessages(old).messages).toEqual([
       {

@@ -67,7 +67,7 @@ const allow = (port: number | string) =>
   });
 
 describe('explain', () => {
-  it('goes through a Service to its ready endpoint on another node', () => {
+  it('traces a packet through a Service to its ready endpoint on another node', () => {
     expect(text('service/web:80', 'b/client')).toMatchInlineSnapshot(`
       "from pod b/client (10.1.1.7) on node n2
       Service a/web: ClusterIP at 10.96.0.9
@@ -132,7 +132,7 @@ describe('explain with host firewalls', () => {
     firewalls: [{ kind: 'iptables', name: 'iptables', filters: ['input', 'forward'], closed, hasOwnRules }],
   });
 
-  it('finds a FORWARD policy that drops', () => {
+  it('reports that a FORWARD policy of DROP blocks pod traffic', () => {
     expect(behind(closedAt(['forward'])).reaches).toBe(false);
     expect(behind(closedAt(['input']))).toEqual({ lines: expect.any(Array), reaches: true });
   });

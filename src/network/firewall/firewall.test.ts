@@ -15,7 +15,7 @@ const ours = [
 ];
 
 describe('planFilterTable', () => {
-  it('leaves a table alone that accepts by default', () => {
+  it('plans no changes for a table that accepts by default', () => {
     expect(plan('-P FORWARD ACCEPT', '-A FORWARD -s 192.0.2.1/32 -j DROP')).toEqual([]);
   });
 
@@ -25,7 +25,7 @@ describe('planFilterTable', () => {
     expect(plan(...docker, ...ours)).toEqual([]);
   });
 
-  it('goes between specific drops and a final reject', () => {
+  it('inserts its jump after specific drop rules and before a final log and reject', () => {
     const rules = ['-d 192.0.2.1/32 -j DROP', '-j LOG', '-m comment --comment "the rest" -j REJECT'];
     expect(plan('-P FORWARD ACCEPT', ...rules.map((rule) => `-A FORWARD ${rule}`)).at(-1)).toBe(
       '-I FORWARD 2 -j TRIMAST-FORWARD',
@@ -38,7 +38,7 @@ describe('planFilterTable', () => {
     expect(plan(...lines)).toEqual(['-D FORWARD -j TRIMAST-FORWARD', '-I FORWARD 1 -j TRIMAST-FORWARD']);
   });
 
-  it('opens DNS to pods where input is closed', () => {
+  it('lets pods reach DNS if the INPUT policy is DROP', () => {
     expect(plan('-P INPUT DROP')).toContain(
       '-A TRIMAST-INPUT -s 10.128.0.0/23 -d 10.96.0.10/32 -p udp -m udp --dport 53 -j ACCEPT',
     );

@@ -17,12 +17,12 @@ describe('withParts', () => {
     new Map(Array.from({ length: 1_000 }, (_, i) => [`owner-${i}`, part(`${i}`)] as const)),
   );
 
-  it('has the elements of every owner', () => {
+  it('returns a set with the elements of every owner', () => {
     const keys = [...elementsOf(table(many).sets.get('s')!)].map(([key]) => Number(key));
     expect(keys.sort((a, b) => a - b)).toEqual(Array.from({ length: 1_000 }, (_, i) => i));
   });
 
-  it('the diff contains only the changed elements, and the previous value is not mutated', () => {
+  it('produces a diff with only the changed elements, and does not mutate the previous value', () => {
     const next = withParts(
       many,
       new Map([

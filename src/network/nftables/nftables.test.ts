@@ -186,7 +186,7 @@ describe('Nftables', () => {
     expect(scripts).toHaveLength(1);
   });
 
-  it('reports a refusal, and applies a newer state without a pause', async () => {
+  it('reports a rejected table, and applies a newer state without waiting for the retry delay', async () => {
     fail = new Error('syntax error');
     await new Promise<void>((resolve) => void nft.set(table({ a: { rules: ['nonsense'] } }), resolve));
     void nft.set(table({ a: { rules: ['drop'] } }));
@@ -194,7 +194,7 @@ describe('Nftables', () => {
     expect(scripts.flat()).toContain('add rule ip t a drop');
   });
 
-  it('reports a refusal although a newer state came meanwhile', async () => {
+  it('reports a rejected table even if a newer state arrived meanwhile', async () => {
     fail = new Error('syntax error');
     let refusals = 0;
     void nft.set(table({ a: { rules: ['nonsense'] } }), () => refusals++);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { QuickScripts } from './quick-scripts.ts';
 
-it('element changes are quick, and so are rules of a form that nft has already applied', () => {
+it('element changes may run in-process, and so may rules of a form that the nft program has already applied', () => {
   const quick = new QuickScripts();
   const rule = (count: number) => `add rule ip t inside-tcp-${count} dnat to numgen random mod ${count} map @m\n`;
   expect(quick.isQuick('add element ip t m { 10.0.0.1 : drop }\ndelete element ip t s { 10.0.0.2 }\n')).toBe(true);

@@ -25,7 +25,7 @@ const commands = (nodes: Node[], overlay?: Overlay) => {
 };
 
 describe('planPodNetwork', () => {
-  it('waits until the node has a range', () => {
+  it('returns no plan until the node has a pod CIDR', () => {
     expect(plan([near])).toBeUndefined();
     expect(plan([node('own', ['192.0.2.1'], []), near])).toBeUndefined();
   });
@@ -142,7 +142,7 @@ describe('routes', () => {
   });
 });
 
-it('CNI: a point-to-point link per pod, an address of each family', () => {
+it('the CNI configuration gives each pod a point-to-point link and an address of each family', () => {
   const config = JSON.parse(cniConfig(['10.1.0.0/24', 'fd00::/64'], 1_450, '/data/ipam'));
   expect(config.plugins[0]).toMatchObject({
     type: 'ptp',

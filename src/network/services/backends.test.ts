@@ -19,6 +19,6 @@ test('a slice with the headless label gets no traffic', () => {
   expect(addresses({})).toEqual(['10.0.0.1']);
 });
 
-test('the label does not count if it was copied from the Service', () => {
+test("a slice's headless label is ignored if the Service has that label too", () => {
   expect(addresses(headless)).toEqual(['10.0.0.1', '10.0.0.2']);
 });

@@ -72,7 +72,7 @@ beforeEach(async () => {
 });
 afterEach(() => proxy.stop());
 
-test('a host program keeps its port across its restart, and regains it when it listens again', async () => {
+test('a host program keeps its port during a short restart, and regains it whenever it listens again', async () => {
   const sshd = [{ port: 'TCP/22', address: '::' }];
   listeners = sshd;
   await publish();
@@ -87,7 +87,7 @@ test('a host program keeps its port across its restart, and regains it when it l
   expect(isServed()).toBe(false);
 });
 
-test('listeners on loopback and on the cluster DNS address are no conflict, and keep their traffic', async () => {
+test('listeners on loopback or the cluster DNS address do not block a Service port, and keep their traffic', async () => {
   listeners = ['127.0.0.53', '::1', '10.96.0.10'].map((address) => ({ port: 'TCP/22', address }));
   await publish();
   expect(isServed()).toBe(true);
@@ -103,7 +103,7 @@ test('a hostPort on this node has priority, and one on another node does not mat
   expect([isServed(), report?.inUse.hostPort]).toEqual([false, ['TCP/22']]);
 });
 
-test('a port that the masters have not granted is not served, nor any on an excluded node', async () => {
+test('a port is not served if the masters have not granted it, or if the node is excluded from load balancers', async () => {
   await publish({}, 'n1', ['TCP/80']);
   expect(isServed()).toBe(false);
   await publish();
@@ -111,7 +111,7 @@ test('a port that the masters have not granted is not served, nor any on an excl
   expect(isServed()).toBe(false);
 });
 
-test('with the policy Local and no endpoint here, only the virtual address is forwarded', async () => {
+test('with the policy Local and no local endpoint, only traffic to the virtual IP is forwarded to other nodes', async () => {
   await publish({ externalTrafficPolicy: 'Local' }, 'n2');
   expect(rules).toMatch(/ip daddr 192\.0\.2\.100 goto nodeport-tcp-1\s+goto nodeport-tcp-1-local-0/);
   await publish({ externalTrafficPolicy: 'Local' });

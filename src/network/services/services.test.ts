@@ -95,7 +95,7 @@ describe('suspect nodes', () => {
     expect(addressesOf(world)).toEqual(['10.1.0.5', '10.1.1.5', '10.1.2.5']);
   });
 
-  it('keep their endpoints if there are no others, and a node never avoids itself', () => {
+  it('still get traffic if there are no other endpoints, and a node never avoids its own endpoints', () => {
     const away = new World().put(web, slice('web', three.slice(1)));
     away.planner.suspected(new Set(['n2', 'n3']));
     expect(addressesOf(away)).toEqual(['10.1.1.5', '10.1.2.5']);
@@ -266,7 +266,7 @@ describe('ServicePlanner', () => {
     ]);
   });
 
-  it('gives a shared address to the older Service, and to the other once that is deleted', () => {
+  it('gives a shared address to the older Service, and to the newer one once the older is deleted', () => {
     const named = (name: string, clusterIP: string, creationTimestamp: string): Service => ({
       ...service(name, { clusterIP, externalIPs: ['192.0.2.1'] }),
       metadata: { namespace: 'ns', name, creationTimestamp },
@@ -353,16 +353,16 @@ describe('ServicePlanner', () => {
       return commands.map((args) => `${args[8]} ${args[10]}:${args[12]}`);
     };
 
-    it('is forgotten when the target port changes, also of an endpoint on the host network', () => {
+    it('is deleted when the target port changes, also for an endpoint on the host network', () => {
       expect(forgottenAfter(on(9090))).toEqual(['53 10.1.1.1:8080', '30053 192.0.2.1:8080']);
     });
 
-    it('to another node is forgotten when the internal traffic policy becomes Local', () => {
+    it('to another node is deleted when the internal traffic policy becomes Local', () => {
       expect(forgottenAfter(dns({ internalTrafficPolicy: 'Local' }))).toContain('53 10.1.1.1:8080');
     });
   });
 
-  it('deletes all flows to a front if too many endpoints are gone', () => {
+  it('is deleted with all flows to its Service address and port if more than 50 endpoints are gone', () => {
     const ends = Array.from({ length: 51 }, (_, i) => `10.1.0.${i + 1}`);
     const lines = ends.map(
       (end) => `udp 17 9 src=10.9.0.1 dst=10.96.1.1 sport=4 dport=53 src=${end} dst=10.9.0.1 sport=53`,
@@ -528,7 +528,7 @@ describe('ServiceProxy', () => {
     proxy.stop();
   });
 
-  it('leaves the rules of an earlier agent alone until it is ready', async () => {
+  it("does not replace an earlier agent's rules until the ready promise resolves", async () => {
     const view = new NetworkView();
     const applied: Table[] = [];
     const { promise, resolve } = Promise.withResolvers<void>();

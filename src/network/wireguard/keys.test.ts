@@ -36,7 +36,7 @@ test('replaces a damaged key with a new one of mode 0600, and keeps it', async (
 test.each([
   ['its age', () => ({ nowMs: Date.now() + keyLifeMs + 60_000 })],
   ['a request', () => ({ isRotationRequested: true })],
-])('a key that is due by %s stays in use until the cluster has the next one', async (_, due) => {
+])('a key that is due for rotation by %s stays in use until the Node publishes the next key', async (_, due) => {
   const { current } = await reconcile();
   const secret = readFileSync(keyFile(), 'utf8');
   const { toPublish } = await reconcile({ published: current, ...due() });

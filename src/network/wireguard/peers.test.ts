@@ -28,7 +28,7 @@ function plan(...others: Node[]) {
   return { pods, ...planPeers({ nodeName: 'n1', nodes, clusterRanges, routes: pods.routes }) };
 }
 
-test('a peer gets its pod ranges and addresses, and the next node also the DNS address', () => {
+test("a peer's allowed IPs are its pod ranges and addresses, plus the DNS address for the next node in the ring", () => {
   const { peers, problems } = plan(node(2), node(3, { addresses: ['2001:db8::3'] }));
   expect(problems).toEqual([]);
   expect(peers).toEqual([
@@ -63,7 +63,7 @@ test('a key, address or range that two nodes claim is granted to neither', () =>
   expect(problems).toContain('node n3 shares 192.0.2.2 with another node');
 });
 
-test('a node cannot report the address of a pod or Service as its own', () => {
+test('a pod or Service address that a node reports as its own is ignored', () => {
   const greedy = node(3, { addresses: ['10.1.2.7', '10.96.0.1', 'nonsense', '192.0.2.3', '192.0.2.99'], ranges: [] });
   expect(plan(node(2), greedy).peers[1]!.allowedIps).toEqual(['192.0.2.3/32']);
   expect(otherNodeAddresses('n1', [node(1), greedy], clusterRanges)).toEqual(['192.0.2.3']);

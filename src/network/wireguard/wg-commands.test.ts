@@ -26,7 +26,7 @@ test("a peer's new key replaces the old one and starts a handshake", () => {
   ]);
 });
 
-test('a new own key starts a handshake with every peer', () => {
+test("a change of this node's key starts a handshake with every peer", () => {
   expect(commands('NEW', 'A').slice(0, 2)).toEqual(['private-key /key', 'peer A persistent-keepalive 25']);
 });
 

@@ -123,7 +123,7 @@ describe.each([
     }
   });
 
-  test('a write during the freeze makes the copy invalid', async () => {
+  test('a write during the freeze fails the copy', async () => {
     await expect(newDisk({ ignoresFreeze: true }).run({ canReflink })).rejects.toThrow('should have been frozen');
   });
 });
@@ -139,7 +139,7 @@ test.each([
   { slow: 'copyRanges', canTrack: true },
   { slow: 'flush', canTrack: true },
   { slow: 'copyAll', canTrack: false },
-])('a volume is not frozen when the trial of $slow is too slow', async ({ slow, canTrack }) => {
+])('a volume is not frozen if a trial run of $slow is too slow', async ({ slow, canTrack }) => {
   const disk = Object.assign(new FakeDisk(), { canTrack });
   disk.durationsMs[slow] = maxPauseMs;
   await expect(disk.run()).rejects.toThrow(PauseError);
@@ -177,7 +177,7 @@ test.each([
   expect(disk.copy).toEqual(disk.moment);
 });
 
-test('the copy fails after three passes if the volume gets too busy between the hooks', async () => {
+test('the copy fails after three catch-up passes if the volume gets too busy between the hooks', async () => {
   const disk = new FakeDisk();
   const around: CopyLimits['around'] = (take) => {
     disk.calls.length = 0;

@@ -262,7 +262,7 @@ describe.skipIf(!canMount)('local volume driver', () => {
     expect(statSync(place).mode & 0o7777).toBe(0o777);
   });
 
-  test('staging a volume again leaves it alone while a pod uses it, even if it cannot grow', async () => {
+  test('staging a volume again does not remount it while a pod uses it, even if it cannot grow online', async () => {
     const volumeId = await driver.createVolume('claim', 32n);
     const place = await driver.mount(volumeId);
     writeFileSync(join(place, 'file'), 'kept');

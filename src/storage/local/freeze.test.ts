@@ -61,23 +61,23 @@ describe.skipIf(!canMount)('a freeze', { timeout: 120_000 }, () => {
     expect(await isFrozen(volume.mountPoint)).toBe(false);
   });
 
-  test('ends at its limit, and the work that outlasted it is invalid', async () => {
+  test('ends at its time limit, and fails with PauseError if the work took longer', async () => {
     await expect(whileFrozen(volume, 1_000, thawed)).rejects.toThrow(PauseError);
   });
 
-  test('is invalid if another process thawed the volume', async () => {
+  test('fails if another process thawed the volume', async () => {
     const thaw = async () => void (await run('fsfreeze', ['--unfreeze', volume.mountPoint]));
     await expect(whileFrozen(volume, longMs, thaw)).rejects.toThrow('another process thawed');
   });
 
-  test('is refused where another file system is mounted', async () => {
+  test('is refused if another file system is mounted at the mount point', async () => {
     const other = await driver.mount(await driver.createVolume('other', 32n), undefined, '-other');
     const work = vi.fn();
     await expect(whileFrozen({ ...volume, mountPoint: other }, longMs, work)).rejects.toThrow('is not mounted at');
     expect(work).not.toHaveBeenCalled();
   });
 
-  test('is ended by the agent, and invalid, if its guard is killed', async () => {
+  test('fails and is thawed by the agent if its guard process is killed', async () => {
     await expect(whileFrozen(volume, longMs, async () => void (await killGuard()))).rejects.toThrow('was killed');
     expect(await isFrozen(volume.mountPoint)).toBe(false);
   });
@@ -95,14 +95,14 @@ describe.skipIf(!canMount)('a freeze', { timeout: 120_000 }, () => {
     await thawed();
   });
 
-  test('is ended by the next agent, together with its guard', async () => {
+  test('is thawed by the next agent, which also kills its guard process', async () => {
     await frozenByAgent(longMs);
     await restarted();
     expect(await scripts()).toEqual([]);
     expect(await isFrozen(volume.mountPoint)).toBe(false);
   });
 
-  test("by an earlier version's copy script is ended, and that script cannot thaw the next one", async () => {
+  test("by an earlier version's copy script is thawed at restart, and the script is killed", async () => {
     const building = join(driver.disk, 'unfinished/3f0e');
     mkdirSync(building, { recursive: true });
     writeFileSync(join(building, 'record.json'), JSON.stringify({ id: '3f0e', volumeId: id }));
@@ -182,7 +182,7 @@ describe.skipIf(!canMount)('a freeze', { timeout: 120_000 }, () => {
     expect(await run('debugfs', ['-R', 'cat dump', to])).toBe('dump');
   });
 
-  test('a sealed volume is neither mounted nor read in place until it is unsealed', async () => {
+  test('a volume that is sealed for a move can be neither mounted nor read in place until it is unsealed', async () => {
     await driver.unmount(id);
     await driver.transfers.seal(id, 'worker-2');
     await expect(driver.mount(id)).rejects.toThrow('being moved to node "worker-2"');

@@ -14,7 +14,7 @@ test('committed capacity counts in full, whether or not it was written', () => {
   expect(roomOf({ ...disk, freeBytes: 600, held: [{ ...promised, usedBytes: 300 }] })).toBe(490);
 });
 
-test('space that others use reduces the capacity, but never below zero', () => {
+test('space used by other files reduces the capacity, but never below zero', () => {
   expect(roomOf({ ...disk, freeBytes: 300, held: [{ promisedBytes: 400, usedBytes: 0 }] })).toBe(0);
 });
 

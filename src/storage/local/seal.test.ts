@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { refuseSealed, writeSeal } from './seal.ts';
 
-test('refuseSealed refuses a volume exactly while it is sealed', async () => {
+test('refuseSealed throws while a volume is sealed for a move, and not before or after', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'trimast-seal-'));
   onTestFinished(() => rm(folder, { recursive: true }));
   const image = join(folder, 'image');

@@ -24,6 +24,6 @@ test.each([
   ['no whole block between both', { required: 64 * mib + 1, limit: 64 * mib + 2 }],
   ['negative size', { required: -1, limit: 0 }],
   ['size beyond all disks', { required: 2 ** 60, limit: 0 }],
-])('%s: out of range', (_what, range) => {
+])('rejects the range with OUT_OF_RANGE: %s', (_what, range) => {
   expect(() => chooseSize(range)).toThrow(expect.objectContaining({ status: grpcStatus.outOfRange }));
 });
