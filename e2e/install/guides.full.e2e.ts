@@ -46,7 +46,7 @@ const notRun: Readonly<Record<string, string>> = {
     'these hosts take no volume backups; storage/backup-destination.full.e2e.ts rehearses a recovery',
   'trimast volume backup restore -A --yes': 'the same',
   'trimast volume backup take-over': 'storage/volume-backup-owner.full.e2e.ts runs it',
-  'trimast volume backup disable': 'storage/volume-backup.full.e2e.ts runs it',
+  'trimast volume backup disable': 'these hosts take no volume backups',
   'trimast encryption rotate': 'storage/backup-destination.full.e2e.ts runs it',
 };
 
