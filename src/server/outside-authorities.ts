@@ -24,7 +24,7 @@ export function outsideAuthorities(
       .map((one) => webhookAuthorizer(one, systemClock, logger));
   return {
     tokenAuthenticators: [
-      ...oidc.map((one) => oidcTokens(one, systemClock)),
+      ...oidc.map((one) => oidcTokens(one, systemClock, [issuer])),
       ...(webhook ? [webhookTokens(webhook, [issuer], systemClock)] : []),
     ],
     otherAuthorizers: { first: authorizers('first'), last: authorizers('last') },

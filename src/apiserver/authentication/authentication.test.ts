@@ -184,6 +184,13 @@ test('a bootstrap token authenticates until it expires', async () => {
     authenticated: true,
     user: { username: 'system:bootstrap:aaaaaa', groups: expect.arrayContaining(['system:bootstrappers:x']) },
   });
+  const reviewFor = async (...audiences: string[]) => {
+    const body = { spec: { token: 'aaaaaa.0123456789abcdef', audiences } };
+    return (await http.call('POST', '/apis/authentication.k8s.io/v1/tokenreviews', { body })).body.status;
+  };
+  const api = 'https://kubernetes.default.svc.cluster.local';
+  expect(await reviewFor('vault', api)).toMatchObject({ authenticated: true, audiences: [api] });
+  expect(await reviewFor('vault')).toMatchObject({ error: expect.stringContaining('API server only') });
   expect((await whoAmI('aaaaaa.0123456789abcdeX')).used.status).toBe(401);
   expect((await whoAmI('bbbbbb.0123456789abcdef')).used.status).toBe(401);
 });

@@ -80,7 +80,11 @@ export class Authenticator {
       return verified;
     }
     const user = bootstrapTokenUser(store, clock, token);
-    if (user) return { user, audiences: audiences ?? [] };
+    if (user) {
+      const common = audiences?.filter((audience) => audience === tokens?.issuer);
+      if (common?.length === 0) throw new TokenError('a bootstrap token is for the API server only');
+      return { user, audiences: common ?? [] };
+    }
     for (const other of others) {
       const verified = await other(token, audiences);
       if (verified) return verified;

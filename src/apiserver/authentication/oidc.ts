@@ -42,8 +42,12 @@ export interface OidcDashboardConfig {
 /** How far the provider's clock may be ahead. */
 const toleranceSeconds = 60;
 
-/** @throws Error for a configuration that cannot be used */
-export function oidcTokens(config: OidcConfig, clock: Clock): TokenAuthenticator {
+/**
+ * A token is valid for the audiences that it names and for `apiAudiences`, the audiences of this API server.
+ *
+ * @throws Error for a configuration that cannot be used
+ */
+export function oidcTokens(config: OidcConfig, clock: Clock, apiAudiences: readonly string[] = []): TokenAuthenticator {
   const issuer = config.issuer.replace(/\/$/, '');
   const endpoint = new HttpsEndpoint({ url: `${issuer}/.well-known/openid-configuration`, caFile: config.caFile });
   if (config.audiences.length === 0) throw new Error(`OIDC issuer ${issuer}: name at least one audience`);
@@ -91,7 +95,11 @@ export function oidcTokens(config: OidcConfig, clock: Clock): TokenAuthenticator
         if (newer) return verify(token, newer);
         throw error;
       });
-      return { user: oidcUser(config, claims), audiences: audiences ?? [] };
+      const valid = [...apiAudiences, claims.aud].flat();
+      const common = audiences?.filter((audience) => valid.includes(audience));
+      if (common?.length === 0)
+        throw new Error(`the token is not valid for the audiences ${JSON.stringify(audiences)}`);
+      return { user: oidcUser(config, claims), audiences: common ?? [] };
     } catch (cause) {
       throw new TokenError(`OIDC: ${(cause as Error).message}`, { cause });
     }

@@ -90,6 +90,13 @@ test('OIDC: a token yields its user and groups, and tokens of other issuers are 
   );
 });
 
+test("OIDC: a token is valid for its own audiences and the API's, and for no other", async () => {
+  await provider('/.well-known');
+  const known = oidcTokens({ issuer: url, audiences: ['cluster'], caFile }, systemClock, ['api']);
+  expect((await known(await token({}), ['vault', 'api', 'cluster']))?.audiences).toEqual(['api', 'cluster']);
+  await expect(known(await token({}), ['vault'])).rejects.toThrow('not valid for the audiences ["vault"]');
+});
+
 test("OIDC: accepts a token with a new key once the provider's keys have been fetched again", async () => {
   await provider('/.well-known');
   const clock = new ManualClock(Date.now());
