@@ -25,7 +25,7 @@ export interface Applied {
   readonly problem?: Problem;
 }
 
-/** Caches digests, because manifests are reused between passes and some are large. */
+/** Caches digests, because manifests are reused between reconciliations and some are large. */
 const digests = new WeakMap<Manifest, string>();
 
 function digestOf(manifest: Manifest): string {
@@ -48,7 +48,7 @@ export async function applyObject(
   before: string | undefined,
 ): Promise<Applied> {
   const name = addon.metadata!.name!;
-  // A failed pass must not forget that a Job has run.
+  // Keep a Job's inventory entry if the apply fails, so that the record of its run is not lost.
   const kept = isJob(manifest) && before ? { applied: before } : {};
   try {
     const found = await cluster.get(reference);

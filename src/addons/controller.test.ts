@@ -61,7 +61,7 @@ describe('add-ons', { timeout: 60_000 }, () => {
     await client.delete(resources.configMaps, { namespace: 'default', name: 'b' });
     await expect.poll(() => Promise.all([value('a'), value('b')]), patience).toEqual(['1', '1']);
 
-    // No controller finishes the deletion of a namespace here.
+    // The test runs no namespace controller, so the deletion of the namespace never finishes.
     await enable([config('a', '2')], /Namespace shop: waiting for its deletion/);
     expect([await value('a'), await value('b')]).toEqual(['2', undefined]);
     expect(await names(customResourceDefinitions)).not.toContain('things.example.com');

@@ -27,7 +27,10 @@ import {
 } from './types.ts';
 
 const workers = 2;
-/** Bounds the work when another controller keeps changing a field of an add-on's object. */
+/**
+ * The pause between two reconciliations of an add-on. It bounds the work when another controller keeps changing a field
+ * of the add-on's objects.
+ */
 const restMs = 300;
 /** Rejected writes are retried on a timer, because no event signals that they would succeed. */
 const retryMs = 3_000;
@@ -90,7 +93,7 @@ export class AddonController implements Runnable {
     const extended = extendInventory(old, references);
     if (extended.length > old.length) {
       // Record new objects before applying them, so that a new leader knows what to prune. This write triggers the next
-      // pass.
+      // reconciliation.
       await this.#report(addon, { phase: 'Progressing', message: 'applying', inventory: extended });
       return undefined;
     }
@@ -116,7 +119,7 @@ export class AddonController implements Runnable {
         kind.isCustom && builtIn?.customProblem
           ? builtIn.customProblem(live)
           : objectProblem(kind.kind, kind.isCustom, live, () => this.#podsOf(live));
-      // A Service waits for its pods, so their problem is the one to report.
+      // A Service's problem is listed after those of workloads, because it usually only waits for their pods.
       if (state) (kind.kind === 'Service' ? unserved : unready).push(about(state));
     }
     // A rejected object may be the replacement of a removed one, so nothing is pruned until all are accepted.
@@ -135,7 +138,7 @@ export class AddonController implements Runnable {
     return { requeueAfterMs: refused.some((one) => one.isFailure) ? failedRetryMs : retryMs };
   }
 
-  /** @returns whether it patched the Addon, which triggers the next pass */
+  /** @returns whether it patched the Addon, which triggers the next reconciliation */
   async #changeImage(addon: Addon, builtIn: BuiltInAddon): Promise<boolean> {
     const podsIn = (namespace: string) => this.#pods.byNamespace(namespace);
     const { patch, afterMs } = planImage(addon, builtIn, podsIn, this.#loop.context.clock.nowMs());
@@ -178,7 +181,7 @@ export class AddonController implements Runnable {
       const kind = this.#cluster.kindOf(manifest);
       if (kind) wanted.push({ manifest, kind, reference: referenceTo(manifest, kind.namespaced) });
       else {
-        // A definition among the manifests, or a chart, may still provide the kind.
+        // A CRD among the manifests, or a chart, may still provide the kind.
         const isComing = manifests.some((one) => one.kind === 'HelmChart' || defines(one, manifest));
         const advice = groupOf(manifest.apiVersion) === helmGroup ? '; the add-on helm provides it' : '';
         const text = `${manifest.kind} ${manifest.metadata.name}: the cluster has no such kind in ${manifest.apiVersion}`;

@@ -1,4 +1,4 @@
-/** Why an object of an add-on is not ready. Pure. */
+/** Determines why an object of an add-on is not ready. Pure. */
 import type { DaemonSet, Deployment } from '../api/generated/types/apps-v1.ts';
 import type { Pod, Service } from '../api/generated/types/core-v1.ts';
 import type { TypedObject } from '../api/types.ts';
@@ -55,7 +55,7 @@ export function podProblem(pod: Pod): Problem | undefined {
   return unscheduled && waiting(textOf(unscheduled));
 }
 
-/** `podsOf` gives the pods that a workload selects. */
+/** Returns why the object is not ready, or undefined. `podsOf` returns the pods that a workload selects. */
 export function objectProblem(
   kind: string,
   isCustom: boolean,
@@ -83,7 +83,7 @@ export function objectProblem(
   const images = imagesOf((object as Deployment).spec);
   const problems = podsOf().flatMap((pod) => {
     const problem = podProblem(pod);
-    // The rollout may be about to replace this pod with one whose image is correct.
+    // A pod with an outdated image does not count as a failure, because the rollout may be about to replace it.
     return problem
       ? [imagesOf(pod.spec).every((image) => images.includes(image)) ? problem : waiting(problem.message)]
       : [];

@@ -1,13 +1,14 @@
 /**
- * An upgrade of Trimast can pin an image that an offline cluster does not have. So an Addon remembers its previous
- * image until a pod has run the new one. If that cannot be pulled, the option `image` is set to the previous one. Pure.
+ * An upgrade of Trimast can pin an image that an offline cluster does not have. An Addon therefore records its previous
+ * image until a pod has run the new one. If the new image cannot be pulled, the option `image` is set to the previous
+ * image. Pure.
  */
 import type { ContainerStatus, Pod } from '../api/generated/types/core-v1.ts';
 import { pullReasons } from './health.ts';
 import { type Addon, addonGroup, type BuiltInAddon } from './types.ts';
 
 const previousImageAnnotation = `${addonGroup}/previous-image`;
-/** A registry's brief failure must not hold back an image with security fixes. */
+/** How long a pull must fail before the fallback, so that a brief registry outage does not hold back security fixes. */
 const pullPatienceMs = 90_000;
 
 export interface ImageStep {

@@ -40,13 +40,13 @@ export function earlierRun(
   const ran = jobMark(digest);
   if (before === ran) return { applied: ran };
   if (before === `${ran} failed`) {
-    // If the Job has no TTL, a user deleted it to run it again.
+    // If the Job has no TTL, a user must have deleted it in order to run it again.
     const expires = timeToLiveOf(manifest) !== undefined;
     const text = 'it failed, and has been deleted. Change its manifest to run it again';
     return expires ? { applied: before, problem: failure(text) } : undefined;
   }
-  // Entries written by release 21eb6bf do not identify the manifest. It is the same manifest if the add-on has not
-  // changed since.
+  // Entries written by release 21eb6bf do not identify the manifest. Assume that the Job ran with this manifest if the
+  // add-on is Ready and unchanged.
   const isUnchanged = addon.status?.phase === 'Ready' && addon.status.observedGeneration === addon.metadata?.generation;
   return before && !before.startsWith('job ') && isUnchanged ? { applied: ran } : undefined;
 }

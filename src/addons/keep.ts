@@ -14,7 +14,10 @@ const byproductKinds = new Set(['Event', 'Lease', 'Endpoints']);
 const byproducts = new Set(['ServiceAccount/default', 'ConfigMap/kube-root-ca.crt']);
 const maxOwnerDepth = 8;
 
-/** The decisions for one round of deletions. An instance caches the owners of each namespace's claims. */
+/**
+ * Decides which objects to keep during one series of deletions. An instance caches the owners of each namespace's
+ * PersistentVolumeClaims.
+ */
 export class KeepRules {
   readonly #cluster: ClusterObjects;
   readonly #claimOwners = new Map<string | undefined, Promise<Map<string, string>>>();
@@ -53,7 +56,8 @@ export class KeepRules {
       const { kind, namespaced } = served;
       if (!namespaced || byproductKinds.has(kind)) continue;
       const { items } = await this.#cluster.client.list(resourceOf(served), { namespace, lean: true });
-      // Owned objects are ignored, because their owner in the namespace is either being deleted or is checked itself.
+      // Owned objects other than volumes are ignored, because their owner in the namespace is either being deleted or
+      // is checked itself.
       const held = items.find(
         ({ metadata }) =>
           volumeKinds.has(kind) ||

@@ -67,8 +67,8 @@ export const ownerOf = (object: TypedObject): string | undefined => object.metad
 export type Claim = 'apply' | 'share' | { readonly refused: string };
 
 /**
- * Decides whether the add-on may write an object. `share` means that others depend on it too, so it is used unchanged
- * and never pruned.
+ * Decides whether the add-on may write an object. `share` means that the namespace or CRD exists and is not the
+ * add-on's own, so it is used unchanged and never pruned.
  */
 export function claim(addon: string, adopt: boolean, stage: number, live: TypedObject | undefined): Claim {
   const owner = live && ownerOf(live);

@@ -8,7 +8,7 @@ import { describe, ownerOf, stageOf, stages } from './plan.ts';
 import type { InventoryEntry } from './types.ts';
 
 export interface Pruned {
-  /** Entries that need another pass, and why. */
+  /** The entries that are not deleted yet and must be retried. `problem` gives the reason. */
   readonly remaining: readonly InventoryEntry[];
   readonly problem?: Problem | undefined;
   readonly notes: readonly string[];
@@ -39,7 +39,8 @@ export async function prune(
       const options = { propagationPolicy: 'Background', preconditions: { uid, resourceVersion } } as const;
       await gone(cluster.client.delete(resourceOf(kind), entry, options));
     }
-    // Waiting for a namespace or a definition lets the user enable the add-on again at once.
+    // Also wait until a namespace or CRD is gone, so that the user can enable the add-on again as soon as its removal
+    // is reported.
     const isAwaited = kind.isCustom || stage === stages.namespaces || stage === stages.definitions;
     const left = isAwaited ? await cluster.get(entry) : undefined;
     if (!left) return undefined;

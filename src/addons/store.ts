@@ -63,8 +63,8 @@ export async function saveAddon(
 }
 
 /**
- * Creates the Secret. One with the same name but other data is deleted first, because it is immutable and may have been
- * tampered with.
+ * Creates the Secret. An existing Secret with the same name but other data may have been tampered with; it is
+ * immutable, so it is deleted first.
  */
 async function replaceSecret(client: ApiClient, secret: Secret): Promise<void> {
   const key = { namespace: systemNamespace, name: secret.metadata!.name! };

@@ -47,8 +47,8 @@ export interface BuiltInAddon {
   readonly name: string;
   readonly description: string;
   /**
-   * Increment this when `render` changes. During an upgrade, a leader does not change an add-on that a higher revision
-   * has applied.
+   * Increment this when `render` changes. During an upgrade, a leader does not change an add-on that was applied with a
+   * higher revision than its own.
    */
   readonly revision: number;
   readonly options: Readonly<Record<string, AddonOption>>;
@@ -66,7 +66,7 @@ export interface BuiltInAddon {
 }
 
 export interface AddonSpec {
-  /** Absent: the add-on is the built-in one with this object's name. */
+  /** The Secret with the user's manifests. If absent, the add-on is the built-in one with this object's name. */
   readonly manifests?: { readonly secret: string; readonly sha256: string } | undefined;
   readonly options?: OptionValues | undefined;
   /** Takes over objects that exist already. */
@@ -81,7 +81,10 @@ export interface ObjectReference {
 }
 
 export interface InventoryEntry extends ObjectReference {
-  /** A digest of the manifest and of the object's version after the last apply. Absent: not applied yet. */
+  /**
+   * A digest of the manifest and of the object's version after the last apply; for Jobs, see `job-runs.ts`. Absent if
+   * the object has not been applied.
+   */
   readonly applied?: string | undefined;
 }
 

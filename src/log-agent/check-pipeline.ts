@@ -33,7 +33,8 @@ export function checkPipeline(object: KubernetesObject): FieldError[] {
   );
   errors.push(...ofFields);
   for (const problem of found.others) errors.push(fieldWrong(where, problem));
-  // Otherwise any namespace could make the agent write anywhere on the node, as root.
+  // Only the system namespace may write files. Otherwise any namespace could make the agent write anywhere on the node,
+  // as root.
   if (output.type === 'file' && !isSystem)
     errors.push(
       fieldForbidden(`${where}.type`, `only pipelines in namespace ${logSystemNamespace} write files of nodes`),

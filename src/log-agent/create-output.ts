@@ -20,7 +20,8 @@ export function outputOf({ metadata, spec }: LogPipeline, { node, reach }: Outpu
     throw new Error(`Secret "${missing}" is not in namespace "${metadata.namespace}", or lacks the key that is named`);
   const isSystem = metadata.namespace === logSystemNamespace;
   const config = checkOutputConfig(spec.output, 'output');
-  // Otherwise any namespace could make the agent write anywhere on the node, as root.
+  // Only the system namespace may write files. Otherwise any namespace could make the agent write anywhere on the node,
+  // as root.
   if (config.type === 'file' && !isSystem)
     throw new Error(`output: files of nodes can only be written by pipelines in namespace ${logSystemNamespace}`);
   return createOutput(config, { node, reach: isSystem ? reach : { ...reach, forbidden: addressesOfNodes() } });

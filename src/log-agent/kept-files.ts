@@ -33,7 +33,7 @@ export interface KeptFilesOptions {
   /** Whether the complete list of pipelines has been received from a master. */
   isKnown(): boolean;
   onDeleted(log: RemovedLog): void;
-  /** Lines were deleted before the pipeline had sent them. */
+  /** Called when lines were deleted before the pipeline had sent them. */
   onMissing?(pipeline: LogPipeline, lines: number): void;
 }
 

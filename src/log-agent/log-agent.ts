@@ -152,9 +152,10 @@ export class LogAgent {
   }
 
   /**
-   * Spools events that do not come from containers, for the pipelines that want them. Resolves once they are on disk.
+   * Spools events that do not come from containers, for the pipelines that select their source. Resolves once they are
+   * on disk.
    *
-   * @throws Error if no pipeline wants them or the write fails; the caller keeps them and retries
+   * @throws Error if no pipeline selects the source or the write fails; the caller keeps the events and retries
    */
   async take(kind: SpooledKind, records: readonly LogRecord[]): Promise<void> {
     await this.#firstSet.promise;
@@ -169,7 +170,10 @@ export class LogAgent {
     this.#share();
   }
 
-  /** Records where new pipelines begin in their node files. A shipper may get to a file only after an outage. */
+  /**
+   * Records where new pipelines begin in their node files. This happens right away, because after a receiver outage a
+   * shipper may first read a file much later.
+   */
   async #markStarts(pipelines: readonly LogPipeline[]): Promise<void> {
     const { memberLogs = [], logger } = this.#options;
     this.#patterns.set(pipelines.flatMap((pipeline) => nodeFilesOf(pipeline, memberLogs)).filter(isPattern));
@@ -261,7 +265,10 @@ export class LogAgent {
     });
   }
 
-  /** Returns undefined if there are no logs or they cannot be moved. They are then deleted with the pod. */
+  /**
+   * Moves the pod's logs to `.removed/`. Returns undefined if there are none or the move fails; in that case they are
+   * deleted with the pod.
+   */
   async #take(folder: string, pod: LoggedPod): Promise<RemovedLog | undefined> {
     const { clock, logger } = this.#options;
     try {
@@ -294,7 +301,8 @@ export class LogAgent {
         pipeline: name,
         output,
         positions: this.#positions,
-        // The author of a namespace's pipeline must not read, through its status, what only nodes can reach.
+        // Hide the receiver's replies for a namespace's pipeline. Otherwise its author could use the status to read
+        // responses of servers that only nodes can reach.
         hidesReplies: pipeline.metadata.namespace !== logSystemNamespace,
         onOutcome: (problem) => onState(pipeline, problem),
         onRefused: (count, problem) => {

@@ -125,7 +125,7 @@ test('a pattern follows the files that it matches, and new ones from their first
     'a.log a',
     'b.log b',
   ]);
-  // A deleted pipeline leaves no positions or notes.
+  // A deleted pipeline leaves no saved positions or other state.
   const positions = new Positions(join(folder, 'data/positions.jsonl'));
   positions.close();
   expect([positions.isEmpty, positions.notes.size]).toEqual([true, 0]);

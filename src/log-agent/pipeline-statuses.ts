@@ -49,7 +49,7 @@ export interface PipelineStatusesOptions {
 interface Known {
   pipeline: LogPipeline;
   problem: string | undefined;
-  /** The state last written to the status; absent before the first write. */
+  /** The state that this node last wrote to the status; absent before the first write. */
   written?: { readonly problem: string | undefined; readonly drops: DropTotal | undefined };
   cancelTimer: (() => void) | undefined;
   failures: number;
@@ -75,7 +75,7 @@ export class PipelineStatuses {
     const { namespace = '', name = '' } = pipeline.metadata;
     const known = this.#knownOf(pipeline);
     droppedEvents.with(namespace, name).add(total.events - (known.drops?.events ?? 0));
-    // Once for each write of the status, and without the reason, which may quote an event: the agent's own log may go
+    // Log at most once per status write. Omit the reason, which may quote an event, because the agent's own log may go
     // to the same receiver.
     if (known.drops === known.written?.drops)
       this.#options.logger.warn({ pipeline: nameOf(pipeline), total: total.events }, 'log events were dropped');
@@ -109,7 +109,7 @@ export class PipelineStatuses {
       const client = api();
       if (!client) throw new Error('the agent is starting');
       const now = await client.get<LogPipeline & TypedObject>(logPipelines, { namespace, name });
-      // The pipeline was deleted and created again.
+      // Do not write if the pipeline was deleted and created again.
       if (now.metadata.uid !== pipeline.metadata.uid) return;
       const status = statusWith(now.status, { node, problem, drops, now: new Date(clock.nowMs()).toISOString() });
       if (status) await client.update(logPipelines, { ...now, status }, 'status');
@@ -157,7 +157,10 @@ export function statusWith(
   return { message: sentence(problems) + total, ...(dropped && { dropped }), ...(problems.length > 0 && { problems }) };
 }
 
-/** Records each node's share, which makes a repeated write idempotent. */
+/**
+ * Adds this node's drops to the pipeline's total. Each node's count is recorded, which makes a repeated write
+ * idempotent.
+ */
 function dropsWith(old: LogPipelineDrops | undefined, node: string, total: DropTotal, time: string): LogPipelineDrops {
   const shares = old?.nodes ?? [];
   const recorded = shares.find((share) => share.node === node)?.events ?? 0;

@@ -35,7 +35,10 @@ export interface RegistryAccess<User extends RegistryUser = RegistryUser> {
 
 /** The user for whom the registry acts in one request. */
 export interface RegistryActor {
-  /** Writes through this are already authorized, and pass admission as the user. */
+  /**
+   * The writer for this request. Its writes skip authorization, which has already happened, and pass admission as the
+   * user.
+   */
   readonly writer: CatalogWriter;
   /** Whether the pod's own credentials allow the pull. Only such a pod protects an image from deletion. */
   podMayPull(pod: Pod, repository: Repository): Promise<boolean>;

@@ -189,7 +189,8 @@ export class Holdings {
     await Promise.all([
       ...facts.blobs.map((blob) =>
         this.catalog.changeBlob(namespace, blob, (before) => {
-          // A record without nodes is only a quota reservation, or the blob is lost.
+          // Hold only a blob that is on a node. A record without nodes is a quota reservation, or belongs to a lost
+          // blob.
           if (before?.nodes.length) return this.#held(before, name);
           if (facts.neededBlobs.includes(blob)) throw missing(blob);
           return undefined;
@@ -212,7 +213,7 @@ export class Holdings {
   ): Promise<void> {
     await this.addManifest(repository, digest, content, facts);
     await Promise.all(tags.map((tag) => this.catalog.setTag(repository, tag, digest)));
-    // The manifest may have been pruned before its tag was written.
+    // Add the manifest again if it was pruned before its tag was written.
     if (tags.length > 0 && !(await this.catalog.image(repository, digest)))
       await this.addManifest(repository, digest, content, facts);
   }
@@ -223,7 +224,8 @@ export class Holdings {
     const isNamed = async () => (await this.#tagsReaching(repository, digest)).length > 0;
     if (await isNamed()) return false;
     await this.catalog.removeImage(repository, digest);
-    // `push` makes the opposite check, so one of the two notices the other.
+    // Restore the manifest if a tag was written meanwhile. `push` checks for the manifest after writing its tags, so
+    // one of the two always detects the race.
     if (await isNamed()) {
       const content = await this.catalog.manifest(image);
       await this.#options.catalog.addImage(repository, digest, content, readManifest(content, mediaType));
@@ -272,14 +274,14 @@ export class Holdings {
       this.catalog.images(namespace, name),
       this.catalog.tags(namespace, name),
     ]);
-    // The set grows while it is walked.
+    // Iterating a Set also visits the entries added during the loop, which covers nested indexes.
     const digests = new Set([digest]);
     for (const part of digests)
       for (const { spec } of images) if (spec.manifests?.includes(part)) digests.add(spec.digest);
     return tags.map(({ spec }) => spec).filter((tag) => digests.has(tag.digest));
   }
 
-  /** Releases the holds of the push that created this image. */
+  /** Releases the blob holds (see `holds.ts`) of the push that created this image. */
   async #releaseHolds({ namespace, name }: Repository, image: Image): Promise<void> {
     const madeMs = Date.parse(String(image.metadata?.creationTimestamp)) + secondMs;
     const isOver = (hold: { repository: string; since: string }) =>
@@ -294,7 +296,9 @@ export class Holdings {
     );
   }
 
-  /** Removes the manifests that only this one needed: an index's platforms, and referrers such as signatures. */
+  /**
+   * Removes the manifests that only this image needed: an index's platform manifests, and referrers such as signatures.
+   */
   async #removeParts(repository: Repository, { spec }: Image): Promise<void> {
     const { namespace, name } = repository;
     const tagged = new Set((await this.catalog.tags(namespace, name)).map((tag) => tag.spec.digest));
@@ -350,8 +354,8 @@ export class Holdings {
   }
 
   /**
-   * Under a quota, first records a new blob without nodes, as a reservation. Only earlier records count against it, so
-   * of concurrent pushes through any masters, exactly those that fit succeed.
+   * If the namespace has a quota, reserves space for a blob by recording it without nodes. The quota check counts only
+   * that record and earlier ones, so that concurrent pushes through different masters cannot exceed the quota together.
    *
    * @throws RegistryError DENIED
    */

@@ -38,8 +38,8 @@ export interface Use {
 }
 
 /**
- * Matches any host except the public registries, because this registry has many host names and some are known only to a
- * proxy.
+ * Returns the pods' uses of the repository. Any host except the public registries counts as this registry, because it
+ * has many host names and some are known only to a proxy.
  */
 export function usesOf(pods: readonly Pod[], repository: Repository): Use[] {
   const paths = [fullName(repository), ...(repository.namespace === 'default' ? [repository.name] : [])];

@@ -80,7 +80,7 @@ function configure(container: Container, options: OptionValues): Container {
   const args = (container.args ?? []).map((arg) =>
     arg.startsWith(solverImageFlag) ? solverImageFlag + options['acmesolver-image'] : arg,
   );
-  // The controller exits if it has this flag and the CRDs are missing, so it is not the default.
+  // The flag is opt-in, because the controller exits if it has the flag and the Gateway API CRDs are missing.
   if (program === 'controller' && options['gateway-api'] === 'true') args.push('--enable-gateway-api');
   return { ...container, image: options[`${program}-image`]!, args };
 }

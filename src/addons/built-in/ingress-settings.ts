@@ -1,4 +1,4 @@
-/** Traefik's configuration, chosen so that no request fails in a rollout, and none is repeated. */
+/** Traefik's configuration, chosen so that no request fails or is repeated during a rollout. */
 
 /** The port of each entry point. `traefik` serves the probes and Prometheus metrics, and is not published. */
 export const ports = { web: 80, websecure: 443, traefik: 8080 } as const;
@@ -14,8 +14,8 @@ const finishGraceSeconds = 30;
 export const terminationGraceSeconds = acceptGraceSeconds + finishGraceSeconds + 5;
 
 /**
- * The pods of a node that lost power stay in their Services for about ten seconds, and a request to one fails after
- * this time. It is long enough for TCP to resend a lost SYN twice.
+ * The pods of a node that lost power stay in their Services for about ten seconds, and a request to such a pod fails
+ * after this timeout. It is long enough for TCP to resend a lost SYN twice.
  */
 const dialTimeout = '4s';
 const idleBackendTimeout = '2s';
@@ -26,7 +26,7 @@ const idleBackendTimeout = '2s';
  */
 export const dynamicConfiguration = { http: { middlewares: { retry: { retry: { attempts: 10 } } } } };
 
-/** A flag in `extra` replaces the one with the same name. */
+/** Returns Traefik's flags. A flag in `extra` replaces the add-on's flag of the same name. */
 export function traefikArguments(
   service: { readonly namespace: string; readonly name: string },
   configDirectory: string,

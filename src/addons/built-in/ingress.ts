@@ -111,7 +111,10 @@ const gateway: readonly Manifest[] = [
   },
 ];
 
-/** Traefik's own `/ping` succeeds before it has any route. This one succeeds only after it has read from the API. */
+/**
+ * Traefik's own `/ping` succeeds before it has any route. This route succeeds only after Traefik has read it from the
+ * API.
+ */
 const readinessRoute: Manifest = {
   apiVersion: 'traefik.io/v1alpha1',
   kind: 'IngressRoute',

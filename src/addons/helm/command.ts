@@ -20,7 +20,7 @@ export interface Sources {
 }
 
 const encode = (text: string) => Buffer.from(text).toString('base64');
-/** Keeps the node from expanding variables in a user's text. */
+/** Escapes `$`, so that the node does not expand `$(NAME)` in a user's text. */
 const literal = (text: string) => text.split('$').join('$$');
 
 export function secretNamesOf({ spec }: HelmChart, config: ChartValues | undefined): string[] {

@@ -49,11 +49,11 @@ const workers = 2;
 /** No watch covers a release's revisions or objects, so a chart that is blocked by them is polled. */
 const recheckMs = 30_000;
 /**
- * The wait between creating a guard and counting revisions. It lets writes finish that another master admitted before
- * it saw the guard.
+ * The wait between creating a release's guard (see `guard.ts`) and counting its revisions. It lets writes finish that
+ * another master admitted before it saw the guard.
  */
 const guardSettleMs = 2_000;
-/** An object that was copied from k3s still has its finalizer. */
+/** The finalizers that this controller removes. A HelmChart that was copied from k3s still has k3s' finalizer. */
 const ownFinalizers = [uninstallFinalizer, 'wrangler.cattle.io/on-helm-chart-remove'];
 const background = { propagationPolicy: 'Background' } as const;
 
@@ -151,7 +151,7 @@ export class HelmController implements Runnable {
     const isHelmRunning = allPods.some(({ status }) => status?.phase === 'Running');
     if (isDeleted && !isHelmRunning) {
       const revisions = await listRevisions(client, releaseOf(chart));
-      // Do not uninstall a release that this chart has never written.
+      // Finish without an uninstall if this chart has never written to the release.
       if (!revisions.some((one) => isWrittenFor(one, chart.metadata?.uid))) return this.#finish(chart);
     }
 
@@ -165,7 +165,8 @@ export class HelmController implements Runnable {
       await adoptRelease(client, chart);
       return this.#report(chart, { number: 0, inputs, state: 'Succeeded', failures: 0 }, undefined);
     }
-    // A new image alone is no reason to upgrade a release, but it may be what an unfinished run needs.
+    // Restart a run whose Job is still pending with an old image, because it may need the new image to start. Otherwise
+    // a new image is no reason to upgrade a release.
     const hasOldImage = job && state?.state === 'Pending' && job.spec?.template.spec?.containers[0]?.image !== image;
     const observed = run && hasOldImage ? { ...run, inputs: '' } : run;
     const step = planRun({ run: observed, job: state, inputs, maxRetries, nowMs: this.#loop.nowMs });
@@ -220,7 +221,7 @@ export class HelmController implements Runnable {
     const { client } = this.#cluster;
     const revisions = await listRevisions(client, releaseOf(chart));
     await this.#prepareRelease(chart, revisions);
-    // The version is not among the run's inputs, or each upgrade would start another run.
+    // The adopted version is added only here. If it were among the run's inputs, each upgrade would start another run.
     const version = chart.metadata?.deletionTimestamp ? undefined : adoptedVersion(chart, revisions);
     const args = version ? command.args.toSpliced(command.args.indexOf('--'), 0, `--version=${version}`) : command.args;
     return client.create(resources.jobs, helmJob(chart, name, image, { ...command, args }));

@@ -21,7 +21,7 @@ export const guardedAnnotation = `${addonGroup}/guards-chart`;
 
 const nameOf = (chartKey: string) => `trimast-helm-release-${sha256(chartKey).slice(0, 16)}`;
 
-/** Returns an ID that stays the same as long as the guard has existed without a gap. */
+/** Creates or updates the guard. Returns an ID that changes only if the policy or its binding has been recreated. */
 export async function ensureGuard(client: ApiClient, chart: HelmChart): Promise<string> {
   const name = nameOf(keyOf(chart));
   const metadata = { name, annotations: { [guardedAnnotation]: keyOf(chart) } };

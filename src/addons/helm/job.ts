@@ -11,7 +11,10 @@ import { type HelmCommand, inputDirectory } from './command.ts';
 import { chartLabel, type HelmChart, helmServiceAccount } from './types.ts';
 
 const nobody = 65_532;
-/** Helm's timeout applies to each hook, and not to downloads. The deadline only ends a Helm that hangs. */
+/**
+ * Helm's timeout applies to each hook, and not to downloads. The Job's deadline is longer, so that it stops only a Helm
+ * process that hangs.
+ */
 const deadlineInTimeouts = 6;
 const minDeadlineSeconds = 1_800;
 
@@ -50,7 +53,8 @@ export function helmJob({ metadata, spec }: HelmChart, name: string, image: stri
     kind: 'Job',
     metadata: { namespace: systemNamespace, name, labels },
     spec: {
-      // The controller retries, after it has repaired what an interrupted Helm left behind.
+      // The Job itself never retries. The controller does, after it has repaired what an interrupted Helm run left
+      // behind.
       backoffLimit: 0,
       activeDeadlineSeconds: Math.max(minDeadlineSeconds, deadlineInTimeouts * timeoutSeconds),
       template: {

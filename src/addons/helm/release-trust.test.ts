@@ -35,7 +35,7 @@ async function setUp() {
   await client.create(resources.configMaps, { metadata: { namespace: 'kube-public', name: 'own', annotations } });
   await client.create(resources.configMaps, { metadata: { namespace: 'kube-public', name: 'foreign' } });
   const jobs = async () => (await client.list<Job>(resources.jobs)).items;
-  /** Waits until the chart's message, or "ready", matches. */
+  /** Waits until the chart's status message matches `pattern`. A ready chart counts as having the message "ready". */
   const says = (pattern: RegExp) =>
     vi.waitFor(async () => {
       const [ready] = (await client.get<HelmChart>(helmResources.charts, key)).status?.conditions ?? [];

@@ -37,7 +37,11 @@ export async function listRevisions(client: ApiClient, { namespace, name }: Rele
 export const isWrittenFor = (revision: Secret, chartUid: string | undefined): boolean =>
   labelOf(revision, chartLabel) === chartUid;
 
-/** Marks the deployed release as the chart's own, as a run of Helm would. @throws AddonError if there is none */
+/**
+ * Labels the release's latest revision as written for this chart, as a run of Helm would.
+ *
+ * @throws AddonError if there is no release, or its latest revision is not deployed
+ */
 export async function adoptRelease(client: ApiClient, chart: HelmChart): Promise<void> {
   const { namespace, name } = releaseOf(chart);
   const [latest] = await listRevisions(client, { namespace, name });
@@ -50,8 +54,8 @@ export async function adoptRelease(client: ApiClient, chart: HelmChart): Promise
 }
 
 /**
- * Returns the deployed version for an adopted chart that names none, so that a change of values does not also upgrade
- * the chart.
+ * Returns the deployed version for an adopted chart that specifies no version, so that a change of values does not also
+ * upgrade the chart.
  */
 export function adoptedVersion({ metadata, spec }: HelmChart, revisions: readonly Secret[]): string | undefined {
   if (metadata?.annotations?.[adoptAnnotation] !== 'true' || spec.version || spec.chartContent) return undefined;
@@ -88,8 +92,8 @@ export async function annotateKept(cluster: ClusterObjects, revisions: readonly 
 }
 
 /**
- * Removes the objects that must be kept from the stored manifest, which is all that an uninstall reads. Returns a note
- * on each.
+ * Removes the objects that must be kept from the stored manifest, so that an uninstall does not delete them. Returns a
+ * log message for each such object.
  */
 export async function releaseKept(cluster: ClusterObjects, latest: Secret): Promise<string[]> {
   const release = decode(latest);

@@ -64,7 +64,7 @@ export interface ChartCondition {
   readonly message?: string | undefined;
 }
 
-/** The latest Job. It is recorded before it is created. */
+/** The latest run of Helm. It is recorded before its Job is created. */
 export interface ChartRun {
   /** The run's sequence number. 0 means that the release was adopted and no Job has run. */
   readonly number: number;

@@ -7,9 +7,9 @@ import type { ControllerContext } from '../../controllers/runtime/context.ts';
 import { ControlLoop, type Runnable } from '../../controllers/runtime/control-loop.ts';
 import { type HelmChart, type HelmChartConfig, helmGroup, helmResources } from './types.ts';
 
-/** A config is usually applied just before its chart. */
+/** The delay before the first warning, because a config is usually applied just before its chart. */
 const graceMs = 5_000;
-/** Events expire after an hour. */
+/** The warning is repeated, because Events expire after an hour. */
 const repeatMs = 30 * 60_000;
 
 export function unusedConfigWarnings(context: ControllerContext): Runnable {

@@ -1,6 +1,7 @@
 /**
- * Checks the revisions that were stored before their guard existed, which any user with rights in the namespace may
- * have written. Helm may act on such a revision only if it lists only the release's own objects and runs no hook.
+ * Checks the revisions that were stored before their guard (see `guard.ts`) existed, which any user with rights in the
+ * namespace may have written. Helm may act on such a revision only if it lists only the release's own objects and, for
+ * an uninstall, has no delete hooks.
  */
 import type { Job } from '../../api/generated/types/batch-v1.ts';
 import type { Secret } from '../../api/generated/types/core-v1.ts';
@@ -30,7 +31,8 @@ function numberOf(revision: Secret): number {
 
 /** Returns the highest revision number that needs verification, or 0. Called just after the guard is created. */
 export function lastUnverified(chart: HelmChart, revisions: readonly Secret[], lastJob: Job | undefined): number {
-  // A user who can write Secrets in kube-system can get a token for Helm's service account anyway.
+  // Releases in kube-system need no verification: a user who can write Secrets there can get a token for Helm's service
+  // account anyway.
   if (releaseOf(chart).namespace === systemNamespace) return 0;
   const writtenAt = ({ metadata }: TypedObject) => Number(metadata?.resourceVersion);
   const isUntouched =
@@ -67,7 +69,7 @@ export async function verifyRevisions(
   for (const one of unverified) numbers.set(one, (await checked(one, () => read(one, release))).version ?? 0);
   const last = [...numbers.values()].reduce((highest, number) => Math.max(highest, number), Number.NEGATIVE_INFINITY);
   const isUninstall = chart.metadata?.deletionTimestamp !== undefined;
-  // An uninstall acts on the last revision alone.
+  // An uninstall acts only on the last revision; an upgrade also acts on the deployed one.
   const isUsed = (one: Secret) =>
     numbers.get(one) === last || one === revisions[0] || (!isUninstall && labelOf(one, 'status') === 'deployed');
   for (const one of unverified.filter(isUsed))
@@ -140,7 +142,7 @@ function parsed<T>(parse: () => T): T {
   try {
     return parse();
   } catch {
-    // The parser's message may quote a Secret of the release.
+    // Omit the parser's message, because it may quote a Secret of the release.
     throw new AddonError('it cannot be parsed');
   }
 }

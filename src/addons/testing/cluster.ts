@@ -1,4 +1,4 @@
-/** A real API server in memory, with the controllers for add-ons and for definitions. No workload ever starts. */
+/** A real API server in memory, with the controllers for add-ons and CRDs. No workload ever starts. */
 import { onTestFinished, vi } from 'vitest';
 import { createTestApi } from '../../apiserver/testing/test-api.ts';
 import { EventRecorder } from '../../client/events.ts';

@@ -50,7 +50,8 @@ function maskRule({ pattern, field, with: mask = defaultMask }: NonNullable<LogR
   const compiled = RE2JS.compile(pattern);
   const replacement = RE2JS.quoteReplacement(mask);
   const cover = (text: string): string => {
-    // A color code next to a secret, or within it, would keep the pattern from matching.
+    // Match without color codes first, because a code next to a secret, or within it, would keep the pattern from
+    // matching.
     const plain = withoutColors(text);
     if (compiled.matcher(plain).find()) return compiled.matcher(plain).replaceAll(replacement);
     return plain !== text && compiled.matcher(text).find() ? compiled.matcher(text).replaceAll(replacement) : text;

@@ -7,8 +7,8 @@ import { decodeText } from './decode-text.ts';
 import type { LineRule } from './stack-traces.ts';
 
 /**
- * An event is emitted once it exceeds this many log bytes, and the rest starts a new event. With its last 16 KiB part,
- * it stays within Loki's limit of 256 KiB.
+ * An event is emitted once it exceeds this many log bytes, and the rest starts a new event. Even after a final 16 KiB
+ * part has been added, the event stays within Loki's limit of 256 KiB.
  */
 export const maxEventLength = 239 * 1024;
 export const maxEventLines = 1_000;

@@ -1,4 +1,4 @@
-/** The fields of a JSON line, in a form that every encoder can write without loss. Pure. */
+/** Parses a JSON line into fields, in a form that every encoder can write without loss. Pure. */
 import type { FieldValue } from '../record.ts';
 import { type Fields, isObject } from './field-paths.ts';
 

@@ -2,8 +2,8 @@
 import { withoutColors } from './colors.ts';
 
 /**
- * Undefined for a line without any `name=value`. A repeated name has a list of values. A single word without a value is
- * a flag and `true`; several are prose, and returned as `rest`.
+ * Returns undefined for a line without any `name=value`. A repeated name gets a list of values. If exactly one word has
+ * no value, it becomes a field set to `true`; several such words are treated as prose and returned as `rest`.
  */
 export function parseLogfmt(
   line: string,

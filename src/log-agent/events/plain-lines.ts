@@ -6,7 +6,10 @@ const timeAtStart = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z|[+-]\d\d
 /** The time field of Trimast's own logs and of audit events. */
 const timeField = /"(?:time|stageTimestamp)":"?([^",}]+)/;
 const nsPerMs = 1_000_000n;
-/** A time outside these bounds is probably a duration or a wrong guess. Loki refuses lines older than a week. */
+/**
+ * A timestamp outside these bounds is ignored, because it is probably a duration or was misread. Loki refuses lines
+ * older than a week.
+ */
 const maxBehindMs = 6 * 24 * 3_600_000;
 const maxAheadMs = 24 * 3_600_000;
 

@@ -43,7 +43,7 @@ export type ReadContent = (written: string, own: Fields) => Omit<Content, 'writt
  */
 export function contentReader({ rules = [] }: LogPipelineSpec, parse: EventFormat['parse']): ReadContent {
   const applyRules = compileRules(rules);
-  // The whole line would reveal what these rules take out of its fields.
+  // With rules that drop or mask a field, the original line is not sent, because it would reveal that field.
   const hidesFields = rules.some(({ drop, mask }) => drop !== undefined || mask?.field !== undefined);
   return (written, own) => {
     const parsed = written === '' ? undefined : parse?.(written);

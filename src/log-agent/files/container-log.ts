@@ -1,10 +1,10 @@
 /**
  * Reads one container's log for one pipeline, across restarts and rotations, starting at the saved positions.
  *
- * Reading does not advance the positions. {@link ContainerLog.read} returns marks, which the caller saves once the
- * receiver has confirmed; until then {@link ContainerLog.rewind} undoes the read. The runtime creates a new file before
- * it finishes writing the old one, so the reader leaves a file only after it has been quiet for a moment, and rechecks
- * it as long as it exists.
+ * Reading does not advance the saved positions. {@link ContainerLog.read} returns the positions reached (marks), which
+ * the caller saves once the receiver has confirmed; until then {@link ContainerLog.rewind} undoes the read. The runtime
+ * creates a new file before it finishes writing the old one, so the reader leaves a file only after it has been quiet
+ * for a moment, and rechecks it as long as it exists.
  */
 import { createHash } from 'node:crypto';
 import { open } from 'node:fs/promises';
@@ -38,7 +38,7 @@ export interface ContainerLogOptions {
   readonly file?: string | undefined;
   /** Whether that file appeared after the pipeline started, in which case all of it is sent. */
   readonly isNewFile?: boolean | undefined;
-  /** Events of up to this size reach the transform whole. Default: what receivers accept. */
+  /** Events of up to this size reach the transform unsplit. Defaults to `maxEventLength`. */
   readonly maxEventBytes?: number | undefined;
   /** Splits a transformed record into several. */
   readonly split?: ((record: LogRecord) => readonly LogRecord[]) | undefined;
@@ -86,7 +86,7 @@ export class ContainerLog {
   /** Oldest first. */
   #files: TrackedFile[] = [];
   #lookedAtMs = 0;
-  /** The files that have been read past their last mark. */
+  /** The keys of the files that have been read past the last position returned in a {@link ReadResult}. */
   readonly #open = new Set<string>();
   #attempt: number | undefined;
   #lastLineMs = 0;
@@ -167,7 +167,7 @@ export class ContainerLog {
         this.#retryIn(lastOutputMs - quietMs);
         return undefined;
       }
-      // The last line is incomplete because its writer was killed.
+      // Also read an incomplete last line: its writer was killed and will not finish it.
       if (unreadBytes > 0) return file;
     }
     return undefined;
@@ -178,7 +178,7 @@ export class ContainerLog {
     const before = new Map(this.#files.map((file) => [file.key, file]));
     const nowMs = clock.nowMs();
     const found = await this.#folder.files();
-    // The directory is being moved.
+    // The directory is missing, for example while it is being moved.
     if (!found) return;
     this.#lookedAtMs = nowMs;
     const keys = new Set(found.map(({ key }) => key));

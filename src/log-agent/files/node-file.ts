@@ -1,9 +1,11 @@
 /**
- * A node file as one pipeline reads it: a series of generations, each the content written between two rotations.
+ * Tracks a node log file for one pipeline as a series of generations. A generation is the content written between two
+ * rotations.
  *
  * A generation keeps its position and the ids of its lines when its file is renamed, and when it is copied and the
  * original truncated (`copytruncate`). Neither inode nor first line identifies it: inodes are reused, and many files
- * always begin alike. So each generation has a random id, and a sample of its content is kept beside the positions.
+ * always begin with the same header. Each generation therefore has a random id, and a sample of its content is saved
+ * with the positions.
  */
 import { randomBytes } from 'node:crypto';
 import { open } from 'node:fs/promises';
@@ -103,7 +105,10 @@ export class NodeFile implements LogFiles {
     positions.setNote(pipeline, notePrefix + file, generations);
   }
 
-  /** Adopts the positions of an earlier agent version, or else skips the existing content. */
+  /**
+   * Sets the start positions: adopts those of an earlier agent version, or else skips the existing content unless the
+   * file is new.
+   */
   async #begin(found: Map<OpenFile, Generation>): Promise<void> {
     const { positions, pipeline, file, isNewFile } = this.#options;
     const oldFiles = ((await new PlainFiles(file).files()) ?? []).filter(({ key }) => positions.get(pipeline, key));

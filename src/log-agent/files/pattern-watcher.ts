@@ -64,7 +64,7 @@ export class PatternWatcher {
       const before = new Set(this.filesOf(pattern));
       return files.sort((a, b) => Number(before.has(b)) - Number(before.has(a))).slice(0, maxFilesPerPattern);
     } catch {
-      // An unreadable directory does not prove that its files are gone.
+      // Keep the known files, because an unreadable directory does not prove that they are gone.
       this.#refreshIn(retryMs);
       return this.filesOf(pattern);
     }

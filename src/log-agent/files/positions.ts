@@ -48,7 +48,7 @@ export class Positions {
   readonly #notes = new Map<string, Map<string, unknown>>();
   #file: number;
   #bytes = 0;
-  /** A write has failed, so the next change rewrites the file. */
+  /** Whether a write has failed, in which case the next change rewrites the whole file. */
   #isIncomplete = false;
   readonly #onError: (error: unknown) => void;
 
@@ -111,7 +111,7 @@ export class Positions {
       this.#isIncomplete = false;
       closeSync(old);
     } catch (error) {
-      // A full disk must not stop the sending that frees it.
+      // Report the error once and continue, because a full disk must not stop the sending that frees space.
       if (!this.#isIncomplete) this.#onError(error);
       this.#isIncomplete = true;
     }

@@ -59,7 +59,8 @@ export class RemovedLogs {
       return { folder, pod, removedAtMs, sizeBytes: await sizeOf(folder) };
     } catch (error) {
       onUnreadable?.(folder, error);
-      // Without a valid pod.json, the logs belong to no known pod. Any other error may be gone at the next start.
+      // Delete the logs only if pod.json is missing or invalid, because they then belong to no known pod. Any other
+      // error may be temporary.
       const { code, path } = error as NodeJS.ErrnoException;
       if (error instanceof SyntaxError || (code === 'ENOENT' && path === join(folder, podFile)))
         await rm(folder, { recursive: true, force: true });

@@ -6,8 +6,9 @@ import type { LogRecord } from '../record.ts';
 
 export interface LogOutput {
   /**
-   * Resolves when the receiver has confirmed all of them, or, where its protocol has no confirmation, when they are
-   * written to the connection. `batchId` is the same when the same batch is sent again.
+   * Resolves when the receiver has confirmed all records or, if its protocol has no confirmation, when they are written
+   * to the connection. `batchId` is the same when the same batch is sent again.
+   *
    * @throws OutputError
    */
   send(records: readonly LogRecord[], batchId: string, signal: AbortSignal): Promise<void>;

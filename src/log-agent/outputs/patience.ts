@@ -20,7 +20,7 @@ export class Patience {
     this.#factor = Math.min(this.#factor * 2, maxFactor);
   }
 
-  /** Shrinks the timeout gradually, because a slow receiver is likely to be slow again. */
+  /** Halves the timeout instead of resetting it, because a slow receiver is likely to be slow again. */
   wasInTime(): void {
     this.#factor = Math.max(this.#factor / 2, 1);
   }

@@ -20,7 +20,8 @@ export function unreachable(receiver: string, error: unknown, again?: readonly n
   if (code === undefined) return new OutputError(`${receiver}: ${message}`, details);
   const reason = known[code];
   if (reason !== undefined) return new OutputError(`${receiver}: ${reason}`, details);
-  // Messages of TLS and HTTP errors may quote the peer, such as the names in its certificate.
+  // Pass the message as `reply`, which can be hidden, because TLS and HTTP errors may quote the peer, such as the names
+  // in its certificate.
   return new OutputError(`${receiver}: ${code}`, { ...details, reply: message });
 }
 

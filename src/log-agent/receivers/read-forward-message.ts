@@ -20,7 +20,10 @@ import {
 
 const unpackers = { gzip: promisify(gunzip), zstd: promisify(zstdDecompress) } as const;
 const nil = 0xc0;
-/** The protocol's limit. A larger time must be in another unit, and is replaced by the time of receipt. */
+/**
+ * The largest time that the protocol can express. A larger value is probably not in seconds, and is replaced by the
+ * time of receipt.
+ */
 const maxSeconds = 2 ** 32 - 1;
 const nsPerSecond = 1_000_000_000;
 

@@ -28,7 +28,9 @@ import { Shipper } from './shipper.ts';
 const timeout = 120_000;
 const context = { node: 'here' };
 const range = (first: number, last: number) => Array.from({ length: last - first + 1 }, (_, index) => first + index);
-/** The registered final statuses and some that proxies use; all of them in the long test run. */
+/**
+ * The registered non-1xx HTTP statuses and some that proxies use; with TRIMAST_FULL=1, every status from 200 to 599.
+ */
 const statuses = range(200, 599).filter(
   (status) =>
     process.env.TRIMAST_FULL === '1' || status in STATUS_CODES || [260, 299, 444, 499, 520, 599].includes(status),
@@ -132,7 +134,7 @@ describe('over HTTP', () => {
     act: ({ socket }) => socket!.end(bytes),
   });
   const faults: Fault<ServerResponse>[] = [
-    // 204 has no body, and is a confirmation.
+    // Skip 204, which has no body and is therefore a valid confirmation.
     ...statuses.filter((status) => status !== 204).map((status) => reply(status, `<html>${planted}</html>`)),
     ...[203, 260, 301, 400, 408, 413, 429, 500].map((status) => reply(status, '')),
     ...[

@@ -9,7 +9,7 @@ import type { ContainerLog } from '../files/container-log.ts';
 
 /** Changes within this time are read together. */
 const gatherMs = 200;
-/** A log with this many changes in one such period counts as busy. */
+/** A log with this many changes since it was last watched or polled counts as busy. */
 const busyChanges = 20;
 /** The polling interval for a directory that cannot be watched. */
 const unwatchedMs = 1_000;
@@ -65,7 +65,7 @@ export class LogQueue {
     this.#ready = this.#ready.filter((one) => one !== entry);
   }
 
-  /** Returns the next log to read. The caller returns it with {@link put}. */
+  /** Returns the next log to read. The caller hands it back with {@link put}. */
   take(): ContainerLog | undefined {
     const entry = this.#ready.shift();
     if (!entry) return undefined;

@@ -20,7 +20,7 @@ const maxLoggedLength = 1_000;
 const sendTimeoutMs = 30_000;
 const firstRetryMs = 250;
 const maxRetryMs = 15_000;
-/** The longest pause that a receiver may ask for. */
+/** The longest retry delay that a receiver may request. */
 const maxAskedPauseMs = 3_600_000;
 
 export interface ShipperOptions {
@@ -64,7 +64,7 @@ export class Shipper {
   }
 
   add(name: string, log: ContainerLog): void {
-    // A batch from the previous log with this name may still be in flight.
+    // If the name is in use, replace that log only once no batch is in flight, because a batch may still come from it.
     if (this.#queue.get(name)) void this.replace(name, () => log);
     else this.#queue.add(name, log);
   }

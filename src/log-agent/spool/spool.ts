@@ -51,7 +51,7 @@ export class Spool {
       await this.#file.appendFile(text);
       await this.#file.datasync();
     } catch (error) {
-      // Reopening the file terminates a line that a full disk has truncated.
+      // Close the file. Reopening it for the next write terminates a line that a full disk has truncated.
       await this.#file.close().catch(() => undefined);
       this.#file = undefined;
       throw error;

@@ -11,7 +11,7 @@ import type { LogRecord, LogSource } from '../record.ts';
 /** Long lines are split at the same length as the runtime uses, and the reader joins the parts. */
 const maxPartLength = 16 * 1024;
 const maxSources = 10_000;
-/** In UTF-16 code units. A larger event is truncated. */
+/** The maximum length of an event's JSON, in UTF-16 code units. A longer event is truncated to `keptLength`. */
 const maxRecordLength = 8 * 1024 * 1024;
 const keptLength = 1024 * 1024;
 /** The maximum size in bytes of an event that a spool reader must join. */

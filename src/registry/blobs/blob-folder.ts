@@ -39,9 +39,12 @@ import { DiskError, Upload } from './upload.ts';
 const uploadLifeMs = 3_600_000;
 /** A pinned blob is not removed for this long, which gives the caller time to record its reference. */
 export const pinMs = 60_000;
-/** The fraction of the disk that is left free for pods. Below 15 % the node removes images and evicts pods. */
+/**
+ * The fraction of the disk that is left free for pods. With less than 15 % free, the node removes images and evicts
+ * pods.
+ */
 const keptFreeShare = 0.2;
-/** Free space is rechecked after each such amount of an upload. */
+/** Free space is rechecked each time an upload has grown by this many bytes. */
 const spaceCheckBytes = 64 * 1024 * 1024;
 
 const idPattern = /^[0-9a-f-]{36}$/;
@@ -250,7 +253,7 @@ export class BlobFolder {
       const digest = `${algorithm}:${name}`;
       if (isDigest(digest)) blobs.push({ digest, sizeBytes });
     }
-    // Read last, so that a file that has just arrived has its mark.
+    // Read the epoch's list of known blobs last, so that it includes any blob that arrived during the listing.
     const known = epoch === undefined ? undefined : await this.epochs.known(epoch);
     return known ? blobs.map((blob) => ({ ...blob, isKnown: known.has(blob.digest) })) : blobs;
   }
@@ -261,7 +264,8 @@ export class BlobFolder {
     { sizeBytes, sums }: Upload,
     epoch: string | undefined,
   ): Promise<StoredBlob> {
-    // An existing file is replaced, because it may be damaged. It keeps its epoch marks.
+    // An existing file is replaced, because it may be damaged. That does not change the epochs in which the blob is
+    // known.
     const before = await this.find(digest);
     if (!before && epoch !== undefined) await this.epochs.markKnown(epoch, [digest]);
     const path = this.#blobFile(digest);
@@ -291,7 +295,10 @@ export class BlobFolder {
     return sums?.sizeBytes === size ? sums : this.#renewSums(digest);
   }
 
-  /** The checksums may be what is missing or damaged, so only the digest proves that a blob is damaged. */
+  /**
+   * Verifies the blob against its digest and rewrites its checksums. A checksum mismatch alone does not prove that the
+   * blob is damaged, because the checksum file may be the damaged one.
+   */
   #renewSums(digest: Digest): Promise<KnownSums> {
     return this.#turns.run(digest, async () => {
       const path = this.#blobFile(digest);
@@ -373,7 +380,7 @@ export class BlobFolder {
   }
 }
 
-/** The error for a chunk at the wrong position. `offset` is the expected one. */
+/** Returns the error for a chunk at the wrong position. `offset` is the expected position. */
 export function outOfOrder(offset: number): RegistryError {
   return new RegistryError('BLOB_UPLOAD_INVALID', `the next byte of this upload is number ${offset}`, {
     status: 416,

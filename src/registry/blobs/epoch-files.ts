@@ -35,7 +35,10 @@ export class EpochFiles {
     this.#root = join(blobsFolder, epochsFolder);
   }
 
-  /** The marks are not synced, because losing one only causes a blob to be kept. */
+  /**
+   * Records these blobs as known in the epoch. The marker files are not synced, because losing one only causes a blob
+   * to be kept.
+   */
   async markKnown(epoch: string, digests: readonly Digest[]): Promise<void> {
     const folder = await this.#make(epoch);
     for (const digest of digests) await writeFile(join(folder, knownName(digest)), '', { mode: 0o600 });
@@ -46,7 +49,7 @@ export class EpochFiles {
     return new Set(names.map((name) => name.replace('.', ':')));
   }
 
-  /** Removes a deleted blob's marks, so that it counts as unknown if its file is restored. */
+  /** Removes a deleted blob's `.known` files from all epochs, so that it counts as unknown if its file is restored. */
   async forget(digest: Digest): Promise<void> {
     for (const epoch of await namesIn(this.#root))
       await rm(join(this.#root, epoch, knownName(digest)), { force: true });

@@ -78,7 +78,7 @@ export class KeptBlobs {
     await this.#options.store.cancel(node, id);
   }
 
-  /** Resolves when all copies are on disks. */
+  /** Completes the upload and copies the blob to other nodes. Resolves when all copies are on disk. */
   async commit(upload: string, digest: Digest): Promise<KeptBlob> {
     const { node, id } = await this.#nodeOf(upload);
     const { sizeBytes } = await this.#options.store.commit(node, id, digest);

@@ -193,7 +193,10 @@ export class NodeClient implements NodeStore, NodeRecords {
   }
 }
 
-/** A request with a body has no deadline of its own until the body is sent. */
+/**
+ * Builds a call with a small body. It adds a deadline, because the response timeout starts only after the body has been
+ * sent.
+ */
 function withBody(text: string): Call {
   return { body: Readable.from([Buffer.from(text)]), signal: AbortSignal.timeout(2 * silenceLimitMs) };
 }

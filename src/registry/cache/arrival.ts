@@ -44,7 +44,7 @@ export class Arrival {
     return file && { sizeBytes: file.sizeBytes, read: (start, end, memory) => file.read(start, end, memory) };
   }
 
-  /** Aborts the download and closes the file, once there are no readers. Idempotent. */
+  /** Aborts the download and closes the file. Call this once there are no readers. Idempotent. */
   async stop(): Promise<void> {
     this.#abort.abort();
     await this.ended;

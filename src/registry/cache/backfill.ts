@@ -8,7 +8,7 @@ import type { Logger } from '../../lib/logger.ts';
 import type { Descriptor } from '../catalog/manifest.ts';
 
 const imagesAtOnce = 2;
-/** Images beyond this limit are completed after their next pull. */
+/** The maximum number of pending images. Further images are skipped until their next pull. */
 const maxPending = 1_000;
 const maxAttempts = 5;
 

@@ -153,7 +153,7 @@ export class ImageCache {
     const repository = cachedRepository(name);
     const cache = (await settings()).caches.find(({ registry }) => registry === name.registry);
     const image = await holdings.catalog.image(repository, digest);
-    // It has been evicted meanwhile.
+    // Stop if the image has been evicted, or its registry is no longer cached.
     if (!cache || !image) return;
     const manifests = [await holdings.catalog.manifest(image)];
     if (image.spec.manifests) {

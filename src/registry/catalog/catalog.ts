@@ -105,7 +105,7 @@ export class Catalog {
     await this.#put(kinds.images, image);
   }
 
-  /** Rejects if the image or one of its tags may not be deleted, so that no deletion stops half way. */
+  /** Rejects if the image or one of its tags may not be deleted, so that no deletion stops halfway. */
   async checkRemoval({ namespace, name }: Repository, digest: Digest, tags: readonly string[]): Promise<void> {
     await Promise.all([
       this.#writer.checkDelete?.(kinds.images, { namespace, name: imageName(name, digest) }),
@@ -163,7 +163,7 @@ export class Catalog {
     return this.#list<ImageBlob>(kinds.blobs, namespace);
   }
 
-  /** Returns the namespace's blobs at the resource version at which this one was written. */
+  /** Returns the namespace's blobs as of the resource version at which the given blob was written. */
   async blobsAsOf({ metadata }: ImageBlob): Promise<ImageBlob[]> {
     const { namespace, resourceVersion } = metadata ?? {};
     const exactly = { namespace, resourceVersion, resourceVersionMatch: 'Exact' } as const;

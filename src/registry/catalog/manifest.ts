@@ -11,7 +11,10 @@ export const mediaTypes = {
 
 /** RFC 6838, section 4.2. */
 const mediaTypePattern = /^\w[\w!#$&^.+-]{0,126}\/\w[\w!#$&^.+-]{0,126}$/;
-/** The registry shares its origin with the dashboard, so it stores no type that a browser would run. */
+/**
+ * Media types that a browser could render or execute. They are refused, because the registry shares its origin with the
+ * dashboard.
+ */
 const renderedTypePattern = /(?:html|xml|xsl|script)$/i;
 
 export interface Descriptor {

@@ -11,7 +11,10 @@ export interface TurnLimits {
   readonly waiting: number;
 }
 
-/** A rollout to 1,000 nodes pulls three layers on each, as one user; most come from other nodes. */
+/**
+ * Sized for a rollout in which 1,000 nodes pull three layers each as the same user, and get most of them from other
+ * nodes.
+ */
 export const defaultTurnLimits: TurnLimits = { running: 128, waitingPerUser: 1_024, waiting: 8_192 };
 
 interface Share {

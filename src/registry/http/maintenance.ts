@@ -97,7 +97,9 @@ async function* prune({ client, clock }: MaintenanceOptions, holdings: Holdings,
     yield* pruneRepository(holdings, repository, request);
 }
 
-/** A misspelt or empty parameter is an error, because ignoring it would widen a deletion. */
+/**
+ * Parses the query parameters. A misspelled or empty parameter is an error, because ignoring it would widen a deletion.
+ */
 function parameters({ query }: Call, allowed: readonly string[]) {
   for (const [key, value] of query) {
     if (key !== 'dryRun' && !allowed.includes(key)) throw badRequest(`unknown parameter "${key}"`);

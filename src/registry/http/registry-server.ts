@@ -32,7 +32,9 @@ const tokenPath = `${root}/token`;
 const tokenSeconds = 1_800;
 const longestTokenSeconds = 90 * 86_400;
 
-/** The registry shares its origin with the dashboard, and serves what users have pushed. */
+/**
+ * These headers keep browsers from executing pushed content, because the registry shares its origin with the dashboard.
+ */
 const commonHeaders = {
   'docker-distribution-api-version': 'registry/2.0',
   'x-content-type-options': 'nosniff',

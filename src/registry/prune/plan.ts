@@ -9,8 +9,8 @@ export interface Verdict {
 }
 
 /**
- * Returns the manifests that no tag reaches, indexes first. A manifest that stays keeps its platforms and its
- * signatures. `protect` gives the reason for which a manifest itself must stay.
+ * Returns the manifests that no tag reaches, indexes first. If a manifest is kept, so are its platform manifests and
+ * signatures. `protect` returns the reason to keep a manifest, if any.
  */
 export function planPrune(
   images: readonly Image[],
@@ -36,7 +36,7 @@ export function reachedFrom(images: readonly Image[], roots: ReadonlyMap<Digest,
   const parts = new Map(images.map(({ spec }) => [spec.digest, spec.manifests ?? []]));
   const referrers = Map.groupBy(images, ({ spec }) => spec.subject);
   const reached = new Map(roots);
-  // The map grows while it is walked.
+  // Iterating a Map also visits the entries added during the loop, which makes this transitive.
   for (const [digest, value] of reached)
     for (const next of [...(parts.get(digest) ?? []), ...(referrers.get(digest) ?? []).map(({ spec }) => spec.digest)])
       if (!reached.has(next)) reached.set(next, value);

@@ -12,7 +12,7 @@ import { imageKey, type ManifestCopy } from './manifest-copy.ts';
 import { adoptableImages } from './report.ts';
 import { ifUnsupported, type Survey } from './survey.ts';
 
-/** The maximum number of layers in the one manifest that adoption creates. */
+/** The maximum number of layers in the manifest that `adoptLayers` creates. */
 const maxLooseLayers = 5_000;
 const emptyConfig = Buffer.from('{}');
 
@@ -116,7 +116,7 @@ async function adoptBlob({ holdings, store, survey }: Adoption, repository: Repo
   if (!blob || !(await holdings.adopt(repository, blob))) throw new Error(`no node has an intact copy of ${digest}`);
 }
 
-/** Gives a tag that several copies claim to the newest one. `copies` must be sorted newest first. */
+/** If several manifest copies have the same tag, keeps it only on the newest. `copies` must be sorted newest first. */
 function withUniqueTags(copies: readonly ManifestCopy[]): ManifestCopy[] {
   const claimed = new Set<string>();
   return copies.map((copy) => {

@@ -24,8 +24,8 @@ export function namedBlobs({ images }: Pick<Survey, 'images'>): Set<Digest> {
 }
 
 /**
- * Files that have no record and must be kept. A file that is known in this epoch is not among them, because its record
- * was deleted on purpose, unless an image still names it.
+ * Returns the blob files that have no record and must be kept. A file that is known in this epoch is excluded, because
+ * its record was deleted on purpose, unless an image still references it.
  */
 export function unrecordedLayers(survey: Survey): UnrecordedLayer[] {
   const recorded = new Set(survey.blobs.map(({ spec }) => spec.digest));

@@ -13,7 +13,10 @@ export interface ManifestCopy {
   readonly namespace: string;
   readonly spec: Image['spec'];
   readonly tags: readonly string[];
-  /** The referenced blobs that its namespace owned. A manifest may also reference blobs to which it has no right. */
+  /**
+   * The referenced blobs that had a record in the image's namespace. A manifest may also reference blobs to which its
+   * namespace has no right.
+   */
   readonly blobs: readonly Digest[];
   readonly pushedAt: string;
 }
@@ -74,7 +77,7 @@ export function placeCopies(state: RegistryState): Map<string, Map<string, Manif
   const placed = new Map<string, Map<string, ManifestCopy>>();
   for (const copy of copies.values()) {
     const name = nameOf(copy);
-    // The set grows while it is walked.
+    // Iterating a Set also visits the entries added during the loop, which covers nested indexes.
     const parts = new Set([copy]);
     for (const { namespace, spec, blobs } of parts) {
       for (const node of holders.get(neededKey(namespace, blobs[0] ?? '')) ?? [])

@@ -53,10 +53,10 @@ export async function checkRegistry(options: SurveyOptions, allNodes: readonly s
   };
 }
 
-/** Lost images, and images whose layers have lost their records. */
+/** Returns the images that exist only on the nodes' disks, and those whose layers have lost their records. */
 export async function adoptableImages(catalog: Catalog, survey: Survey): Promise<ManifestCopy[]> {
   const found = lostImages(survey);
-  // Only layers that no namespace owns: naming a digest in a manifest gives no right to it.
+  // Consider only layers that no namespace owns, because naming a digest in a manifest gives no right to that layer.
   const unowned = new Set(unrecordedLayers(survey).map(({ digest }) => digest));
   for (const copy of copiesOf(survey).values()) {
     const blobs = (await blobsWithoutRecord(catalog, copy)).filter((digest) => unowned.has(digest));

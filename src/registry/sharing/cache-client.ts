@@ -12,7 +12,7 @@ import type { SourceAnswer } from './download.ts';
 export const earlierHeaders = { at: 'trimast-answered-at', reason: 'trimast-registry-away' } as const;
 
 const connectLimitMs = 5_000;
-/** The master may have to wait for the registry. */
+/** The idle timeout. It is long because the master may have to wait for the upstream registry. */
 const silenceLimitMs = 60_000;
 
 export interface CachedImage {

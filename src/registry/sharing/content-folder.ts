@@ -19,7 +19,10 @@ export class ContentFolder {
   readonly #store: string;
   readonly #folder: string;
   readonly #logger: Logger;
-  /** By digest, the signature of the verified file and whether it is intact. */
+  /**
+   * For each verified digest, the file's inode, size and modification time (`signature`), and whether the file is
+   * intact.
+   */
   readonly #checked = new Map<string, { readonly signature: string; readonly isWhole: Promise<boolean> }>();
   readonly #damaged = new Set<string>();
   /** The names found by the last listing. */
@@ -96,8 +99,8 @@ export class ContentFolder {
   }
 
   /**
-   * Trusts a blob that containerd has stored since the last listing. If its file times change later, it is verified
-   * again.
+   * Trusts a blob that containerd has stored since the last listing. If its inode, size or modification time changes
+   * later, it is verified again.
    */
   async #trust(name: string): Promise<void> {
     const state = await stat(join(this.#folder, name)).catch(() => undefined);

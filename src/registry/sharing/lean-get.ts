@@ -12,7 +12,7 @@ const bufferBytes = 1024 * 1024;
 const bufferCount = 3;
 const readBytes = 64 * 1024;
 const maxHeadBytes = 16 * 1024;
-/** The reader may leave the transfer paused for this many silence limits before it fails. */
+/** The transfer fails if the reader keeps it paused for this many periods of `silenceLimitMs`. */
 const maxWaits = 20;
 
 export interface LeanRequest {
@@ -81,7 +81,8 @@ class Transfer {
         endTimer();
         let waits = 0;
         socket.setTimeout(limits.silenceLimitMs, () => {
-          // The silence is caused by our own reader, whose disk may be slow, so wait up to `maxWaits` times.
+          // If the socket is paused, the silence is caused by our own reader, whose disk may be slow, so wait up to
+          // `maxWaits` times.
           if (this.#isPaused && ++waits < maxWaits) socket.setTimeout(limits.silenceLimitMs);
           else fail(new Error(`silent for ${limits.silenceLimitMs} ms`));
         });

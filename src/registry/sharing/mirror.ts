@@ -1,7 +1,10 @@
 /**
- * A read-only mirror that this node's containerd queries before any registry: `GET
- * /v2/NAME/(manifests|blobs)/DIGEST?ns=REGISTRY`. It listens on loopback and requires the secret in containerd's
- * `hosts.toml`, so other programs and host-network pods get nothing.
+ * A read-only mirror that this node's containerd queries before any registry:
+ *
+ *   GET /v2/NAME/(manifests|blobs)/DIGEST?ns=REGISTRY
+ *
+ * It listens on loopback and requires the secret in containerd's `hosts.toml`, so other programs and host-network pods
+ * get nothing.
  *
  * The mirror does not resolve names, not even those with a digest. containerd must resolve them at the registry, which
  * also checks the credentials. Only if the registry is unavailable does the agent supply the last known digest, for one

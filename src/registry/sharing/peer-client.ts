@@ -11,7 +11,7 @@ const connectLimitMs = 2_000;
 const unreachableMs = 30_000;
 /** The limit is long because a node verifies a whole blob before it first serves it. */
 const answerLimitMs = 60_000;
-/** A node that relays its own download may first have to switch to another source. */
+/** The idle timeout. It allows for a node that is relaying its own download and has to switch to another source. */
 const silenceLimitMs = 15_000;
 
 export class PeerClient {

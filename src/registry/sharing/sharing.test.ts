@@ -1,4 +1,7 @@
-/** Tests blob sharing between nodes with real files and connections. A list replaces the masters. */
+/**
+ * Tests blob sharing between nodes with real files and connections. A list of nodes replaces the masters' lookup of
+ * sources.
+ */
 import { createHash, randomBytes } from 'node:crypto';
 import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { appendFile, mkdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises';

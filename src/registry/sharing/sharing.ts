@@ -77,7 +77,7 @@ export class ImageSharing {
     );
   }
 
-  /** While `pull` runs, the mirror resolves `name` to `digest` instead of the registry. */
+  /** While `pull` runs, the mirror resolves `name` to `digest`, so that containerd does not need the registry. */
   during<T>(name: string, digest: string, pull: () => Promise<T>): Promise<T> {
     return this.#names.during(name, digest, async () => {
       await this.prepare();

@@ -17,7 +17,7 @@ export interface AuditPlan {
   readonly missing: { readonly blob: ImageBlob; readonly node: NodeAddress }[];
   /** For a surplus copy, `others` lists the nodes that keep the blob. It is absent if the blob itself was deleted. */
   readonly remove: { readonly digest: Digest; readonly node: NodeAddress; readonly others?: readonly NodeAddress[] }[];
-  /** Manifest copies from other epochs whose image exists in the cluster. */
+  /** Manifest copies from other epochs that can be removed, because their image exists in the cluster. */
   readonly outdated: { readonly id: string; readonly node: NodeAddress }[];
   readonly unrecorded: ReadonlySet<Digest>;
 }

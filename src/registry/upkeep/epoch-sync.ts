@@ -39,7 +39,8 @@ export class EpochSync {
     const { nodes, logger } = this.#options;
     const placed = placeCopies(state);
     const needed = neededBlobs(state.images);
-    // A blob without a manifest is not marked: after a restore, its manifest may be one that the backup lacks.
+    // Mark a blob as known only if a manifest references it. After a restore, an unreferenced blob may belong to a
+    // manifest that the backup lacks.
     const held = state.blobs
       .filter(({ metadata, spec }) => needed.has(neededKey(metadata?.namespace, spec.digest)))
       .flatMap(({ spec }) => spec.nodes.map((node) => ({ node, digest: spec.digest })));

@@ -122,14 +122,14 @@ export class Upkeep {
     await this.#evict(caches);
     const state = await readState(this.#catalog);
     const observed = await this.#observe(state);
-    // Sync first, because copying may take long.
+    // Update the nodes' epoch files first, because copying blobs may take long.
     const isSynced = await this.#sync.run(state);
     this.#reportMissing(state, observed);
     const plan = planUpkeep(observed, copies, holdMs);
     let hasFailed = false;
     const copy = (one: Plan['copy'][number]) =>
       this.#copy(one).catch((error: Error) => {
-        // The record may name a node that has lost the file, which only an audit corrects.
+        // A failure triggers an audit, because the record may name a node that has lost the file.
         hasFailed = true;
         logger.warn({ digest: one.blob.spec.digest, reason: error.message }, 'cannot copy a blob');
       });
@@ -145,7 +145,7 @@ export class Upkeep {
     this.#nextAuditMs = Math.min(this.#nextAuditMs, clock.nowMs() + Math.max(auditMs, pinMs));
     if (hasRemoved || hasFailed || this.#isAuditDue || clock.nowMs() >= this.#nextAuditMs)
       await this.#auditUnlessPausing(observed.nodes.size);
-    // Pulls of a blob without any copy fail until an audit finds its disk again.
+    // Audit sooner if a blob has no recorded copy, because pulls of it fail until an audit finds it on a disk again.
     if (observed.blobs.some(({ spec }) => spec.nodes.length === 0))
       this.#nextAuditMs = Math.min(this.#nextAuditMs, clock.nowMs() + pinMs);
     const retryAtMs = hasFailed || !isSynced ? clock.nowMs() + retryMs : Number.POSITIVE_INFINITY;

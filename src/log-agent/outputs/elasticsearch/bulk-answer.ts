@@ -13,8 +13,8 @@ interface BulkAnswer {
 
 const isThere = 409;
 /**
- * Matches errors caused by the event itself. Status 400 alone is not enough: a closed index and the shard limit also
- * return it.
+ * Matches errors caused by the event itself. Status 400 alone is not enough: a closed index and an exceeded shard limit
+ * also cause that status.
  */
 const aboutEvent =
   /^413 |^400 (\w*(mapp|pars|invalid_index_name)\w*:|illegal_argument_exception: .*(mapper|mapping|field|immense term))/is;
@@ -22,7 +22,7 @@ const aboutEvent =
 export interface FailedItem {
   /** The event's index in the request. */
   readonly place: number;
-  /** The event will never be accepted in this form. */
+  /** Whether the event will never be accepted in this form. */
   readonly isPermanent: boolean;
   readonly reason: string;
 }
@@ -64,7 +64,11 @@ function read(text: string, receiver: string): BulkAnswer {
   throw new OutputError(`${receiver} does not answer like Elasticsearch: is the URL right?`, { isTemporary: true });
 }
 
-/** A released export. @throws OutputError unless all events were accepted */
+/**
+ * Kept because it is a released export.
+ *
+ * @throws OutputError unless all events were accepted
+ */
 export function judgeItems(text: string, receiver: string, count: number): void {
   const failed = failedItems(text, receiver, count);
   if (failed.length > 0) throw errorOf(failed, receiver, count);

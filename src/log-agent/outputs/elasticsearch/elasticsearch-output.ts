@@ -39,7 +39,8 @@ export class ElasticsearchOutput implements LogOutput {
   send(records: readonly LogRecord[], _batchId: string, signal: AbortSignal): Promise<void> {
     return sendInParts(records, async (part) => {
       let failed = await this.#create(part, signal);
-      // Programs that share an index disagree about the types of fields. Text always fits the mapping.
+      // Resend rejected events with their fields as text. Programs that share an index may disagree about field types,
+      // and text always fits the mapping.
       const mayFitAsText = ({ place, isPermanent }: FailedItem) =>
         isPermanent && Object.keys(part[place]!.fields).length > 0;
       const places = failed.filter(mayFitAsText).map(({ place }) => place);

@@ -38,7 +38,7 @@ export class EventEncoder {
   }
 
   #entries(records: readonly LogRecord[]): Buffer {
-    // Discards what a failed attempt has left.
+    // Discard any bytes that a failed attempt has left in the writer.
     this.#writer.take();
     for (const record of records) this.#entry(record);
     return this.#writer.take();

@@ -11,7 +11,7 @@ import type { Chunk } from './chunks.ts';
 /** An acknowledgment timed out. The receiver may be gone, or only slow. */
 export class NothingConfirmed extends Error {}
 
-/** Its `cause` is the receiver's reason. */
+/** The receiver refused the handshake. `cause` is the reason that it gave. */
 export class SignInRefused extends Error {}
 
 const signInTimeoutMs = 10_000;

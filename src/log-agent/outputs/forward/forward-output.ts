@@ -15,7 +15,10 @@ import { type ForwardConfig, forwardDefaults } from './config.ts';
 import { EventEncoder } from './encode-events.ts';
 import { ForwardConnection, NothingConfirmed, SignInRefused } from './forward-connection.ts';
 
-/** Received events that are not from a pod keep their sender's tag, because Fluentd routes by it. */
+/**
+ * The default tag template. Received events that are not from a pod keep their sender's tag, because Fluentd routes by
+ * it.
+ */
 class DefaultTag extends SourceTemplate {
   constructor() {
     super(forwardDefaults.tag);

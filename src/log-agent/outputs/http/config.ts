@@ -45,7 +45,7 @@ export function headersOf({ headers = {}, username, password = '', token }: Http
   return { authorization: `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`, ...own };
 }
 
-/** Returns the URL with `path` if it has no path of its own. */
+/** Returns the URL, with `path` added if the URL has no path of its own. */
 export function urlWith(url: string, path: string): URL {
   const whole = new URL(url);
   if (whole.pathname === '/') whole.pathname = path;

@@ -73,8 +73,9 @@ export class HttpSender {
   }
 
   /**
-   * Returns the error for an unsuccessful response. The batch is kept unless `isAboutEvents`: a status alone proves
-   * nothing, because a proxy may have sent it.
+   * Returns the error for an unsuccessful response. The batch is kept for a retry unless it is too large or
+   * `isAboutEvents` is set. A status alone does not prove that the events are invalid, because a proxy may have sent
+   * it.
    */
   refusal(answer: HttpAnswer, isAboutEvents = false): OutputError {
     const { status, body, retryAfterMs: asked } = answer;

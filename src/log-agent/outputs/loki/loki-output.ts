@@ -14,7 +14,7 @@ import { type LokiConfig, lokiDefaults } from './config.ts';
 import { StreamsEncoder } from './encode-streams.ts';
 import { isAboutEvents, knownRefusedCount } from './refused-count.ts';
 
-/** Loki confirms without a body; compatible receivers may send one of these. */
+/** Matches the body of a successful response. Loki sends no body; compatible receivers may send `ok` or `{}`. */
 const confirmation = /^(?:|ok|\{\})$/i;
 
 export class LokiOutput implements LogOutput {
@@ -55,7 +55,7 @@ export class LokiOutput implements LogOutput {
       return this.#push(part, signal);
     }
     if (!isAboutEvents(said)) throw this.#sender.refusal(answer);
-    // Fields that exceed the limits of structured metadata may still fit into the line.
+    // Retry with the fields in the line, whose size limit is separate from the limits of structured metadata.
     if (part.length === 1 && /structured metadata/.test(said) && Object.keys(part[0]!.fields).length > 0)
       return this.#push(part.map(asText), signal);
     const refusal = this.#sender.refusal(answer, true);

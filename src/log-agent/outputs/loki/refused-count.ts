@@ -6,14 +6,16 @@
 import type { LogRecord } from '../../record.ts';
 import { lineOf } from '../event/event-form.ts';
 
-/** Whether the text of a 400 is one of Loki's complaints about entries, their streams or their encoding. */
+/** Whether the body of a 400 response is a Loki error about entries, their streams or their encoding. */
 export function isAboutEvents(said: string): boolean {
   return /total ignored|entry with timestamp|max entry size|stream:? '?\{|parsing labels|label (pair|name)|loghttp\./i.test(
     said,
   );
 }
 
-/** A released export. Counts all events if the response gives no number. */
+/**
+ * Kept because it is a released export. Counts all events as refused if the count cannot be derived from the response.
+ */
 export function refusedCount(said: string, records: readonly LogRecord[]): number {
   return knownRefusedCount(said, records) ?? records.length;
 }

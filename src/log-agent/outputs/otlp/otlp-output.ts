@@ -1,6 +1,7 @@
 /**
- * Sends batches by OTLP, over gRPC or HTTP. Events are dropped only when the receiver rejects them in a partial success
- * or calls the request invalid. This retries more than the specification asks for: an unknown failure loses nothing.
+ * Sends batches by OTLP, over gRPC or HTTP. Events are dropped only when the receiver rejects them in a partial
+ * success, reports the request as invalid, or refuses a single event as too large. This retries more than the
+ * specification requires, so that an unknown failure loses nothing.
  */
 import type { ExportLogsServiceResponse } from '../../../gen/opentelemetry/proto/collector/logs/v1/logs_service_pb.ts';
 import { grpcStatus } from '../../../lib/lean-grpc/index.ts';

@@ -3,7 +3,7 @@
  *
  *     PREFIX/2026/12/23/04/worker-1-042640-3f9a0c5d8b1c7f11.ndjson.gz
  *
- * It has the hour, the node, the time of the first event, and a hash.
+ * The name consists of the date and hour, the node, the time of the first event, and a hash.
  */
 import { createHash } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
@@ -25,8 +25,8 @@ import { defaultRegion, type S3Config } from './config.ts';
 
 const compress = promisify(gzip);
 /**
- * Batches below this uncompressed size are spaced by a pause, which lets later ones grow, because each object costs a
- * request.
+ * A batch below this uncompressed size waits for a pause after the previous upload. That lets later batches grow and
+ * saves requests.
  */
 const largeBytes = 512 * 1024;
 const defaultPauseMs = 10_000;
@@ -65,7 +65,8 @@ export class S3Output implements LogOutput {
       if (isWhole && lines.length < largeBytes && waitMs > 0) await setTimeout(waitMs, undefined, { signal });
       const answer = await this.#put(key, await compress(lines), signal);
       const reply = excerptOf(await bodyOf(answer, maxAnswerBytes));
-      // PutObject confirms without a body. A page with status 200 comes from something else.
+      // Require an empty body, as PutObject sends. A 200 response with a body comes from another server, such as a
+      // proxy.
       if (answer.statusCode === 200 && reply === '') {
         this.#lastMs = performance.now();
         return;

@@ -1,6 +1,6 @@
 /**
- * Sends events to a syslog server. Syslog confirms nothing: a batch counts as sent when the kernel has taken it. When a
- * connection ends, what may have been in transit is sent again on the next one.
+ * Sends events to a syslog server. Syslog has no acknowledgments: a batch counts as sent when the kernel has accepted
+ * it. When a connection ends, data that may have been in transit is sent again on the next connection.
  */
 import { createSocket, type Socket, type SocketType } from 'node:dgram';
 import { isIPv6 } from 'node:net';
@@ -17,7 +17,7 @@ import { MessageEncoder } from './encode-message.ts';
 import { type Chunk, ResendWindow } from './resend-window.ts';
 
 const userFacility = 1;
-/** The most that fits into a datagram, with room for its headers. */
+/** The maximum message size over UDP, which leaves space for the datagram's headers. */
 const datagramBytes = 65_000;
 /** The delays before possibly lost data is resent if no new batch arrives. */
 const resendPauseMs = { first: 1_000, later: 10_000 };
