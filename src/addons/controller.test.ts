@@ -163,7 +163,7 @@ describe('add-ons', { timeout: 60_000 }, () => {
     expect(await value('web')).toBe('web:2');
   });
 
-  it('never prunes volumes, their owners, namespaces with content, or definitions with objects', async () => {
+  it('never prunes volumes, their owners, namespaces with content, or CRDs with objects', async () => {
     const { client, enable, names } = await setUp();
     const set = object('apps/v1', 'StatefulSet', 'set', {
       spec: {

@@ -135,7 +135,7 @@ describe('LogAgent', () => {
     expect(totals).toEqual([123]);
   });
 
-  it('counts a refused event once though its batch is read again, and keeps the total over restarts', async () => {
+  it('counts a refused event once even if its batch is read again, and keeps the total across restarts', async () => {
     const totals: number[] = [];
     const attempted = Promise.withResolvers<void>();
     const send = async (): Promise<void> => {

@@ -103,7 +103,7 @@ test('a pipeline whose output is misconfigured at first loses no line of a node 
   await expect.poll(() => outputs.get('kube-system')!.texts, { timeout: 30_000 }).toEqual(['meanwhile']);
 });
 
-test('a pattern follows the files that it matches, and new ones from their first line', async () => {
+test('a pattern follows the files that it matches, and sends new files from their first line', async () => {
   const apps = join(folder, 'apps');
   mkdirSync(apps);
   writeFileSync(join(apps, 'a.log'), 'old one\n');

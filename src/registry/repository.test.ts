@@ -5,7 +5,9 @@ test.each([
   ['team/app', { namespace: 'team', name: 'app' }],
   ['team/group/my_app-1.x', { namespace: 'team', name: 'group/my_app-1.x' }],
   ['app', { namespace: 'default', name: 'app' }],
-])('%s', (text, repository) => expect(parseRepository(text)).toEqual(repository));
+])('parses %s into a namespace and a repository name', (text, repository) =>
+  expect(parseRepository(text)).toEqual(repository),
+);
 
 test.each([
   ['Team/app', 'lower-case'],

@@ -17,7 +17,7 @@ describe('render', () => {
     expect(versions).toEqual([certManagerVersion, certManagerVersion, certManagerVersion]);
   });
 
-  test("an e-mail address is enough for Let's Encrypt through the default IngressClass", () => {
+  test("with only an e-mail address, the issuer uses Let's Encrypt and the default IngressClass", () => {
     expect(issuerSpec()).toEqual({
       acme: {
         email,
@@ -91,7 +91,7 @@ describe('the state of the issuer', () => {
     [`Get "${server}": dial tcp: i/o timeout`, `cannot reach the ACME server ${server} (dial tcp: i/o timeout)`],
     [`Get "${server}": tls: x509: certificate signed by unknown authority`, 'pass --set-file ca=FILE'],
     ['400 urn:ietf:params:acme:error:invalidContact: forbidden domain', 'invalidContact: forbidden domain'],
-  ])('explains %s', (cause, expected) => {
+  ])('reports a failure with an explanation if the registration fails with %s', (cause, expected) => {
     const found = problem(ready('False', 2, `Failed to register ACME account: ${cause}`));
     expect(found).toEqual({ isFailure: true, message: expect.stringContaining(expected) });
   });

@@ -116,7 +116,7 @@ describe('the controller', { timeout: 60_000 }, () => {
     await expect(tenant.create(helmResources.configs, config)).rejects.toThrow(/needs cluster-admin/);
   });
 
-  it('marks the revision of an interrupted Helm as failed before the next run', async () => {
+  it('marks the revision of an interrupted Helm run as failed before the next run', async () => {
     const { client, job, storeRevision } = await setUp();
     const { metadata } = await client.create(helmResources.charts, chartOf({ chart: 'c' }));
     await job(1);

@@ -134,7 +134,7 @@ describe("a release's revisions", { timeout: 120_000 }, () => {
       .toBe('uninstall');
   });
 
-  it('do not block an uninstall if a newer verified one exists, even a failed one', async () => {
+  it('do not block an uninstall if they are unverified but a newer revision is verified, even a failed one', async () => {
     const text = (version: number) => json({ version, manifest: '', hooks: [{ events: ['pre-delete'] }] });
     const revisions = [revision(text(2), 2, 'failed'), revision(text(1))];
     const metadata = { ...key, deletionTimestamp: new Date(0).toISOString() };
@@ -164,7 +164,7 @@ describe("a release's revisions", { timeout: 120_000 }, () => {
 });
 
 describe('a chart that is marked for adoption', { timeout: 60_000 }, () => {
-  it('runs Helm only when its inputs change', async () => {
+  it('runs Helm only once its inputs change', async () => {
     const { client, jobs, says } = await setUp();
     await client.create(resources.secrets, revision());
     const chart = await client.create(helmResources.charts, chartOf({ [adoptAnnotation]: 'true' }));
@@ -191,7 +191,7 @@ describe('a chart that is marked for adoption', { timeout: 60_000 }, () => {
     expect(await versionAfter({ chart: 'shop', version: '2.0.0' }, 3)).toEqual(['--version=2.0.0']);
   });
 
-  it('installs nothing without a deployed release, until the mark is removed', async () => {
+  it('installs nothing if no release is deployed, until the adopt annotation is removed', async () => {
     const { client, jobs, says, annotate } = await setUp();
     await client.create(helmResources.charts, chartOf({ [adoptAnnotation]: 'true' }));
     await says(/no release default\/shop to adopt/);

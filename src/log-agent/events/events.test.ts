@@ -102,7 +102,7 @@ describe('EventJoiner', () => {
     expect(Math.max(...events.map((text) => Buffer.byteLength(text)))).toBeLessThanOrEqual(256 * 1024);
   });
 
-  it('handles a line whose last part exceeds the size limit', () => {
+  it('loses no text when the last part of a line takes the event over the size limit', () => {
     const piece = 'x'.repeat(16 * 1024);
     for (let pieces = 13; pieces < 18; pieces++) {
       const events: string[] = [];
@@ -281,7 +281,7 @@ describe('content', () => {
     expect(JSON.stringify([text, fields])).not.toMatch(/4111|secret/);
   });
 
-  it('a line that is only partly fields keeps its text', () => {
+  it('a line that is only partly parsed into fields keeps its text', () => {
     const text = 'try and try again n=1 n=2';
     expect(sent({ format: 'logfmt' }, [text])).toMatchObject([{ text, fields: { n: ['1', '2'] } }]);
     const regex = { format: 'regex', pattern: '^(?P<verb>\\w+) (?P<path>\\S+)' } as const;
@@ -289,7 +289,7 @@ describe('content', () => {
     expect(sent(regex, [text], { rules: [{ drop: 'path' }] })).toMatchObject([{ text: 'try again n=1 n=2' }]);
   });
 
-  it('what a pattern matches outside its groups stays in the text', () => {
+  it('text that a pattern matches outside its groups is kept', () => {
     const regex = { format: 'regex', pattern: '^(?P<level>\\w+): (?P<user>@\\w+)?.*$' } as const;
     const text = 'error: disk full';
     expect(sent(regex, [text])).toMatchObject([{ text, fields: { level: 'error' } }]);
@@ -301,7 +301,7 @@ describe('content', () => {
     expect(record!.fields).toEqual({ port: '80' });
   });
 
-  it('a repeated JSON name keeps all values, and a number all digits', () => {
+  it('a repeated JSON key keeps all its values, and a number keeps all its digits', () => {
     const line = '{"msg":"a", "o":{"k" :1,"k":[2]},"msg":"b\\":","pi":3.14159265358979323846,"huge":1e400,"f":0.1}';
     expect(sent({ format: 'json' }, [line])[0]!.fields).toEqual({
       ...{ msg: ['a', 'b":'], o: { k: [1, [2]] } },
@@ -323,7 +323,7 @@ describe('content', () => {
     );
   });
 
-  it('discard reaches into lists', () => {
+  it('a discard rule matches fields inside list items', () => {
     const discard = { field: 'items.level', pattern: '^debug$' };
     expect(sent({ format: 'json' }, ['{"items":[{"level":"debug"}]}'], { rules: [{ discard }] })).toEqual([]);
   });
@@ -357,7 +357,7 @@ describe('content', () => {
     ['{"time":"Dec 27 10:00:00"}', nowMs],
     ['{"time":"0001-01-01T00:00:00Z"}', nowMs],
     ['9999-01-01T00:00:00Z', nowMs],
-  ])('the line %s of a file has a plausible time', (line, expectedMs) => {
+  ])('the line %s of a node file gets a plausible timestamp', (line, expectedMs) => {
     const times: bigint[] = [];
     forEachPlainLine(Buffer.from(line), 0, BigInt(nowMs) * 1_000_000n, ({ timeNs }) => times.push(timeNs));
     expect(times).toEqual([BigInt(expectedMs) * 1_000_000n]);

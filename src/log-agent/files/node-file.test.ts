@@ -86,7 +86,7 @@ describe.each([
   });
 });
 
-it('a copy that is seen before the original is truncated is not sent, even if it is shorter', async () => {
+it('a copy that is seen before the original is truncated is not sent again, even if it is shorter than the original', async () => {
   start();
   await drain();
   writeFileSync(file, 'one\n');
@@ -100,7 +100,7 @@ it('a copy that is seen before the original is truncated is not sent, even if it
   expect(await drain()).toEqual([]);
 });
 
-it('a backlog is read from the copy when the file is truncated between two blocks', async () => {
+it('a backlog is read from the copy when the file is truncated between two reads', async () => {
   start();
   await drain();
   const lines = (name: string) => Array.from({ length: 600 }, (_, index) => `${name} ${index}`.padEnd(999));
@@ -112,7 +112,7 @@ it('a backlog is read from the copy when the file is truncated between two block
   expect(records.map(({ text }) => text.trim())).toEqual([...lines('old'), ...lines('new')].map((line) => line.trim()));
 });
 
-it('unconfirmed lines keep their ids in the copy, and another node has other ids', async () => {
+it('unconfirmed lines keep their ids after copytruncate, and the same lines on another node get different ids', async () => {
   writeFileSync(file, 'same\n');
   start({ isNewFile: true });
   await log.read(records, block);
@@ -138,7 +138,7 @@ it('a file is sent from its first line if its directory is created after the pip
   expect(await drain()).toEqual(['one', 'two']);
 });
 
-it('resumes from the positions of the released agent', async () => {
+it('resumes from positions in the released format, which are keyed by inode and first line', async () => {
   writeFileSync(`${file}.1`, 'sent 1\nunsent 1\n');
   writeFileSync(file, 'sent 2\nunsent 2\n');
   const row = (path: string, firstLine: string) => JSON.stringify(['p', `${statSync(path).ino}:${firstLine}`, 7, 7]);

@@ -41,7 +41,7 @@ test.each<[string, (stream: ServerHttp2Stream) => void, object]>([
   ['a redirect', (stream) => stream.respond({ ':status': 302 }, { endStream: true }), kept],
   ['an end after the headers', (stream) => stream.respond({}, { endStream: true }), kept],
   ['a compressed answer', rejectFourWithGzip, { isTemporary: false, refusedCount: 4 }],
-])('OTLP over gRPC understands %s', async (_, answer, expected) => {
+])('OTLP over gRPC classifies this response correctly: %s', async (_, answer, expected) => {
   const server = createServer().on('stream', (stream: ServerHttp2Stream) =>
     stream.resume().on('end', () => answer(stream)),
   );

@@ -11,7 +11,7 @@ const mapOf = (fields: object) => Object.assign(Object.create(null), fields);
 const received = (fields: object) =>
   new EntryRecords('billing.payment', 'n').of({ timeNs: 1n, fields: mapOf(fields) }, 'i', 1n);
 
-test('no field of a received event vanishes', () => {
+test('every field of a received event is kept, and renamed if its name is reserved', () => {
   const kubernetes = mapOf({ docker_id: 'abc' });
   const fields = {
     message: 'paid',
@@ -30,7 +30,7 @@ test('no field of a received event vanishes', () => {
 test.each([
   [undefined, 'billing.payment'],
   ['edge.{tag}', 'edge.billing.payment'],
-])('with the tag %s, a received event is forwarded as %s', async (tag, expected) => {
+])("with the output's tag set to %s, a received event is forwarded with the tag %s", async (tag, expected) => {
   const taken: LogRecord[] = [];
   const take = async (records: readonly LogRecord[]) => void taken.push(...records);
   const receiver = new ForwardReceiver({ node: 'r', host: ownHost, port: 0, logger: silentLogger, take });

@@ -201,35 +201,39 @@ describe('over HTTP', () => {
     },
   };
 
-  test.each(Object.entries(protocols))('%s', { timeout }, async (_, { create, confirmation, refusals }) => {
-    const ledger = new Ledger<ServerResponse>();
-    const confirm = (response: ServerResponse, lines: readonly string[]) => {
-      ledger.accept(lines);
-      response.end(confirmation);
-    };
-    const server = createHttpServer(async (request, response) => {
-      const lines = linesIn(gunzipSync(await buffer(request)));
-      ledger.userAgents.add(request.headers['user-agent']);
-      (ledger.fault?.act ?? confirm)(response, lines);
-    });
-    const tooLarge = { status: 413, accept: false, body: () => planted };
-    const oneBadLine = [...refusals, tooLarge].map(
-      ({ status, accept, body }): Fault<ServerResponse> => ({
-        name: `one line is refused with ${status} ${body([])}`,
-        dropped: 1,
-        act(response, lines) {
-          if (!lines.some(isBad)) return confirm(response, lines);
-          if (accept) ledger.accept(lines.filter((line) => !isBad(line)));
-          return response.writeHead(status).end(body(lines));
-        },
-      }),
-    );
-    await account(create(`http://${await listen(server)}`), ledger, [...faults, ...oneBadLine]);
-    expect([...ledger.userAgents]).toEqual(['trimast-log-agent']);
-  });
+  test.each(Object.entries(protocols))(
+    '%s delivers every line or counts it as dropped',
+    { timeout },
+    async (_, { create, confirmation, refusals }) => {
+      const ledger = new Ledger<ServerResponse>();
+      const confirm = (response: ServerResponse, lines: readonly string[]) => {
+        ledger.accept(lines);
+        response.end(confirmation);
+      };
+      const server = createHttpServer(async (request, response) => {
+        const lines = linesIn(gunzipSync(await buffer(request)));
+        ledger.userAgents.add(request.headers['user-agent']);
+        (ledger.fault?.act ?? confirm)(response, lines);
+      });
+      const tooLarge = { status: 413, accept: false, body: () => planted };
+      const oneBadLine = [...refusals, tooLarge].map(
+        ({ status, accept, body }): Fault<ServerResponse> => ({
+          name: `one line is refused with ${status} ${body([])}`,
+          dropped: 1,
+          act(response, lines) {
+            if (!lines.some(isBad)) return confirm(response, lines);
+            if (accept) ledger.accept(lines.filter((line) => !isBad(line)));
+            return response.writeHead(status).end(body(lines));
+          },
+        }),
+      );
+      await account(create(`http://${await listen(server)}`), ledger, [...faults, ...oneBadLine]);
+      expect([...ledger.userAgents]).toEqual(['trimast-log-agent']);
+    },
+  );
 });
 
-test('otlp over gRPC', { timeout }, async () => {
+test('otlp over gRPC delivers every line or counts it as dropped', { timeout }, async () => {
   const frame = (message: string, flag = 0) => Buffer.from([flag, 0, 0, 0, message.length, ...Buffer.from(message)]);
   const answer = (stream: ServerHttp2Stream, status: number | string, body: Buffer = Buffer.alloc(0)) => {
     stream.respond({ 'content-type': 'application/grpc' }, { waitForTrailers: true });
@@ -297,7 +301,7 @@ test('otlp over gRPC', { timeout }, async () => {
   expect([...ledger.userAgents]).toEqual(['trimast-log-agent']);
 });
 
-test('forward', { timeout }, async () => {
+test('forward delivers every line or counts it as dropped', { timeout }, async () => {
   const ledger = new Ledger<Socket>();
   const take = async (records: readonly LogRecord[]) => ledger.accept(records.map(({ text }) => text));
   const receiver = new ForwardReceiver({ node: 'r', host: ownHost, port: 0, logger: silentLogger, take });
@@ -320,7 +324,7 @@ test('forward', { timeout }, async () => {
 });
 
 test.each(['loki', 'otlp', 'elasticsearch', 's3', 'forward', 'syslog', 'file'] as const)(
-  '%s sends an event that its encoder cannot write as text, with the others',
+  '%s falls back to text for an event that it cannot encode, and sends the rest of the batch',
   async (type) => {
     const pieces: Buffer[] = [];
     const http = createHttpServer(async (request, response) => {

@@ -31,7 +31,7 @@ const cache = { registry: 'docker.io', server: '', secret: undefined };
 const gone = (maxBytes: number, ...inUse: string[]) =>
   planEviction(objects, [{ ...cache, maxBytes }], new Set(inUse)).images.map(({ spec }) => spec.digest);
 
-test('evicts the least recently used images with their platforms, and no more than necessary', () => {
+test('evicts the least recently used images with their platform manifests, and no more than necessary', () => {
   expect(gone(310)).toEqual([]);
   expect(gone(309)).toEqual(['index', 'part']);
   expect(gone(209)).toEqual(['index', 'part', 'newer']);

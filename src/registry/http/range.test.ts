@@ -13,7 +13,9 @@ test.each([
   ['bytes=0-1,5-6', undefined],
   ['bytes=-', undefined],
   [undefined, undefined],
-])('for 2048 bytes, the header %s gives %j', (header, range) => expect(parseRange(header, 2048)).toEqual(range));
+])('for a blob of 2048 bytes, the Range header %s is parsed as %j', (header, range) =>
+  expect(parseRange(header, 2048)).toEqual(range),
+);
 
 test.each([
   ['0-1023', 0],
@@ -21,4 +23,6 @@ test.each([
   ['bytes 5-9/10', 5],
   ['5', undefined],
   [undefined, undefined],
-])('a chunk with "%s" begins at %s', (header, start) => expect(chunkStart(header)).toBe(start));
+])('a chunk with the Content-Range "%s" starts at offset %s', (header, start) =>
+  expect(chunkStart(header)).toBe(start),
+);

@@ -59,7 +59,7 @@ function stalledPush(user: string): ClientRequest {
 
 const ping = (user: string) => fetch(`http://127.0.0.1:${port}/v2/`, { headers: { user } });
 
-test('a team at its limit gets 429 while another user is served, and is served again afterwards', async () => {
+test('service accounts of a namespace at its request limit get 429 while another user is served, and are served again afterwards', async () => {
   await start({ turnLimits: { running: 4, waitingPerUser: 2, waiting: 10 } });
   const pushes = ['a', 'b', 'c', 'd'].map((name) => stalledPush(`system:serviceaccount:team:${name}`));
   await expect.poll(() => arrived).toBe(4);
@@ -70,7 +70,7 @@ test('a team at its limit gets 429 while another user is served, and is served a
   await expect.poll(async () => (await ping('system:serviceaccount:team:e')).status).toBe(200);
 });
 
-test('the queue of all users is bounded, and a waiting request runs when a slot is free', async () => {
+test('the total number of waiting requests is limited, and a waiting request runs when a slot is free', async () => {
   await start({ turnLimits: { running: 1, waitingPerUser: 5, waiting: 1 } });
   const push = stalledPush('a');
   await expect.poll(() => arrived).toBe(1);
@@ -81,7 +81,7 @@ test('the queue of all users is bounded, and a waiting request runs when a slot 
   expect((await waiting).status).toBe(200);
 });
 
-test('a manifest that stalls is cut off', async () => {
+test('a stalled manifest upload is disconnected', async () => {
   await start({ stalledMs: 50 });
   const [error] = await once(stalledPush('a'), 'error');
   expect(error).toMatchObject({ code: 'ECONNRESET' });

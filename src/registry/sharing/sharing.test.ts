@@ -215,7 +215,7 @@ it('the mirror serves blobs by digest and from an offset, and refuses requests w
   expect((await ask('manifests/latest')).status).toBe(404);
 });
 
-it("the mirror resolves a name only during the designated pull, and returns the manifest's headers", async () => {
+it("the mirror resolves a name only during the pull for which it was given a digest, and returns the manifest's headers", async () => {
   const nodes = new Nodes();
   const manifest = Buffer.from(JSON.stringify({ schemaVersion: 2, manifests: [] }));
   const own = `sha256:${createHash('sha256').update(manifest).digest('hex')}`;

@@ -77,7 +77,7 @@ describe('refusals', () => {
   test.each([
     { type: 'index_closed_exception', reason: 'closed' },
     { type: 'illegal_argument_exception', reason: 'this action would add [2] total shards' },
-  ])('%j is not caused by the event, so the event is retried', async (error) => {
+  ])('retries an event after the error %j, which the event did not cause', async (error) => {
     receiver.answers.push({ body: JSON.stringify({ errors: true, items: [{ create: { status: 400, error } }] }) });
     await expect(send(sampleRecords(1))).rejects.toMatchObject({ again: [0], refusedCount: 0 });
   });

@@ -46,7 +46,7 @@ describe('JsonEvents', () => {
 });
 
 describe('SourceTemplate', () => {
-  test('fills placeholders from the source, and falls back to its kind', () => {
+  test("fills placeholders from the source, and uses the source's kind for missing values", () => {
     const template = new SourceTemplate('kube.{namespace}.{labels.app}', (name) => name.toUpperCase());
     expect(template.of(sampleSource)).toBe('KUBE.SHOP.WEB');
     expect(template.of({ kind: 'journal', node: 'n', labels: {}, annotations: {} })).toBe('KUBE.JOURNAL.JOURNAL');

@@ -54,7 +54,7 @@ test('rotates at maxBytes and keeps maxFiles files', async () => {
   expect(idsIn('all.ndjson')).toEqual([sampleRecord(8).id]);
 });
 
-test('a link is not followed, and the batch can be sent again', async () => {
+test('refuses a symlink at the path with a temporary error, and leaves its target unchanged', async () => {
   writeFileSync(join(folder, 'secret'), 'secret\n');
   symlinkSync(join(folder, 'secret'), join(folder, 'link'));
   const sent = open({ path: join(folder, 'link') }).send(sampleRecords(1), 'a', signal);

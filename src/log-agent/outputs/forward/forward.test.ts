@@ -46,16 +46,19 @@ const withTag = (records: LogRecord[]) =>
   });
 
 describe('events arrive as they were sent', () => {
-  test.each(['gzip', 'none'] as const)('compression %s, in several chunks over one connection', async (compression) => {
-    const { at, got } = await receiver();
-    const other = { ...sampleSource, pod: 'db-0', container: 'db' };
-    const fields = { level: 'info', size: 2 ** 40, share: 0.5, small: -3, tags: ['ä', null, { ok: true }] };
-    const records = [...sampleRecords(50, { fields }), ...sampleRecords(50, { source: other, stream: 'stderr' })];
-    const one = output([at], { compression });
-    await one.send(records, 'batch-1', signal);
-    await one.send(records.slice(0, 1), 'batch-2', signal);
-    expect(got).toEqual(withTag([...records, records[0]!]));
-  });
+  test.each(['gzip', 'none'] as const)(
+    'with compression %s, in several chunks over one connection',
+    async (compression) => {
+      const { at, got } = await receiver();
+      const other = { ...sampleSource, pod: 'db-0', container: 'db' };
+      const fields = { level: 'info', size: 2 ** 40, share: 0.5, small: -3, tags: ['ä', null, { ok: true }] };
+      const records = [...sampleRecords(50, { fields }), ...sampleRecords(50, { source: other, stream: 'stderr' })];
+      const one = output([at], { compression });
+      await one.send(records, 'batch-1', signal);
+      await one.send(records.slice(0, 1), 'batch-2', signal);
+      expect(got).toEqual(withTag([...records, records[0]!]));
+    },
+  );
 
   test('with TLS, a shared key and a user', async () => {
     const ca = await createCa('logs');
@@ -91,7 +94,7 @@ describe('when receivers fail', () => {
     expect(got).toHaveLength(5);
   });
 
-  test('reconnects if an idle connection was closed', async () => {
+  test('the output reconnects if an idle connection was closed', async () => {
     let cut: Socket | undefined;
     const { at, got } = await receiver();
     const [host, port] = at.split(':') as [string, string];

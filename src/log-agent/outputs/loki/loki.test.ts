@@ -23,7 +23,7 @@ function send(records: readonly LogRecord[], config: Partial<LokiConfig> = {}): 
 
 const pushed = () => receiver.received.map(({ body }) => JSON.parse(body.toString()).streams);
 
-test('events go to a stream for each container and node, with everything else as metadata', async () => {
+test('sends events in one stream per namespace, container and node, with everything else as structured metadata', async () => {
   const db = { ...sampleSource, pod: 'db-0', container: 'db', labels: {} };
   const records = [
     sampleRecord(0, { fields: { 'http.status': 200, '2nd': ['x'] } }),

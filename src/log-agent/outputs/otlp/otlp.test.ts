@@ -218,12 +218,12 @@ describe('over gRPC', () => {
       { isTemporary: true, retryAfterMs: 30_000 },
     ],
     [partial(2), { isTemporary: false, refusedCount: 2, message: expect.stringMatching(/too old/) }],
-  ])('response %# decides whether the batch is retried or dropped', async (answer, expected) => {
+  ])('retries or drops the batch as the gRPC response requires (case %#)', async (answer, expected) => {
     answers.push(answer, answer, answer);
     await expect(send({ url }, sampleRecords(2))).rejects.toMatchObject(expected);
   });
 
-  test('reconnects after the server has shut down', async () => {
+  test('after the server has shut down, fails with a temporary error and tries a new connection', async () => {
     const output = new OtlpOutput({ type: 'otlp', url }, { node: 'here' });
     outputs.push(output);
     await output.send(sampleRecords(1), 'a', signal);

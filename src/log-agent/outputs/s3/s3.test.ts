@@ -24,7 +24,7 @@ afterEach(async () => {
   await server.close();
 });
 
-test('a batch is one object, also when it is sent again', async () => {
+test('a batch is stored as one object, even if it is sent again', async () => {
   const records = sampleRecords(3);
   server.failures = 1;
   await expect(output.send(records, 'a', signal)).rejects.toMatchObject({

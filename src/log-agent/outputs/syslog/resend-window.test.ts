@@ -12,7 +12,7 @@ test('resends minutes of data after a reset, but only seconds after an orderly c
   expect(window.inDoubt(3_601_000, true)).toEqual([chunk('new', 1)]);
 });
 
-test('holds no more than the kernel buffers can, and limits the number of resends', () => {
+test("holds no more data than the kernel's socket buffers can, and limits the number of resends", () => {
   const window = new ResendWindow();
   const frames = Buffer.alloc(1 << 20);
   for (let count = 0; count < 50; count++) window.add({ frames, resends: 0 }, 0);

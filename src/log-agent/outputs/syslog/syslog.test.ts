@@ -127,7 +127,7 @@ test('an empty line stays empty', () => {
 });
 
 test.each(['resetAndDestroy', 'end'] as const)(
-  'data that a server drops before %s is resent without a new batch',
+  'data that a server discards before it calls %s() is resent, even if no new batch arrives',
   async (cut) => {
     let connections = 0;
     let text = '';
