@@ -17,12 +17,14 @@ import {
 export function outputOf({ metadata, spec }: LogPipeline, { node, reach }: OutputContext): LogOutput {
   const [missing] = secretsOf(spec);
   if (missing !== undefined)
-    throw new Error(`Secret "${missing}" is not in namespace "${metadata.namespace}", or lacks the key that is named`);
+    throw new Error(
+      `Secret "${missing}" does not exist in namespace "${metadata.namespace}", or lacks the referenced key`,
+    );
   const isSystem = metadata.namespace === logSystemNamespace;
   const config = checkOutputConfig(spec.output, 'output');
   // Only the system namespace may write files. Otherwise any namespace could make the agent write anywhere on the node,
   // as root.
   if (config.type === 'file' && !isSystem)
-    throw new Error(`output: files of nodes can only be written by pipelines in namespace ${logSystemNamespace}`);
+    throw new Error(`output: only pipelines in namespace ${logSystemNamespace} may write to files on nodes`);
   return createOutput(config, { node, reach: isSystem ? reach : { ...reach, forbidden: addressesOfNodes() } });
 }

@@ -35,7 +35,8 @@ export class FileShipper {
       pipeline: name,
       positions,
       output: { send: (records, _, signal) => send(records, signal), close: async () => undefined },
-      onOutcome: (problem) => problem !== undefined && logger.debug({ file, problem }, 'lines wait to be sent'),
+      onOutcome: (problem) =>
+        problem !== undefined && logger.debug({ file, problem }, 'cannot send log lines yet; retrying'),
       onRefused: () => undefined,
       clock,
       logger,

@@ -137,7 +137,9 @@ export class Positions {
     const [head = '', ...rows] = text.split('\n');
     const found = head === '' ? version : (JSON.parse(head) as { version: number }).version;
     if (found !== version)
-      throw new Error(`${this.#path} is of version ${found}, and this agent knows ${version}: install the newer agent`);
+      throw new Error(
+        `${this.#path} has format version ${found}, but this agent supports only ${version}: install the newer agent`,
+      );
     for (const row of rows.map(parseRow)) {
       if (!row) continue;
       const [pipeline, file, stdout, stderr, gap] = row;

@@ -58,7 +58,7 @@ export function writePing(
   writer.text(username === '' ? '' : digest(auth, username, password));
   const problemOf = (pong: Buffer) => {
     const [name, isAccepted, reason, server, proof] = parts(pong);
-    if (String(name) !== 'PONG') return 'it did not answer the sign-in';
+    if (String(name) !== 'PONG') return 'it did not reply to the shared-key handshake with a PONG';
     if (isAccepted !== true) return `${signInRefused}: ${String(reason)}`;
     const expected = digest(salt, bytesOf(server), nonce, sharedKey);
     return isSameDigest(String(proof), expected) ? undefined : 'it does not know the shared key';

@@ -90,7 +90,10 @@ export class ForwardReceiver {
     } catch (error) {
       const { message, code } = error as Error & { code?: string };
       if (code !== 'ECONNRESET' && code !== 'ERR_STREAM_PREMATURE_CLOSE')
-        this.#options.logger.warn({ from, error: message }, 'a sender of events was cut off');
+        this.#options.logger.warn(
+          { from, error: message },
+          'closed the connection of a forward protocol sender after an error',
+        );
     } finally {
       socket.destroy();
       this.#sockets.delete(socket);

@@ -63,7 +63,7 @@ export async function readForwardMessage(bytes: Buffer, maxUnpackedBytes: number
     const algorithm = scalarText(options.compressed ?? 'text', 'the option "compressed"');
     if (algorithm === 'text') return messageOf(tag, readAll(packed), options);
     if (algorithm !== 'gzip' && algorithm !== 'zstd')
-      throw new MsgpackError(`entries are compressed by ${algorithm}; gzip and zstd are known`);
+      throw new MsgpackError(`entries are compressed with ${algorithm}; only gzip and zstd are supported`);
     return messageOf(tag, readAll(await unpackers[algorithm](packed, { maxOutputLength: maxUnpackedBytes })), options);
   }
   const message = new MsgpackReader(bytes).read() as readonly MsgpackValue[];

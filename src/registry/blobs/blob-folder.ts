@@ -210,7 +210,8 @@ export class BlobFolder {
       for (let index = Math.floor(start / blockBytes); index * blockBytes < end; index++) {
         const block = await readBlock(file, index, sums.sizeBytes);
         if (!sums.isIntact(index, block)) sums = await this.#renewSums(digest);
-        if (!sums.isIntact(index, block)) throw new Error(`block ${index} of ${digest} reads differently each time`);
+        if (!sums.isIntact(index, block))
+          throw new Error(`block ${index} of ${digest} has different content each time it is read`);
         const from = Math.max(0, start - index * blockBytes);
         yield block.subarray(from, Math.min(block.length, end - index * blockBytes));
       }
@@ -315,10 +316,7 @@ export class BlobFolder {
     const path = this.#blobFile(digest);
     const found = await stat(path).catch(ifMissing);
     if (found) {
-      this.#options.logger.error(
-        { digest },
-        'a blob of an image is damaged on this disk: another copy takes its place',
-      );
+      this.#options.logger.error({ digest }, 'an image blob is damaged on this disk and is no longer served from it');
       await rename(path, `${path}.damaged`).catch(ifMissing);
       this.#usedBytes -= found.size;
     }
@@ -382,7 +380,7 @@ export class BlobFolder {
 
 /** Returns the error for a chunk at the wrong position. `offset` is the expected position. */
 export function outOfOrder(offset: number): RegistryError {
-  return new RegistryError('BLOB_UPLOAD_INVALID', `the next byte of this upload is number ${offset}`, {
+  return new RegistryError('BLOB_UPLOAD_INVALID', `this upload must continue at offset ${offset}`, {
     status: 416,
     headers: { 'upload-offset': String(offset) },
   });

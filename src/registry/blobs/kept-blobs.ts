@@ -55,7 +55,7 @@ export class KeptBlobs {
         reason = error;
       }
     }
-    throw reason ?? new RegistryError('UNAVAILABLE', 'no node is ready that has space for images');
+    throw reason ?? new RegistryError('UNAVAILABLE', 'no ready node has space for images');
   }
 
   async offset(upload: string): Promise<number> {

@@ -77,7 +77,10 @@ export class Arrival {
       try {
         const { sizeBytes, body } = await fetch(this.#file?.writtenBytes ?? 0, signal);
         this.#file ??= await GrowingFile.create(this.#options.folder, sizeBytes);
-        if (this.#file.sizeBytes !== sizeBytes) throw new Error(`has ${sizeBytes} bytes of ${this.#file.sizeBytes}`);
+        if (this.#file.sizeBytes !== sizeBytes)
+          throw new Error(
+            `the registry reports a size of ${sizeBytes} bytes, but reported ${this.#file.sizeBytes} earlier`,
+          );
         this.#begun.resolve(this.#file);
         await this.#take(this.#file, body, hash);
         if (this.#file.writtenBytes === sizeBytes) break;

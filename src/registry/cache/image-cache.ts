@@ -214,7 +214,10 @@ export class ImageCache {
       const content = await readManifestContent(answer);
       const digest = digestOf(isDigest(reference) ? algorithmOf(reference) : 'sha256', content);
       if (isDigest(reference) && digest !== reference)
-        throw new RegistryError('DIGEST_INVALID', `${name.registry} gave ${digest} for ${reference}`);
+        throw new RegistryError(
+          'DIGEST_INVALID',
+          `${name.registry} returned a manifest with the digest ${digest} for ${reference}`,
+        );
       await catalog.addImage(repository, digest, content, readManifest(content, answer.headers['content-type']));
       return content;
     } catch (error) {

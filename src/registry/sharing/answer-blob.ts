@@ -46,7 +46,7 @@ export async function answerBlob(
 async function writeAll(response: ServerResponse, pieces: AsyncIterable<Buffer>): Promise<void> {
   const gone = Promise.withResolvers<never>();
   gone.promise.catch(() => undefined);
-  const onClose = () => gone.reject(new Error('the caller has gone'));
+  const onClose = () => gone.reject(new Error('the client disconnected'));
   response.once('close', onClose);
   if (response.destroyed) onClose();
   const written = (piece: Buffer) =>

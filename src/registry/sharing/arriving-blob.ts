@@ -82,7 +82,7 @@ async function* follow(
     }
     if (bytesRead === wanted) continue;
     if ((await file.stat()).nlink === 0 || performance.now() > movedMs + stillLimitMs)
-      throw new Error('containerd does not receive it any more');
+      throw new Error('containerd is no longer downloading the blob');
     await next;
   }
 }

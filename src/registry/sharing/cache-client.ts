@@ -142,7 +142,7 @@ export class CacheClient {
         const timer = setTimeout(() => asked.destroy(new Error('no connection')), connectLimitMs);
         for (const event of ['secureConnect', 'close']) socket.once(event, () => clearTimeout(timer));
       });
-      asked.on('timeout', () => asked.destroy(new Error(`${master} is silent`)));
+      asked.on('timeout', () => asked.destroy(new Error(`${master} did not respond in time`)));
       asked.on('response', resolve);
       asked.on('error', reject);
       asked.end();

@@ -75,7 +75,7 @@ export class ContentFolder {
       const state = await file.stat();
       if (await this.#isWhole(name, file, signatureOf(state))) return blobOf(file, state.size);
     } catch (error) {
-      this.#logger.warn({ err: error, digest }, 'blob of an image cannot be read');
+      this.#logger.warn({ err: error, digest }, 'cannot read an image blob');
     }
     await file.close();
     return undefined;
@@ -89,7 +89,7 @@ export class ContentFolder {
       else {
         this.#damaged.add(name);
         this.#onChange();
-        this.#logger.error({ digest: `sha256:${name}` }, 'blob of an image is damaged: it is not given to other nodes');
+        this.#logger.error({ digest: `sha256:${name}` }, 'an image blob is damaged and is not served to other nodes');
       }
       return hash === name;
     });

@@ -103,7 +103,7 @@ export class Download implements Blob {
         const answer = await this.#peers.fetch(source, this.#digest, offset, this.#abort.signal);
         this.#sizeBytes ??= answer.sizeBytes;
         if (this.#sizeBytes !== answer.sizeBytes)
-          throw new Error(`has ${answer.sizeBytes} bytes of ${this.#sizeBytes}`);
+          throw new Error(`the source reports a size of ${answer.sizeBytes} bytes instead of ${this.#sizeBytes}`);
         this.#answer = { ...answer, source, offset };
         return this.#answer;
       } catch (error) {

@@ -84,7 +84,7 @@ class Transfer {
           // If the socket is paused, the silence is caused by our own reader, whose disk may be slow, so wait up to
           // `maxWaits` times.
           if (this.#isPaused && ++waits < maxWaits) socket.setTimeout(limits.silenceLimitMs);
-          else fail(new Error(`silent for ${limits.silenceLimitMs} ms`));
+          else fail(new Error(`no data was received for ${limits.silenceLimitMs} ms`));
         });
       },
       () => endTimer(),

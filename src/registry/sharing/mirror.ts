@@ -97,12 +97,12 @@ async function answerManifest(
   blob: Blob,
 ): Promise<void> {
   try {
-    if (blob.sizeBytes > maxManifestBytes) throw new Error(`a manifest of ${blob.sizeBytes} bytes`);
+    if (blob.sizeBytes > maxManifestBytes) throw new Error(`the manifest is too large: ${blob.sizeBytes} bytes`);
     const pieces: Buffer[] = [];
     for await (const piece of blob.read(0, blob.sizeBytes)) pieces.push(piece);
     const text = Buffer.concat(pieces);
     if (`sha256:${createHash('sha256').update(text).digest('hex')}` !== digest)
-      throw new Error('it has another digest');
+      throw new Error('the manifest does not match its digest');
     const { mediaType, manifests } = JSON.parse(text.toString()) as { mediaType?: string; manifests?: unknown };
     const type = manifests === undefined ? 'manifest' : 'index';
     response.writeHead(200, {

@@ -73,7 +73,7 @@ export class ImageSharing {
     const { hosts, logger } = this.#options;
     if (!hosts || !this.#mirror) return;
     await writeHosts(hosts, { ...this.#mirror, resolves: this.#names.isNeeded }).catch((error: unknown) =>
-      logger.error({ err: error }, "containerd's list of registries is not up to date"),
+      logger.error({ err: error }, "cannot update containerd's registry configuration"),
     );
   }
 

@@ -22,7 +22,7 @@ export async function auditDisks(options: AuditOptions, wantedCopies: number): P
   const survey = await takeSurvey(options);
   const plan = planAudit(survey, wantedCopies);
   for (const { blob, node } of plan.found) {
-    logger.info({ node: node.name, digest: blob.spec.digest }, 'a copy of a blob was found again');
+    logger.info({ node: node.name, digest: blob.spec.digest }, 'found a copy of a blob that its record did not list');
     await catalog.changeNodes(blob, (names) => [...new Set([...names, node.name])]);
   }
   let isComplete = await strikeMissing(options, plan);

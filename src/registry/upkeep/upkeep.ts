@@ -216,7 +216,7 @@ export class Upkeep {
     await Promise.all(gone.tags.map(({ spec }) => this.#catalog.removeTag(placeOf(spec), spec.tag)));
     await Promise.all(gone.images.map(({ spec }) => this.#catalog.removeImage(placeOf(spec), spec.digest)));
     for (const { spec } of gone.tags)
-      logger.info({ image: `${spec.repository}:${spec.tag}` }, 'an image of another registry was removed to make room');
+      logger.info({ image: `${spec.repository}:${spec.tag}` }, 'evicted an image from the cache of other registries');
   }
 
   async #observe({ blobs, images }: RegistryState): Promise<Observed> {
@@ -291,7 +291,7 @@ export class Upkeep {
       if (signal.aborted) return;
       // The registry's resource types do not exist yet right after a cluster is created.
       if (isReason(error, 'NotFound')) return this.#lookIn(settleMs);
-      logger.warn({ reason: (error as Error).message }, 'registry: upkeep failed and is tried again');
+      logger.warn({ reason: (error as Error).message }, 'registry: maintenance failed; retrying later');
       this.#lookIn(retryMs);
     } finally {
       this.#running = false;

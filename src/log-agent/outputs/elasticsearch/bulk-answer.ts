@@ -32,7 +32,7 @@ export function failedItems(text: string, receiver: string, count: number): Fail
   const { errors, items = [] } = read(text, receiver);
   if (errors === false) return [];
   if (!Array.isArray(items) || items.length !== count)
-    throw new OutputError(`${receiver} did not answer for each of ${count} events`, { isTemporary: true });
+    throw new OutputError(`${receiver} did not return a result for each of the ${count} events`, { isTemporary: true });
   return items.flatMap((item, place) => {
     const { status = 0, error } = item?.create ?? {};
     if ((status >= 200 && status < 300) || status === isThere) return [];
@@ -61,7 +61,9 @@ function read(text: string, receiver: string): BulkAnswer {
   } catch {
     // Reported by the error below.
   }
-  throw new OutputError(`${receiver} does not answer like Elasticsearch: is the URL right?`, { isTemporary: true });
+  throw new OutputError(`${receiver} does not answer like Elasticsearch: is the URL right?`, {
+    isTemporary: true,
+  });
 }
 
 /**

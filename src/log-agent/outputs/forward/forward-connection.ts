@@ -88,11 +88,12 @@ export class ForwardConnection {
 
   async #prove(hostname: string, credentials: ForwardCredentials): Promise<void> {
     const late = () =>
-      this.close(new Error('the receiver did not take part in the sign-in: does it have a shared key?'));
+      this.close(new Error('the shared-key handshake timed out: does the receiver have a shared key?'));
     const timer = setTimeout(late, signInTimeoutMs);
     try {
       const helo = readHelo(await this.#nextMessage());
-      if (!helo) throw new Error('the receiver did not begin with a sign-in: it has no shared key, or is not Fluentd');
+      if (!helo)
+        throw new Error('the receiver did not start the shared-key handshake: it has no shared key, or is not Fluentd');
       const { ping, problemOf } = writePing(helo, hostname, credentials);
       const answer = this.#nextMessage();
       this.#socket.write(ping);

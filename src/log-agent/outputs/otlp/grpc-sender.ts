@@ -117,13 +117,13 @@ function answerOf(stream: ClientHttp2Stream): Promise<GrpcAnswer> {
     });
     stream.on('data', (piece: Buffer) => {
       size += piece.length;
-      if (size > maxAnswerBytes) stream.destroy(new Error(`the answer is larger than ${maxAnswerBytes} bytes`));
+      if (size > maxAnswerBytes) stream.destroy(new Error(`the response is larger than ${maxAnswerBytes} bytes`));
       else pieces.push(piece);
     });
     stream.on('error', reject);
     stream.on('close', () => {
       if (headers[':status'] === undefined) {
-        reject(Object.assign(new Error('the connection ended before an answer'), { code: 'ECONNRESET' }));
+        reject(Object.assign(new Error('the connection ended before a response arrived'), { code: 'ECONNRESET' }));
         return;
       }
       try {
@@ -153,7 +153,7 @@ function readAnswer(headers: IncomingHttpHeaders, body: Buffer): GrpcAnswer {
 
 function unframe(body: Buffer): Buffer {
   const isWhole = body.length >= prefixBytes && body.readUInt32BE(1) === body.length - prefixBytes;
-  if (!isWhole || body[0]! > 1) throw new Error('the answer is not one gRPC message');
+  if (!isWhole || body[0]! > 1) throw new Error('the response is not a single gRPC message');
   const message = body.subarray(prefixBytes);
   return body[0] === 1 ? gunzipSync(message, { maxOutputLength: maxAnswerBytes }) : message;
 }
