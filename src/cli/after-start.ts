@@ -3,7 +3,10 @@ import { keepMallocTrimmed } from '../lib/runtime-tuning/malloc-trim.ts';
 
 /** Long enough for all modules of the startup to have loaded. */
 const delayMs = 5_000;
-/** By then the other threads have released their compiled code too. */
+/**
+ * The delay before freed memory is first returned to the system. By then the other threads have released their compiled
+ * code too.
+ */
 const trimDelayMs = 10_000;
 
 /**

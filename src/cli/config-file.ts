@@ -1,6 +1,6 @@
 /**
- * Reads configuration files. Those of the agent and load balancer are validated field by field; others only by a few
- * paths.
+ * Reads configuration files. Those of the agent and load balancer are validated field by field; `readConfigFile` checks
+ * only the fields that its caller lists.
  */
 import { dirname, resolve } from 'node:path';
 import type { LoadBalancerConfig } from '../lb/config.ts';

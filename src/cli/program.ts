@@ -65,7 +65,7 @@ export function createProgram(): Command {
   groupCommands(program);
   addAliases(program);
   showOverviewFirst(program);
-  // Only the top level gets this hint, because the commands have already copied the one above.
+  // Only the top level gets this hint, because the subcommands have already copied the shorter one above.
   program.showHelpAfterError(
     'See "trimast help --all" for the commands. Run any kubectl command as "trimast kubectl ...".',
   );

@@ -46,7 +46,7 @@ export function chooseAddons(
   return { names: ['helm'], warning };
 }
 
-/** Add-ons that are enabled already keep their options. */
+/** Enables the chosen add-ons; those that are already enabled keep their options. A failure is only a warning. */
 export async function enableAddons(
   access: ClusterAccess,
   { names, warning }: AddonChoice,

@@ -6,7 +6,10 @@ import { changePrinter, printLine, watchUntil } from '../volume-backups/follow.t
 
 const noController = 'no master has picked it up; all masters must run a version with add-ons';
 
-/** @throws CliError if the add-on fails or the timeout expires */
+/**
+ * Waits until the add-on is ready or removed, as `goal` says. @throws CliError if the add-on fails or the timeout
+ * expires
+ */
 export async function waitForAddon(
   client: HttpClient,
   { metadata }: Addon,

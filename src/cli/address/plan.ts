@@ -6,7 +6,10 @@ import { at } from '../../server/join/machine-ports.ts';
 import { splitAddress } from '../../server/load-config.ts';
 
 export interface Move {
-  /** The former addresses. There are two if only the master's or only the agent's file has been changed. */
+  /**
+   * The former addresses. There are two if the master's and the agent's configuration disagree, because only one has
+   * been changed.
+   */
   readonly from: readonly string[];
   readonly to: string;
 }

@@ -11,7 +11,10 @@ import { MasterQuestions } from '../reach/master-questions.ts';
 const timeoutMs = 180_000;
 const requestTimeoutMs = 3_000;
 
-/** @throws CliError; the master keeps trying */
+/**
+ * Waits until the master votes and the cluster lists its new address. @throws CliError on a timeout; the master keeps
+ * trying
+ */
 export async function waitForMovedMaster(config: MasterConfig, services: Services): Promise<void> {
   const self = config.members.find(({ id }) => id === config.memberId)!;
   const questions = new MasterQuestions([self], identityOf(config.tls));
@@ -31,7 +34,10 @@ export async function waitForMovedMaster(config: MasterConfig, services: Service
   ).finally(() => questions.close());
 }
 
-/** `apiServers` are host:port addresses, which are tried in turn. @throws CliError; the agent keeps trying */
+/**
+ * Waits until the node is Ready at its new address. `apiServers` are host:port addresses, which are tried in turn.
+ * @throws CliError on a timeout; the agent keeps trying
+ */
 export async function waitForMovedNode(
   { nodeName: name, address, tls }: AgentConfig,
   apiServers: readonly string[],

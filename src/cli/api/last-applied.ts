@@ -8,7 +8,7 @@ import { lastAppliedAnnotation } from './apply-patch.ts';
 import type { Manifest } from './read-manifests.ts';
 
 export function withLastApplied(manifest: Manifest): Manifest {
-  // A manifest that came from `get -o yaml` holds the previous record.
+  // Drops the previous last-applied annotation, which a manifest from `get -o yaml` contains.
   const { [lastAppliedAnnotation]: _, ...others } = manifest.metadata.annotations ?? {};
   const annotated = (annotations: Record<string, string>) => ({
     ...manifest,

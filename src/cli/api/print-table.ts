@@ -33,7 +33,7 @@ export function printTables(tables: readonly ResourceTable[], options: TableOpti
   let previous: DiscoveredResource | undefined;
   let allNamespaces = false;
   for (const entry of tables) {
-    // As in kubectl, the namespace column stays once a resource has needed it.
+    // As in kubectl, once a namespaced resource has needed the NAMESPACE column, all later tables have it too.
     allNamespaces ||= options.allNamespaces === true && entry.resource.namespaced;
     const [header, ...rows] = linesOf(entry, withType, { ...options, allNamespaces });
     if (rows.length === 0) continue;

@@ -29,7 +29,10 @@ export class Failures {
     return this.#errors.length;
   }
 
-  /** Returns undefined if the action failed. Connection and authentication errors are thrown at once. */
+  /**
+   * Returns the action's result, or records its error and returns undefined. Connection and authentication errors are
+   * thrown at once.
+   */
   async attempt<T>(action: () => Promise<T>): Promise<T | undefined> {
     try {
       return await action();

@@ -36,7 +36,10 @@ export function parseTargets([first = '', ...rest]: readonly string[]): Target[]
   return [...new Set(first.split(','))].flatMap((type) => names.map((name) => parseTarget(type, name)));
 }
 
-/** @throws CliError for arguments that contradict each other, before any object is touched */
+/**
+ * Turns the arguments and options into queries. @throws CliError for arguments that contradict each other, before any
+ * object is touched
+ */
 export async function resolveQueries(
   session: ApiSession,
   args: readonly string[],

@@ -53,7 +53,8 @@ function listPatch(name: string, last: unknown[], wanted: unknown[], live: unkno
   const idOf = (item: unknown) => (key !== undefined && isRecord(item) ? item[key] : item);
   const byId = (items: unknown[]) => new Map(items.map((item) => [idOf(item), item]));
   const [lastItems, wantedItems, liveItems] = [byId(last), byId(wanted), byId(live)];
-  // One port number may serve TCP and UDP. Merging by key would confuse the two and lose one.
+  // Replaces the whole list if a merge key occurs twice, as when one port number serves TCP and UDP. Merging by key
+  // would lose one of the items.
   if (key !== undefined && (wantedItems.size < wanted.length || liveItems.size < live.length))
     return { [name]: [...wanted, { $patch: 'replace' }] };
   const removed = [...lastItems.keys()].filter((id) => !wantedItems.has(id) && liveItems.has(id));

@@ -6,7 +6,10 @@ import { typeName } from './results.ts';
 
 const quietMs = 5_000;
 
-/** A new object of the same name does not count. @throws CliError when `timeout` aborts */
+/**
+ * Waits until the object with this `uid` is gone, even if a new one has taken its name. @throws CliError when `timeout`
+ * aborts
+ */
 export async function waitUntilDeleted(
   session: ApiSession,
   location: ObjectLocation,
@@ -44,7 +47,7 @@ async function watchOnce(
     }
     return false;
   } catch (error) {
-    // The object's custom resource definition has been deleted too.
+    // The resource type no longer exists: its CustomResourceDefinition was deleted, and the object with it.
     if (isReason(error, 'NotFound')) return true;
     throw error;
   }

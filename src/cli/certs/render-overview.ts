@@ -11,8 +11,8 @@ const dayMs = 86_400_000;
 /** A certificate is overdue when less than this share of its lifetime remains. Masters renew long before that. */
 const lateShare = 1 / 6;
 /**
- * Limits the rows for members that have not reported. One process may simulate thousands of nodes, which report only on
- * changes.
+ * The maximum number of rows for members that have not reported their certificates. One process may simulate thousands
+ * of nodes, which report only on changes.
  */
 const shownSilent = 5;
 
@@ -37,7 +37,7 @@ export function filesOverview(folder: string | undefined): CertificateFile[] {
 
 function describeFile(file: string): CertificateFile[] {
   const text = readFileSync(file, 'utf8');
-  // Only `ca.crt` lists several certificates of interest. In other files, the rest is the issuer chain.
+  // Lists every certificate of `ca.crt`, but only the first of other files, where the rest is the issuer chain.
   const all = file.endsWith('/ca.crt') ? parseCertificates(text) : [new X509Certificate(text)];
   return all.map(({ subject, issuer, validFrom, validTo }) => ({
     file,

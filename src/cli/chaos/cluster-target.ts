@@ -122,7 +122,7 @@ export class ClusterTarget implements ChaosTarget {
   }
 
   async disk(master: string, disk: DiskFault | undefined): Promise<void> {
-    // The master is expected to exit on this fault.
+    // A master is expected to exit when its disk is full or fails, so that exit is not reported as unexpected.
     if (disk && disk.type !== 'slow') this.#shouldRun.delete(master);
     this.#setShim(master, { ...this.#shim(master), disk });
     if (!disk) await this.#settleAfterRepair(master);

@@ -67,7 +67,10 @@ async function applyRules(state: State): Promise<void> {
   state.appliedRules = rules;
 }
 
-/** A veth pair passes many TCP segments as one packet. A size limit must see them as they would be on a wire. */
+/**
+ * Limits the TCP segments per packet. A veth pair passes many segments as one large packet, but an MTU fault must see
+ * packets of the size that a wire would carry.
+ */
 async function limitSegments(state: State, segments: number): Promise<void> {
   if (segments === state.segments) return;
   await inNamespace(state.master, ['ip', 'link', 'set', device, 'gso_max_segs', String(segments)]);

@@ -83,7 +83,7 @@ export class MachinesTarget implements ChaosTarget {
   }
 }
 
-/** Not reached in a normal run, because plans contain only available faults. */
+/** Rejects a fault that is not available. A normal run never calls it, because plans contain only available faults. */
 async function refuse(): Promise<never> {
   throw new CliError(reason);
 }

@@ -90,7 +90,8 @@ export async function addonEnable(name: string, options: EnableOptions): Promise
   const manifests = options.filename && (readManifests(options.filename, true, skip) as Manifest[]);
   await withClient(options, async (client) => {
     const old = await findAddon(client, name);
-    // A user's add-on may predate a built-in add-on with the same name.
+    // Refuses manifests under a built-in add-on's name, unless the user's add-on of that name already exists: it may be
+    // older than the built-in one.
     if (manifests && builtIn && !old?.spec.manifests)
       throw usageError(`"${name}" is a built-in add-on; choose another name for your manifests`);
     if (!manifests && old?.spec.manifests) throw usageError(`"${name}" has your own manifests; give them with -f`);
@@ -124,8 +125,8 @@ async function keepSkipped(client: HttpClient, old: Addon, wanted: readonly Mani
 }
 
 /**
- * Enables the Helm add-on if the manifests need it. A cluster that already serves HelmChart has that add-on or another
- * controller.
+ * Enables the Helm add-on if the manifests contain Helm resources. It does nothing if the cluster already serves
+ * HelmChart, through that add-on or another controller.
  */
 async function provideHelm(client: HttpClient, manifests: readonly Manifest[]): Promise<void> {
   if (!manifests.some(({ apiVersion }) => groupOf(apiVersion) === helmGroup)) return;
@@ -157,7 +158,7 @@ export function addonImages(names: readonly string[]): void {
 
 function defaultImages(addon: BuiltInAddon): string[] {
   const defaults = Object.fromEntries(Object.entries(addon.options).map(([key, one]) => [key, one.default ?? '']));
-  // An image that a controller starts later appears only in an option.
+  // Adds the images that options name: an image that a controller starts later is in none of the manifests.
   const named = Object.entries(defaults).flatMap(([key, value]) => (/(^|-)image$/.test(key) && value ? [value] : []));
   return [...imagesOf(addon.render(defaults)), ...named];
 }

@@ -50,7 +50,8 @@ async function applyOne(session: ApiSession, location: ObjectLocation, manifest:
   const { resource, namespace, name } = location;
   const path = objectPath(resource, location);
   const query = {
-    // The server uses kubectl's field manager names to hand fields over from a client-side to a server-side apply.
+    // Uses kubectl's field manager names, by which the server hands fields over from a client-side to a server-side
+    // apply.
     fieldManager: options.fieldManager ?? (options.serverSide ? 'kubectl' : 'kubectl-client-side-apply'),
     fieldValidation: fieldValidations[options.validate ?? 'strict'],
     ...dryRunQuery(options),

@@ -23,7 +23,10 @@ export async function backupKeys(file: string, options: ClusterOptions): Promise
   await recordExport(reached, keyIds);
 }
 
-/** The keys are often exported from a cluster that is down, so a failure does not fail the command. */
+/**
+ * Tells the leader which keys were exported. A failure is only a warning, because the keys are often exported from a
+ * cluster that is down.
+ */
 async function recordExport(reached: ReachedCluster, wrappingKeyIds: string[]): Promise<void> {
   const { recordKeysExport } = EncryptionService.method;
   try {
@@ -39,7 +42,7 @@ async function recordExport(reached: ReachedCluster, wrappingKeyIds: string[]): 
 
 function writeKeysFile(file: string, text: string): void {
   try {
-    // An existing file may hold the only keys of older backups.
+    // Never overwrites an existing file, which may hold the only keys of older backups.
     writeFileSync(file, text, { flag: 'wx', mode: 0o600, flush: true });
     syncPathSync(dirname(file));
   } catch (cause) {

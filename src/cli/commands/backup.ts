@@ -47,11 +47,12 @@ export function s3Options({ s3Endpoint, s3Region, s3Credentials }: PlaceOptions)
 export function s3OptionsFor(place: string, options: PlaceOptions, schedule: BackupConfig | undefined): S3Options {
   const given = s3Options(options);
   if (!schedule?.s3 || !isSameBucket(place, schedule.to)) return given;
-  // Unless the user gives keys or an endpoint, AWS variables in the environment are ignored.
+  // Unless the user gives an endpoint or keys (a credentials file or AWS_ACCESS_KEY_ID), other AWS variables in the
+  // environment are ignored.
   const namesOther = (given.endpoint ?? given.credentialsFile ?? process.env.AWS_ACCESS_KEY_ID) !== undefined;
   if (!namesOther) return { ...schedule.s3, region: given.region ?? schedule.s3.region };
   const { credentialsFile } = schedule.s3;
-  // New keys must work when the old file is lost.
+  // Reads the schedule's credentials file only if it exists, so that new keys work after that file is lost.
   const saved = credentialsFile && existsSync(credentialsFile) ? statedS3Options(schedule.s3, {}) : schedule.s3;
   const { endpoint = saved.endpoint, region = saved.region, caFile: stated } = statedS3Options(given);
   const caFile =

@@ -39,7 +39,8 @@ export async function enrolNode(config: AgentConfig, master: string, token: stri
   const machine = { name: nodeName, address, moreAddresses, machineId: readMachineId() };
   const proof = Buffer.from(proveKey(key, keyPurpose(machine))).toString('base64');
   const paths = new MachinePaths(process.env.TRIMAST_ROOT || undefined);
-  // A worker token alone does not obtain a master's name or address.
+  // On a master, the request also presents the administrator's certificate: a worker token alone does not get a
+  // certificate for a master's name or address.
   const isOnMaster = paths.isMaster && tls.certFile.startsWith(`${paths.pkiDir}/`);
   const request = { ...machine, publicKey: key.publicKeyPem, proof };
   const administrator = isOnMaster ? identityFrom(paths, 'admin') : undefined;

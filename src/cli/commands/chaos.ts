@@ -44,7 +44,10 @@ export interface ChaosRunOptions extends DirOption {
 
 const defaultFaults: readonly FaultKind[] = ['kill', 'pause', 'partition', 'loss', 'delay', 'restart'];
 const defaultMaxGapMs = 15_000;
-/** At a low rate, the default gap limit is the time for this many operations, since not all of them are writes. */
+/**
+ * At a low `--rate`, the default of `--max-gap` grows to the time that this many operations take, since not all
+ * operations are writes.
+ */
 const operationsPerGap = 100;
 const servingTimeoutMs = 30_000;
 

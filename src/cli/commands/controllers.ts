@@ -31,7 +31,7 @@ export interface ControllersOptions extends LoopOptions {
   readonly nodeMonitorGracePeriod: number;
 }
 
-/** A Kubernetes API server does the work of these controllers itself. */
+/** These controllers are always disabled, because a Kubernetes API server does their work itself. */
 const ofApiServer = ['event-ttl', 'custom-resource-definitions'];
 
 export async function controllers(options: ControllersOptions): Promise<void> {

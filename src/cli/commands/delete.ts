@@ -47,14 +47,17 @@ export async function deleteObjects(
   });
 }
 
-/** `secret/a b` means two Secrets. */
+/** Gives bare names the type of the first argument: `secret/a b` means two Secrets. */
 function argumentsOf(typed: string | undefined, names: readonly string[]): string[] {
   if (typed === undefined) return [];
   const prefix = typed.slice(0, typed.indexOf('/') + 1);
   return [typed, ...names.map((name) => (name.includes('/') ? name : prefix + name))];
 }
 
-/** Deleting a namespace or CRD also deletes its objects, which would then be reported as not found. */
+/**
+ * Moves namespaces and CRDs to the end. Deleting one also deletes its objects, which would then be reported as not
+ * found.
+ */
 function containersLast(locations: readonly ObjectLocation[]): ObjectLocation[] {
   const rank = ({ resource }: ObjectLocation) =>
     Number(['Namespace', 'CustomResourceDefinition'].includes(resource.kind));
@@ -68,7 +71,7 @@ async function deleteOne(session: ApiSession, location: ObjectLocation, options:
     apiVersion: 'v1',
     kind: 'DeleteOptions',
     propagationPolicy: propagationPolicies[cascade],
-    // A grace period of 0 removes a pod while it still runs, so it requires --force.
+    // Without --force, a grace period of 0 becomes 1, because 0 removes a pod from the API while it still runs.
     gracePeriodSeconds: force ? 0 : gracePeriod === 0 ? 1 : gracePeriod,
   };
   let response: TypedObject | undefined;

@@ -66,13 +66,14 @@ async function endMembers(cluster: Cluster, paths: ClusterPaths, options: DownOp
   const workers = Promise.all(
     membersOfKind(cluster, 'containerd').map((containerd) => endWorker(cluster, containerd, paths, options, progress)),
   );
-  // Pods may need the API while they exit, for example to release a Lease.
+  // Unless the grace period is 0, the masters stop after the workers: pods may need the API while they exit, for
+  // example to release a Lease.
   if (maxGraceMsOf(options) !== 0) await workers;
   await Promise.all([end([...membersOfKind(cluster, 'lb'), ...membersOfKind(cluster, 'master')]), workers]);
   progress.done('masters and load balancer ended');
 }
 
-/** Returns undefined if each pod gets its own grace period. */
+/** Returns the longest wait for pods, or undefined if each pod gets its own grace period. */
 function maxGraceMsOf({ gracePeriod, purge }: DownOptions): number | undefined {
   if (gracePeriod !== undefined) return gracePeriod * 1000;
   return purge ? 0 : undefined;

@@ -52,7 +52,7 @@ export async function get(
     } else {
       const lists = await fetchAll(async (query) => [await fetchObjects(session, query, options)]);
       const objects = lists.flatMap(({ items }) => items);
-      // kubectl leaves this empty, but scripts start a watch from it.
+      // Sets the resourceVersion of a single list, so that scripts can start a watch from it. kubectl leaves it empty.
       const resourceVersion = (queries.length === 1 && lists[0]?.resourceVersion) || '';
       const isSingle = queries.length === 1 && queries[0]!.name !== undefined;
       if (objects.length > 0 || !(isSingle || ignoreNotFound))

@@ -71,7 +71,10 @@ export async function imagePrune(repository: string | undefined, options: PruneO
   await run(options, 'prune', query, 'No untagged manifests.');
 }
 
-/** `query` gets the namespace of `--namespace` or the kubeconfig. */
+/**
+ * Calls a maintenance route of the registry and prints each outcome. `query` receives the namespace from `--namespace`
+ * or the kubeconfig.
+ */
 async function run(
   options: ApiOptions & { readonly dryRun?: boolean | undefined },
   route: string,

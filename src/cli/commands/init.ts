@@ -124,7 +124,8 @@ export async function init(options: InitOptions): Promise<void> {
     const { network, note } = planNetwork(
       options,
       { address: place.address, subnets: ownSubnets(), occupied: facts.occupied },
-      // A restored cluster keeps its choice. An external cloud controller manager serves load balancers itself.
+      // Turns on load balancers on the nodes, except in a restored cluster, which keeps its setting, and where an
+      // external cloud controller manager provides load balancers.
       {
         ...(!backup && (cloud || settings?.cloudProvider !== 'external') && { nodeLoadBalancers: true }),
         ...old.network,
@@ -188,7 +189,8 @@ async function resume(run: InitRun, plan: InitPlan): Promise<void> {
   progress.line(`Continuing the interrupted setup of cluster ${read().clusterId}.`);
   const { fromBackup, key } = options;
   let backup: PlacedBackup | undefined;
-  // The last step of a restore removes `found`. Until then it starts over, and moves an earlier attempt's data aside.
+  // Repeats the restore if the configuration still has the field `found`, which its last step removes. The data of the
+  // earlier attempt is moved aside.
   if (fromBackup !== undefined && read().found !== undefined) {
     const unplaced = await readFromBackup(fromBackup, key, progress, options);
     await services.end('master');
@@ -214,7 +216,8 @@ async function finish(
   const { paths, services, progress, options, settings } = run;
   const { network } = config;
   const { virtualAddress, clusterDomain } = network;
-  // From here on, a master without data has lost it, and must not bootstrap the cluster again.
+  // Replaces `found` with `join`: from here on, a master without data has lost it, and must not bootstrap the cluster
+  // again.
   const { found: _, ...formed } = config;
   writeConfig(paths, { ...formed, ...(epoch !== undefined && { epoch }), join: true });
   progress.done('the master answers');

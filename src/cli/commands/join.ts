@@ -73,7 +73,7 @@ export async function join(master: string, options: JoinOptions): Promise<void> 
     sayWhereItListens(chosen, roles, progress);
     await preflight(paths.stateDir, place, roles, progress, parseTarget(master));
     const { ranges, encryption } = await checkReachable(contact, place.address, portsOf(roles));
-    // Only an agent adds routes and rules for these ranges.
+    // Checks for overlap only on a worker, because only an agent adds routes and rules for the pod and Service ranges.
     if (ranges && roles.worker) refuse(overlapProblem(ranges, facts.occupied));
     if (roles.worker && encryption === 'wireguard') await preflightEncryption(place, settings, progress);
     progress.done('the cluster reaches this machine');
@@ -124,7 +124,8 @@ async function enrol(paths: MachinePaths, contact: Contact, place: Place): Promi
   const machine = { ...place, machineId: readMachineId() };
   const proof = Buffer.from(proveKey(key, keyPurpose(machine))).toString('base64');
   const request = { ...machine, publicKey: key.publicKeyPem, proof };
-  // A worker token alone does not obtain a master's name or address.
+  // On a master, the request also presents the administrator's certificate: a worker token alone does not get a
+  // certificate for a master's name or address.
   const administrator = paths.isMaster ? identityFrom(paths, 'admin') : undefined;
   const answer = await contact.ask<WorkerAnswer>('/trimast/join/worker', request, administrator);
   const { caFile, certFile, keyFile } = new PkiDirectory(paths.pkiDir).files(nodeCertificateName(place.name));

@@ -90,7 +90,7 @@ async function offerMove(paths: MachinePaths, node: string, options: LeaveOption
   if (!hasVolumes(data)) return;
   const move = `"trimast volume move --from ${node}"`;
   progress.line(`To take the volumes to other nodes, run ${move} on a master while ${node} is in the cluster.`);
-  // Scripts get no prompt, since nothing is deleted.
+  // Asks only at a terminal, and not with --yes or --force. Scripts need no prompt, since leaving deletes no data.
   if (options.yes || options.force || !process.stdin.isTTY) return;
   if (!(await confirmRecovery('Leave without moving the volumes?')))
     throw new CliError(`nothing was changed. Run ${move}, then "trimast leave" again`);

@@ -55,7 +55,8 @@ export async function logs(name?: string, second?: string, options: LogsOptions 
   try {
     await (await import('./pod-logs.ts')).podLogs(name, all);
   } catch (error) {
-    // Only administrators may list the masters.
+    // If the name is a master's, the error says where its log is. A failure to list the masters is ignored, because
+    // only administrators may list them.
     const masters = reached.kind === 'folder' ? [] : await reached.masters().catch(() => []);
     if (!masters.some((master) => master.name === name)) throw error;
     throw usageError(`the log of ${name} is on its host: journalctl -u trimast-master`);

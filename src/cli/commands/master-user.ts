@@ -67,8 +67,8 @@ async function requireOtherMasters(reached: MachineCluster): Promise<void> {
 async function restartAs(user: User, { paths, config, identity }: MachineCluster, services: Services): Promise<void> {
   await services.end('master');
   const present = readUnchecked(paths.masterConfig);
-  // The unit's capabilities derive from this file, not from the `config set` values, whose local copy the master itself
-  // can write.
+  // Copies a virtual address from `config set` into master.json, from which the unit's capabilities are derived. They
+  // are not derived from the local copy of the settings, because the master itself can write that copy.
   const { virtualAddress } = user === 'root' ? present.network : withLocalCopy(config).network;
   const changed = { ...present, network: { ...(virtualAddress && { virtualAddress }), ...present.network }, user };
   writeAtomically(paths.masterConfig, `${JSON.stringify(changed, undefined, 2)}\n`, 0o600);

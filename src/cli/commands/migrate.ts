@@ -79,7 +79,8 @@ async function planAndRun(source: HttpClient, target: HttpClient, options: Migra
   const plan = await withTrial(planMigration(clusters.source, clusters.target, selection, record), target);
   print(options.output ? `${JSON.stringify(summarize(plan), undefined, 2)}\n` : `${renderReport(plan)}\n`);
 
-  // Saved even if the run is refused, since the user's next step is to scale the source down.
+  // Saves the source's replica counts even if a blocker stops the migration, since the user's next step is to scale the
+  // source down.
   if (!options.dryRun) await saveRecord(target, plan.source.id, plan.record);
   if (plan.findings.some(({ level }) => level === 'blocker')) {
     const replicas = options.dryRun

@@ -22,7 +22,7 @@ export async function netExplain(to: string, options: ExplainOptions): Promise<v
     const view = await readView(client);
     try {
       const question = { to, from: options.from, namespace, protocol };
-      // The first pass only finds the nodes on the path.
+      // This first call of `explain` only collects the nodes on the path, so that their firewalls can be read.
       const nodes = new Set<string>();
       explain(view, { ...question, firewallOf: (node) => void nodes.add(node) });
       const firewalls = await readFirewalls(client, nodes);

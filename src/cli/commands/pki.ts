@@ -74,7 +74,7 @@ export interface UserOptions extends PkiOptions {
 }
 
 export async function pkiIssueUser(name: string, options: UserOptions): Promise<void> {
-  // Colons, as in `system:kube-scheduler`, are not valid in file names on every system.
+  // Replaces colons, as in `system:kube-scheduler`, because some systems do not allow them in file names.
   const fileName = name.replaceAll(':', '-');
   const pki = await issue(fileName, userCertificate(name, options.group ?? []), options);
   if (!options.server) return;

@@ -49,7 +49,7 @@ async function openLog({ client, namespace }: ApiSession, name: string, query: U
   const key = { namespace, name };
   const own = new URLSearchParams(query);
   if (!own.has('container')) {
-    // Permission to read logs does not imply permission to read the pod.
+    // Ignores Forbidden, because a user may be allowed to read logs but not the pod.
     const pod = await client.get<Pod>(resources.pods, key).catch((error: unknown) => {
       if (!isReason(error, 'Forbidden')) throw error;
     });

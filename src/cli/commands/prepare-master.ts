@@ -19,6 +19,6 @@ export async function prepareMaster(): Promise<void> {
   const { warning } = await prepareFiles(paths, needs);
   if (warning === undefined) return;
   process.stderr.write(`trimast: ${warning}\n`);
-  // An orderly exit would wait for a thread that hangs in the file system.
+  // Exits with SIGKILL, because an orderly exit would wait for a thread that hangs in the file system.
   process.kill(process.pid, 'SIGKILL');
 }

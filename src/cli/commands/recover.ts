@@ -116,7 +116,10 @@ async function refuseLivingQuorum(cluster: Cluster, paths: ClusterPaths): Promis
   }
 }
 
-/** All new data directories are complete before the first old one is moved. */
+/**
+ * Replaces every master's data directory with the recovered state. All new directories are complete before the first
+ * old one is moved aside.
+ */
 async function replaceFolders(
   cluster: Cluster,
   paths: ClusterPaths,

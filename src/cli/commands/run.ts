@@ -29,7 +29,7 @@ function followUpgrades(): void {
   let wasOutdated = false;
   setInterval(() => {
     const isOutdated = isReplaced();
-    // Waits for a second check, because an archive may still be unpacking.
+    // Restarts only after two consecutive checks have found a new version, because an archive may still be unpacking.
     if (isOutdated && wasOutdated) beginAnew();
     wasOutdated = isOutdated;
   }, lookMs).unref();

@@ -7,7 +7,10 @@ import { type DryRunOption, dryRunQuery, dryRunSuffix, Failures, typeName } from
 import { locateObjects, type SelectionOptions } from '../api/selection.ts';
 import { CliError } from '../cli-error.ts';
 
-/** A controller's status update may come between reading the scale and writing it. */
+/**
+ * The limit on attempts after a conflict: a controller may update the status between the read and the write of the
+ * scale.
+ */
 const maxAttempts = 10;
 
 export interface ScaleOptions extends SelectionOptions, DryRunOption {

@@ -11,7 +11,7 @@ import { mergeLines, parseTimedLine, type TimedLine } from '../logs/merge-lines.
 import { type RemovedPod, removedLog, removedPods } from '../logs/removed-logs.ts';
 import type { LogsOptions } from './logs.ts';
 
-/** Each log needs an open request. */
+/** The maximum number of logs that are read at once. Each needs an open request. */
 const maxLogs = 200;
 
 export async function searchLogs(options: LogsOptions): Promise<void> {

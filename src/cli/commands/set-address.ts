@@ -98,7 +98,8 @@ function checkMove(from: readonly string[], to: string | undefined, master: Mast
 }
 
 /**
- * Needs a token, because a node that could obtain any address with its own certificate could impersonate other hosts.
+ * Gets a certificate for a worker's new address. This needs a token, because a node that could obtain any address with
+ * its own certificate could impersonate other hosts.
  */
 async function enrol(agent: AgentConfig, apiServers: readonly string[], token: string | undefined): Promise<void> {
   if (token === undefined)

@@ -50,7 +50,7 @@ export interface EtcdAccess {
 }
 
 export interface ClusterStatus {
-  /** The cluster ID. Absent if it is only known from the masters and none responds. */
+  /** The cluster ID. Absent if the cluster is known only by a kubeconfig. */
   readonly id?: string;
   /** The directory of a local cluster. */
   readonly dir?: string;

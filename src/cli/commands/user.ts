@@ -18,7 +18,7 @@ import { callIdentityApi, type ForceOptions, revokeIdentity } from '../reach/ide
 import { type ClusterOptions, reachCluster } from '../reach/index.ts';
 import { renderTable } from '../render-table.ts';
 
-// `nodeRemove` was released at this path.
+// Re-exported, because released versions export `nodeRemove` from this module.
 export { nodeRemove } from './node.ts';
 
 export interface UserAddOptions extends ForceOptions {

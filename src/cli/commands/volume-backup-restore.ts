@@ -146,8 +146,8 @@ async function readChoices(
 }
 
 /**
- * Whether the backup may hold only one directory. If its record is lost, this is inferred from the claim and its other
- * backups. An unverified backup has no `attempt`.
+ * Whether the backup may hold only one directory of the volume. For data whose completion record is lost (it has
+ * `attempt`, unlike an unverified backup), this is inferred from the claim's annotation and its other backups.
  */
 function mayBeOneDirectory({ backup, claim }: PlannedRestore, stored: readonly StoredVolume[]): boolean {
   if (!('attempt' in backup)) return backup.record?.directory !== undefined;

@@ -54,7 +54,10 @@ interface EnableOptions extends ApiOptions, PlaceOptions {
 
 type Spec = VolumeBackupPolicy['spec'];
 
-/** On a new node, the volume driver registers a moment after the node is Ready. */
+/**
+ * How long to wait for a node that can hold volumes. On a new node, the volume driver registers a moment after the node
+ * is Ready.
+ */
 const driverWaitMs = 15_000;
 const maxWriteAttempts = 5;
 const policyKey = { name: policyName };
@@ -112,7 +115,8 @@ export async function volumeBackupEnable(options: EnableOptions): Promise<void> 
         'Warning: nodes get these bucket keys, which also reach the state backups. Root on a node could read or ' +
           `delete those.\n${sharedKeysRemedy(to)}.\n`,
       );
-    // Returns early, because a restored cluster must not write a state backup next to those of the original.
+    // If this cluster does not own the repository, returns before the state backup below: a restored cluster must not
+    // write one next to those of the original.
     const readsOnly = options.takeOver ? undefined : ownershipProblem(policy);
     if (readsOnly !== undefined) return printNote(`Warning: the settings are saved, but ${readsOnly}`);
     printLine(`Volume backups are on (schedule: ${spec.schedule}). "trimast volume backup env" prints the password.`);
@@ -141,7 +145,8 @@ function planSpec(options: EnableOptions, old: VolumeBackupPolicy | undefined, s
   };
   if (keep.last < 1) throw new CliError('--keep: at least 1', { exitCode: 2 });
   const s3 = to === old?.spec.to ? old.spec.s3 : undefined;
-  // The limit could make a busy volume's backups fail, so an existing policy gets it only on request.
+  // An existing policy gets `limitPause` only on request, because the limit could make the backups of a busy volume
+  // fail.
   const limitPause = options.limitPause || !old || old.spec.limitPause;
   return {
     ...old?.spec,
@@ -214,7 +219,10 @@ async function rollBack(client: HttpClient, policy: VolumeBackupPolicy, secret: 
   await replaceSpec(client, { ...policy.spec, requestedAt: new Date().toISOString() });
 }
 
-/** A password is never discarded: the backups that it opens may still exist. `wanted` is in base64. */
+/**
+ * Returns the Secret's password entries. `wanted` is in base64. A replaced password is kept under another key, because
+ * backups that need it may still exist.
+ */
 function passwordsWith(secret: Secret | undefined, wanted: string | undefined): Record<string, string> {
   const before = secret?.data?.[passwordKey];
   const password = wanted || before || encode(randomBytes(32).toString('hex'));

@@ -154,7 +154,7 @@ export async function volumeBackupVerify(names: readonly string[], options: Sele
         const { spec, status } = byKey.get(key) ?? {};
         if (status?.observedVerifyRequest !== spec?.verifyRequestedAt) continue;
         open.delete(key);
-        // Masters of an earlier version drop the unknown field.
+        // The field is missing if a master of an earlier version has dropped it as unknown.
         if (spec?.verifyRequestedAt === undefined)
           failed.push(`${key}: the request is gone. Are all masters upgraded?`);
         else if (status?.verifyProblem) failed.push(`${key}: ${status.verifyProblem}`);

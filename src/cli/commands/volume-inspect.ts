@@ -40,7 +40,7 @@ export async function volumeExplain(typed: string, options: ApiOptions & { outpu
   await withSession(options, async ({ client, namespace: usual }) => {
     const { namespace = usual, name } = parseKey(typed);
     let facts = await readFacts(client, namespace);
-    // A volume may belong to a claim of any namespace.
+    // If the name is a volume's, its claim may be in another namespace, whose objects are then read.
     const owner = facts.volumes.find(({ metadata }) => metadata?.name === name)?.spec?.claimRef;
     if (owner && owner.namespace !== namespace) facts = await readFacts(client, owner.namespace);
     const sentences = explain(name, facts);

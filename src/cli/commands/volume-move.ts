@@ -22,7 +22,7 @@ export async function volumeMove(
     const wanted = from === undefined ? names.map((name) => `${namespace}/${name}`) : onNode;
     if (wanted.length === 0) printLine(`No claim has a local volume on node "${from}".`);
     const planned = options.force ? cluster : await withSchedulerFit(client, cluster);
-    // One group at a time, so that only its pods are down.
+    // Moves one group of claims at a time, so that only the pods of that group are down.
     for (const group of planMoves(planned, wanted, to))
       await runTransfers(
         client,

@@ -1,6 +1,9 @@
 import { type Candidate, type CommandCompletion, quote, valueCases } from './model.ts';
 
-/** Needs no bash-completion package. Bash splits `--output=json` into three words. */
+/**
+ * Returns the bash completion script, which needs no bash-completion package. It allows for bash splitting
+ * `--output=json` into three words.
+ */
 export function bashScript(commands: readonly CommandCompletion[]): string {
   const list = (candidates: readonly Candidate[]) => candidates.map(({ word }) => quote(word)).join(' ');
   const cases = commands.map(

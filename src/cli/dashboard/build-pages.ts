@@ -13,13 +13,13 @@ import { builtFile, sourceHash, sourceRoot } from './page-sources.ts';
 export { ensurePages } from './ensure-pages.ts';
 
 const web = join(sourceRoot(), 'web');
-/** Spelled out, because the bundler ignores tsconfig.json for files below node_modules. */
+/** The compiler options are repeated here, because the bundler ignores tsconfig.json for files below node_modules. */
 const compilation = {
   tsconfig: false,
   transform: { target: 'es2023', jsx: { runtime: 'automatic', importSource: 'preact' } },
 } as const;
 
-/** @throws Error */
+/** Builds the dashboard and writes it to `builtFile`. @throws Error if the build fails */
 export async function buildPages(): Promise<void> {
   const inputs = sourceHash();
   const files: Record<string, BuiltFile> = {};

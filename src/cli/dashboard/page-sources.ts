@@ -26,7 +26,10 @@ export function hasSources(): boolean {
   return existsSync(join(repositoryRoot, 'package.json')) && existsSync(join(sourceRoot(), 'web/main.tsx'));
 }
 
-/** Covers content, not modification times: npm archives give every file the same date. */
+/**
+ * Hashes the names and content of the dashboard's sources. Modification times would not do: npm archives give every
+ * file the same date.
+ */
 export function sourceHash(): string {
   const root = sourceRoot();
   const hash = createHash('sha256');

@@ -88,7 +88,7 @@ export function addObjectCommands(program: Command): void {
     );
 }
 
-/** kubectl keeps only the last of several selectors, and so selects more than was meant. */
+/** Refuses a repeated selector. kubectl keeps only the last one, and so selects more than the user meant. */
 function once(value: string, previous: string | undefined): string {
   if (previous !== undefined) throw new InvalidArgumentError('Give it once, with commas between the conditions.');
   return value;

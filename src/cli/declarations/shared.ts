@@ -1,4 +1,4 @@
-/** Option parsers, and the kinds of command by how they find their cluster. */
+/** Option parsers, and helpers that declare commands with the options that select their cluster. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 
 export function wholeNumber(text: string): number {
@@ -16,14 +16,14 @@ const whichClusterHelp = `
 Without --dir or --kubeconfig, the first of these is used: $TRIMAST_DIR, the local cluster, the cluster of this
 master, $KUBECONFIG.`;
 
-/** A command about the processes and files of a cluster that `up` made. */
+/** Declares a command that acts on the processes and files of a local cluster, which `up` created. */
 export function clusterCommand(program: Command, nameAndArgs: string, description: string): Command {
   return program.command(nameAndArgs).description(description).option('--dir <directory>', 'local cluster directory');
 }
 
 /**
- * A command that also works on a master of a cluster of machines, and from anywhere with a kubeconfig
- * (`src/cli/reach`).
+ * Declares a command that works on a local cluster, on a master of a multi-host cluster, and on any host with a
+ * kubeconfig (`src/cli/reach`).
  */
 export function anywhereCommand(program: Command, nameAndArgs: string, description: string): Command {
   return clusterCommand(program, nameAndArgs, description)
@@ -32,8 +32,8 @@ export function anywhereCommand(program: Command, nameAndArgs: string, descripti
 }
 
 /**
- * A command that begins with a master's disk: on a machine it is about that machine. A kubeconfig is taken only to say
- * so.
+ * Declares a command that needs a master's disk: that of a local cluster, or of this host's master. The hidden
+ * `--kubeconfig` is accepted only so that the command can explain why it does not work remotely.
  */
 export function diskCommand(program: Command, nameAndArgs: string, description: string): Command {
   return clusterCommand(program, nameAndArgs, description).addOption(new Option('--kubeconfig <file>').hideHelp());

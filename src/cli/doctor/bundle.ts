@@ -65,7 +65,7 @@ type Source = readonly [name: string, read: () => Promise<unknown>];
 
 function* clusterSources({ masters, nodes }: Survey): Iterable<Source> {
   for (const { name, status, access } of masters) {
-    // The scheduler's configuration can hold the keys of extenders.
+    // Omits the scheduler's configuration, which can contain the keys of extenders.
     yield [`status/${name}.json`, async () => ({ ...status, schedulerConfiguration: undefined })];
     yield [`metrics/${name}.txt`, () => getText(access, '/metrics')];
   }

@@ -70,7 +70,7 @@ export class Survey {
 
   async #askNodes(api: ClusterAccess, hasLeader: boolean): Promise<void> {
     this.nodes = (await getJson<{ items: Node[] }>(api, '/api/v1/nodes?resourceVersion=0')).items;
-    // Hollow nodes share one agent.
+    // Queries each address and port once, because hollow nodes share one agent.
     const agents = this.nodes.flatMap((node) => neighbourOf(node) ?? []);
     const queue = new Map(agents.map((agent) => [at(agent.host, agent.port), agent])).values();
     const work = async () => {

@@ -11,7 +11,7 @@ export function addHelpCommands(program: Command): void {
     .action(async (shell: 'bash' | 'zsh' | 'fish') => {
       process.stdout.write((await import('../completion/index.ts')).completionScript(program, shell));
     });
-  // Commander's own help command looks only at the first word.
+  // Replaces Commander's own help command, which looks only at the first word of a nested command.
   program
     .command('help [command...]')
     .description('show the help of a command')

@@ -56,7 +56,7 @@ function renderOverview(program: Command, help: Help): string {
     .visibleOptions(program)
     .map((option) => [help.optionTerm(option), help.optionDescription(option)] as const);
   const common = new Set(Object.values(commonCommands).flatMap(Object.keys));
-  // Scripts find out whether a version has a command by searching this page for its name.
+  // The other commands are listed by name, because scripts search this page to learn whether a version has a command.
   const others = help.visibleCommands(program).flatMap((command) => (common.has(command.name()) ? [] : command.name()));
   return `${[
     `Usage: ${help.commandUsage(program)}`,

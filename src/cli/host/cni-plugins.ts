@@ -11,8 +11,9 @@ export function stockCniDirectory(root = '/'): string {
 }
 
 /**
- * containerd reads plugins from one directory, and other pod networks expect the stock plugins beside their own.
- * These are copies, because a link would dangle in the pod that installs its plugin there. Existing files stay.
+ * Copies the stock plugins that `to` lacks. containerd reads plugins from one directory, and other pod networks expect
+ * the stock plugins beside their own. Links would not do: they would dangle inside the pod that installs its plugin
+ * there.
  */
 export function copyMissingPlugins(from: string, to: string): void {
   makeDirectorySync(to, 0o777);

@@ -26,7 +26,7 @@ export function lastLines(file: string, count: number, from = 0): string[] {
 
 const levels: Record<number, string> = { 10: 'trace', 20: 'debug', 30: 'info', 40: 'warn', 50: 'error', 60: 'fatal' };
 
-/** Formats a pino line as `12:00:00.000 error text {"more":1}`. Other lines are returned unchanged. */
+/** Formats a pino line as `12:00:00.000 error raft: text {"more":1}`. Other lines are returned unchanged. */
 export function readable(line: string): string {
   if (!line.startsWith('{')) return line;
   try {

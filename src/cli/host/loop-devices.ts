@@ -1,4 +1,7 @@
-/** A block volume's loop device outlives its pod's mounts, and would keep the space of a deleted image. */
+/**
+ * Detaches the loop devices of block volumes. Such a device outlives its pod's mounts, and would keep the disk space of
+ * a deleted image file in use.
+ */
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { detachLoop, loopDevicesOf } from '../../storage/local/loop-devices.ts';
@@ -13,7 +16,7 @@ export async function detachVolumes(agentData: string): Promise<void> {
     for (const image of globSync('volumes/*/image', { cwd: disk }))
       for (const device of await loopDevicesOf(join(disk, image)))
         await detachLoop(device).catch(async (error: unknown) => {
-          // A device that was mounted detaches itself.
+          // The error is ignored if the device is gone: a device that was mounted detaches itself.
           if ((await loopDevicesOf(join(disk, image))).length > 0) throw error;
         });
 }

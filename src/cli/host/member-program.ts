@@ -54,7 +54,7 @@ export async function memberProgram(cache = cacheDir): Promise<string> {
   const indexFile = join(cache, 'program.json');
   const known = read(indexFile);
   if (known && isCurrent(known)) return known.script;
-  // Without a writable cache, every start would have to rebuild the bundle.
+  // Without a writable cache, members run from the sources, because every start would have to rebuild the bundle.
   if (!canWrite(cache)) return entry;
   const { files, sources } = await build();
   const hash = createHash('sha256');

@@ -19,7 +19,7 @@ export function mountsBelow(mountinfo: string, folders: readonly string[]): stri
 
 /** @throws Error when even a lazy unmount fails. */
 export async function removeMounts(folders: readonly string[]): Promise<void> {
-  // A mount may hide another one.
+  // Repeats, because a mount may hide another one.
   for (let round = 0; round < 10; round++) {
     const points = mountsBelow(readFileSync('/proc/self/mountinfo', 'utf8'), folders);
     if (points.length === 0) return;

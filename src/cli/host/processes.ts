@@ -97,7 +97,7 @@ function inspectPs(pid: number): (ProcessIdentity & { state: ProcessState }) | u
   }
 }
 
-/** A process may exit while it is being inspected. */
+/** Returns undefined if the file cannot be read, because a process may exit while it is being inspected. */
 function readIfThere(path: string): string | undefined {
   try {
     return readFileSync(path, 'utf8');

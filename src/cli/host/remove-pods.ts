@@ -7,7 +7,10 @@ import { createCriRuntime } from '../../node-agent/runtime/cri/cri-runtime.ts';
 import { type StopPodsOptions, stopPods } from '../../node-agent/shutdown/stop-pods.ts';
 import { findProcesses, signalProcess, waitForExit } from './processes.ts';
 
-/** Removing one sandbox takes about 0.1 s, but concurrent removals compete for the CPU. */
+/**
+ * The timeout of one call to containerd. Removing a sandbox takes about 0.1 s, but concurrent removals compete for the
+ * CPU.
+ */
 const callTimeoutMs = 20_000;
 const concurrentRemovals = 16;
 const killTimeoutMs = 10_000;

@@ -32,7 +32,7 @@ export function tryRun(
       const why = child.killed ? `did not end within ${timeoutMs / 1000} s` : `ended by ${signal}`;
       resolve({ exitCode: code ?? 128, stdout, stderr: signal ? stderr + why : stderr });
     });
-    // A program that exits without reading its input reports the reason on stderr.
+    // Ignores a failed write to stdin: a program that exits without reading its input reports the reason on stderr.
     child.stdin.on('error', () => child.stdin.destroy());
     child.stdin.end(input);
   });

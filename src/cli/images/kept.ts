@@ -37,7 +37,7 @@ export async function keptIn(client: ApiClient, image: string): Promise<string |
   }
 }
 
-/** `images` are those of the image's repository. Pure. */
+/** Describes the size and the copies of the image with this digest. `images` are all images of its repository. Pure. */
 export function keptText(
   images: readonly Image[],
   blobs: readonly ImageBlob[],

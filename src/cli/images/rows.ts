@@ -1,5 +1,6 @@
 /**
- * Lists which nodes have which images, from the nodes' status. As with kubelet, a node reports its 50 largest. Pure.
+ * Lists which nodes have which images, from the nodes' status. As with kubelet, a node reports only its 50 largest
+ * images. Pure.
  */
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { normalizeReference } from '../../lib/image-reference.ts';

@@ -38,7 +38,8 @@ export async function catchUp(
     makeDirectorySync(paths.registriesDir);
     if (after !== before) {
       writeAtomically(paths.containerdConfig, after, 0o600);
-      // While the directory is empty, until the agent runs, containerd contacts registries directly.
+      // Creates the registry configuration directory. Until the agent fills it, containerd contacts registries
+      // directly.
       if (!existsSync(folder)) makeDirectorySync(folder);
       await restart(paths);
     }

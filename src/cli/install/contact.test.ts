@@ -17,7 +17,7 @@ const [ours, theirs] = ['ours', 'theirs'].map((name) => new PkiDirectory(join(fo
   PkiDirectory,
 ];
 const servers: Server[] = [];
-/** The request bodies that the servers received after the introduction. */
+/** The request bodies that the servers received after the initial, unverified GET. */
 const received: string[] = [];
 
 beforeAll(async () => {

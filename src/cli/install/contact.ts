@@ -13,7 +13,10 @@ import { CliError } from '../cli-error.ts';
 
 const timeoutMs = 30_000;
 const connectTimeoutMs = 10_000;
-/** Certificates are backdated by five minutes, so a smaller clock difference is harmless. */
+/**
+ * The largest accepted clock difference to the master. It is harmless, because certificates are backdated by five
+ * minutes.
+ */
 const allowedClockDifferenceMs = 4 * 60_000;
 const mastersOrganization = 'trimast:masters';
 

@@ -1,4 +1,6 @@
-/** A worker that joins as a master keeps its node, pods and volumes. */
+/**
+ * Checks that a worker that joins as a master belongs to the same cluster, because it keeps its node, pods and volumes.
+ */
 import { readFileSync } from 'node:fs';
 import { parseCertificates } from '../../lib/tls/pem.ts';
 import type { AgentConfig } from '../../node-agent/config.ts';

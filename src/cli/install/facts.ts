@@ -52,7 +52,7 @@ export async function readFacts(paths: MachinePaths): Promise<MachineFacts> {
     hostName: hostname(),
     addresses: ownAddresses(),
     occupied: findProgram('ip') ? await occupiedRanges() : [],
-    // A non-root user cannot read the directory, and gets an error about that first.
+    // Both are false for a non-root user, who cannot read the configuration directory and is told to use root first.
     isMaster: isRoot && paths.isMaster,
     isWorker: isRoot && paths.isWorker,
     freeBytes: freeBytes(paths.stateDir),
@@ -65,7 +65,7 @@ function missingPrograms(): Record<string, string> {
   const missing: Record<string, string> = {};
   for (const [program, debian] of Object.entries(workerPrograms)) if (!findProgram(program)) missing[program] = debian;
   if (!existsSync(`${cniBinDir()}/ptp`)) missing['the CNI plugins'] = 'containernetworking-plugins';
-  // A dynamically linked busybox would not run alone in an image.
+  // On Debian, requires busybox-static: a dynamically linked busybox would not run alone in an image.
   if (existsSync('/var/lib/dpkg/info') && !existsSync('/var/lib/dpkg/info/busybox-static.list'))
     missing['a static busybox'] = 'busybox-static';
   return missing;

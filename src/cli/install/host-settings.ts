@@ -1,4 +1,4 @@
-/** Kernel settings that the agent changes for the whole host, noted at setup so that `reset` can put them back. */
+/** Records at setup the host-wide kernel settings that the agent changes, so that `reset` can restore them. */
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { makeDirectorySync } from '../../lib/fs/durable-file.ts';

@@ -41,14 +41,15 @@ export async function planMachineBackup(
   const plain = (config: BackupConfig | undefined) => ({ config, writeFiles: () => undefined });
   const old = (keys?.config as Partial<MasterConfig> | undefined)?.backup;
   if (keys && !old && !asksForSchedule(options)) return plain(undefined);
-  // A relative path referred to a local cluster's directory, so the default replaces it.
+  // The default directory replaces a relative path, which referred to a local cluster's directory.
   const kept = old && (isBucket(old.to) || isAbsolute(old.to) ? old : { ...old, to: paths.backupsDir });
   const config = applyScheduleOptions(kept ?? defaultBackup(paths.backupsDir, options, Date.now()), options);
   if (!config) return plain(undefined);
   const { s3, ...schedule } = config;
   if (!isBucket(config.to)) return plain(schedule);
   const isNew = options.backupTo !== undefined;
-  // Credentials for reading the backup elsewhere are not those of the schedule's bucket.
+  // If the backup is read from another bucket, the schedule keeps its saved credentials: the given ones are for that
+  // other bucket.
   const readsElsewhere =
     isBucket(options.fromBackup ?? '') && !options.fromBackup!.startsWith(config.to.replace(/\/+$/, ''));
   if (!isNew && readsElsewhere && keys && contentIn(keys, s3?.credentialsFile) !== undefined) return plain(config);
@@ -60,12 +61,15 @@ export async function planMachineBackup(
     const note = `backups go to ${paths.backupsDir} instead of ${config.to}, for which there are no credentials`;
     return { ...plain({ ...schedule, to: paths.backupsDir }), note };
   }
-  // A restored schedule is not checked: a bucket that is down must not hold up a recovery.
+  // Checks only a bucket from --backup-to. A restored schedule's bucket may be down, which must not block the restore.
   if (isNew) await checkBucket(config.to, settings);
   return withCredentials(paths, schedule, settings);
 }
 
-/** systemd gives the master a private /tmp, and system directories that are read-only. */
+/**
+ * Reports a backup directory that the master cannot use: systemd gives it a private /tmp, and makes system directories
+ * read-only.
+ */
 export function serviceDirectoryProblem(paths: MachinePaths, backup: BackupConfig | undefined): string | undefined {
   const to = `${backup?.to}/`;
   const [, directory] = /^(\/(?:tmp|var\/tmp|usr|boot|efi|etc))\//.exec(to) ?? [];
@@ -81,7 +85,10 @@ async function checkBucket(to: string, settings: S3Settings): Promise<void> {
   }
 }
 
-/** A service does not inherit this environment, and joining masters copy only files in the configuration directory. */
+/**
+ * Stores the S3 credentials in the configuration directory, because a service does not inherit this environment, and
+ * joining masters copy only files in that directory.
+ */
 function withCredentials(paths: MachinePaths, schedule: BackupConfig, settings: S3Settings): MachineBackup {
   const { endpoint, region, credentials, extraCa } = settings;
   const credentialsFile = join(paths.configDir, 's3-credentials');

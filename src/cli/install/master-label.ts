@@ -19,7 +19,8 @@ export async function setMasterLabel(paths: MachinePaths, isMaster: boolean, pro
   const { nodeName: name } = readAgentConfig(paths.agentConfig);
   const body = JSON.stringify({ metadata: { labels: { [label]: isMaster ? '' : null } } });
   const request = { method: 'PATCH', path: `/api/v1/nodes/${name}`, contentType: 'application/merge-patch+json', body };
-  // All masters are asked at once, because any may be stopped or without a quorum. The patch is idempotent.
+  // Sends the patch to all masters at once, because any of them may be stopped or without a quorum. The patch is
+  // idempotent.
   const clients: HttpsTransport[] = [];
   try {
     await Promise.any(

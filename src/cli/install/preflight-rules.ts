@@ -89,7 +89,10 @@ const others = {
 } as const;
 /** The defaults for hosts with an IPv6 address. */
 const usual6 = { podCidr: 'fd00:10:128::/48', serviceCidr: 'fd00:10:96::/112' } as const;
-/** Routes this wide, such as a VPN's 10.0.0.0/8, are ignored, because the cluster's range is more specific and wins. */
+/**
+ * Routes with this prefix length or a shorter one, such as a VPN's 10.0.0.0/8, are ignored, because the cluster's range
+ * is more specific and wins.
+ */
 const narrowestIgnoredPrefix = 15;
 
 /** Returns the requested ranges, or else unused ones in the IP family of the host's address. */
@@ -145,7 +148,8 @@ export function networkProblem(request: NetworkRequest, occupied: readonly strin
 
 /** Checks that an existing cluster's ranges do not overlap the networks of a host that will run pods. */
 export function overlapProblem(ranges: Ranges, occupied: readonly string[]): string | undefined {
-  // A machine that has left this cluster may still hold its DNS address on the loopback interface.
+  // Ignores the cluster's DNS address, which a machine that has left this cluster may still have on its loopback
+  // interface.
   const own = dnsService(ranges.serviceCidr).spec!.clusterIPs!.map((address) => `${address}/32`);
   const found = findOverlap(
     ranges,

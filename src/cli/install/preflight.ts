@@ -35,21 +35,24 @@ export async function preflight(
     ...checkNewFirewall(report.firewall?.firewalls ?? [], machine),
   ];
   for (const { check, severity, message, remedy } of findings) {
-    // The master has answered already, and `join` has it probe this machine's ports next.
+    // Skips the port check: the master has already responded, and in `join` it probes this machine's ports next.
     if (severity === 'ok' || check === 'ports') continue;
     if (severity === 'failure') refuse(`${message}. ${remedy}`);
     progress.line(`  Warning: ${message}. ${remedy}`);
   }
 }
 
-/** For a worker of a cluster that encrypts pod traffic. @throws CliError if this host cannot */
+/**
+ * Checks that this host can encrypt pod traffic, and warns if a firewall may block WireGuard. @throws CliError if it
+ * cannot encrypt
+ */
 export async function preflightEncryption(
   place: Place,
   settings: AgentSettings | undefined,
   progress: Progress,
 ): Promise<void> {
   await checkEncryption(settings);
-  // `preflight` has reported a firewall that cannot be read.
+  // An error is ignored, because `preflight` has already reported a firewall that cannot be read.
   const firewalls = await inspectFirewalls().catch(() => []);
   const command = openPortsCommand(firewalls, networkOf(place), [wireguardPort], 'udp');
   if (command !== undefined)

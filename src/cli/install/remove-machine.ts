@@ -65,8 +65,8 @@ export async function removeMachine(
   unlinkKubeletDirectory(paths);
   for (const problem of await removeFirewallRules()) note(`firewall rules for pods may be left: ${problem}`);
   note('programs, pods and networks removed');
-  // Mounts in these subdirectories belong to pods and containerd. The administrator's disks are mounted at or above the
-  // data directories.
+  // Only mounts in subdirectories without user data are removed, since those belong to pods and containerd. The
+  // administrator's disks are mounted at or above the directories with user data.
   const data = findUserData(paths);
   const holdsNoData = (folder: string) => !data.some(({ directory }) => `${directory}/`.startsWith(`${folder}/`));
   await removeMounts([

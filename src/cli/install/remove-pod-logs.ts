@@ -1,4 +1,4 @@
-/** Removes this machine's pods from the log directories, which another program may use too. */
+/** Removes the logs of this machine's pods from the log directories, which another program may use too. */
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { removeStaleLinks } from '../../node-agent/housekeeping/log-links.ts';

@@ -28,7 +28,7 @@ export function removeState(
     for (let above = directory; above.startsWith(`${paths.stateDir}/`); above = dirname(above))
       if (lstatSync(above).isSymbolicLink()) spared.add(above);
   }
-  // The next agent finds volumes outside the default directory by this list.
+  // Keeps the list of other disks that hold volumes, so that a later agent finds those volumes.
   const disks = readUsedDisks(paths.agentData).filter(
     (disk) => disk !== join(paths.agentData, 'disk') && holdsVolumes(disk),
   );
@@ -45,11 +45,14 @@ export function removeState(
   return [...new Set(kept)];
 }
 
-/** A master with its own user gets its backup directory before the first backup. */
+/**
+ * Removes the directory if it is empty. The backup directory can be, because a master that runs as its own user gets it
+ * before the first backup.
+ */
 function removeIfEmpty(directory: string): void {
   try {
     rmdirSync(directory);
   } catch {
-    // It is missing, holds backups, or is a link or a mount point.
+    // The directory is missing, holds backups, or is a link or a mount point.
   }
 }

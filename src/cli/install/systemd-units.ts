@@ -57,7 +57,7 @@ export function renderUnit(
     master: 'Trimast control plane',
     agent: 'Trimast node agent',
   };
-  // On a host with both roles, the agent starts after the master, so that it finds it at once.
+  // On a host with both roles, the agent starts after the master, so that it can connect at once.
   const after = { containerd: ['local-fs.target'], master: [], agent: [unitName('containerd'), unitName('master')] };
   return section({
     Unit: [
@@ -130,7 +130,7 @@ function sandbox(paths: MachinePaths, { trimast }: UnitPlaces, { capabilities }:
     capabilityLine(capabilities).replace('AmbientCapabilities', 'CapabilityBoundingSet'),
     '# The Raft thread raises its priority.',
     'LimitNICE=-10',
-    // The holder of the virtual address turns on arp_notify.
+    // Kernel tunables stay writable for a master that may hold the virtual address, because it turns on arp_notify.
     ...(capabilities.includes('net_admin') ? [] : ['ProtectKernelTunables=yes']),
     ...['KernelModules', 'KernelLogs', 'ControlGroups', 'Clock', 'Hostname'].map((what) => `Protect${what}=yes`),
     'ProtectProc=invisible',

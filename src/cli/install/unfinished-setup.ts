@@ -22,7 +22,10 @@ export class UnfinishedSetup<Plan> {
   readonly #request: string;
   #isRecorded = false;
 
-  /** A token may have been replaced by a new one, and `foreground` changes nothing on disk, so neither is compared. */
+  /**
+   * The options `token` and `foreground` are not compared with those of the interrupted run: a token may have been
+   * replaced, and `foreground` changes nothing on disk.
+   */
   constructor(paths: MachinePaths, command: string, options: object) {
     this.#file = join(paths.configDir, 'setup.json');
     const compared = Object.entries(options)
@@ -46,7 +49,8 @@ export class UnfinishedSetup<Plan> {
   }
 
   /**
-   * A first run that fails has reported what is left, so its record is removed. A continued run that fails keeps it.
+   * Runs `action`, and removes the record on success. If a first run fails, it has reported what is left, so its record
+   * is removed too. A continued run that fails keeps the record.
    */
   async run(action: () => Promise<void>): Promise<void> {
     try {

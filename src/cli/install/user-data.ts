@@ -12,7 +12,7 @@ import { dataPaths } from '../../node-agent/data-paths.ts';
 import { readUsedDisks } from '../../storage/local/used-disks.ts';
 import type { MachinePaths } from './machine-paths.ts';
 
-/** Levels below the state directory that are searched for directories which no configuration names. */
+/** How many levels below the state directory are searched for data directories that no configuration names. */
 const maxDepth = 4;
 
 interface Recorded {

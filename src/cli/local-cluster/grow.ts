@@ -49,7 +49,7 @@ function inNamespace(cluster: Cluster, masters: readonly Member[], name: string)
 function onLoopback(cluster: Cluster, masters: readonly Member[]) {
   const base = membersOfKind(cluster, 'lb')[0]!.ports.api!;
   const taken = new Set(masters.map(({ ports }) => ports.api));
-  // Ports of workers begin at 101.
+  // Masters use offsets 4 to 99 of the port block; the workers' ports begin at offset 101.
   for (let slot = 1; slot < 25; slot++) {
     const api = base + slot * 4;
     if (!taken.has(api)) return { address: '127.0.0.1', ports: { api, grpc: api + 1, raft: api + 2, etcd: api + 3 } };

@@ -21,8 +21,9 @@ export async function enableNat(bridge: string, hostCidr: string): Promise<void>
 }
 
 /**
- * Packets that leave through the bridge stay in the cluster and are not masqueraded. With bridge-nf-call-iptables set
- * to 1, a host's packets to another host's pod pass this chain, and the pod must see the host's address.
+ * Returns the NAT rules. Packets that leave through the bridge stay in the cluster and are not masqueraded: with
+ * bridge-nf-call-iptables set to 1, a host's packets to another host's pod pass this chain, and the pod must see the
+ * sender's address.
  */
 export function natTable(bridge: string, hostCidr: string): string {
   return `table ip ${bridge}
@@ -54,7 +55,10 @@ export function restoreForwarding(): void {
   rmSync(forwardingMarker);
 }
 
-/** An accept in another table does not override a drop, so the rules must be in the chain that drops. */
+/**
+ * Adds accept rules to the iptables FORWARD chain if its policy is DROP. An accept in another table would not override
+ * that drop.
+ */
 async function acceptForwarded(bridge: string): Promise<void> {
   if (!findProgram('iptables')) return;
   const { stdout } = await tryRun('iptables', ['--wait', '-S', 'FORWARD']);

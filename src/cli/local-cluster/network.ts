@@ -57,7 +57,10 @@ export function hardwareAddress(address: string): string {
   return `02:${digest.slice(0, 10).match(/../g)!.join(':')}`;
 }
 
-/** The addresses are unique, so duplicate address detection is skipped. */
+/**
+ * Returns the `ip` command that sets an address. IPv6 duplicate address detection is skipped, because the addresses are
+ * unique.
+ */
 function setAddress(address: string, length: string, device: string): string {
   return `address replace ${address}${length} dev ${device}${address.includes(':') ? ' nodad' : ''}`;
 }
@@ -91,7 +94,7 @@ export async function removeNetwork(cluster: Cluster): Promise<void> {
 /** Removes the network of a host that has left the cluster. */
 export async function removeHost(host: Member): Promise<void> {
   if (!host.namespace) return;
-  // A running `wireguard-go` would keep the namespace alive.
+  // Removes a worker's WireGuard devices first, because a running `wireguard-go` would keep the namespace alive.
   if (host.kind !== 'master' && namespaceExists(host.namespace)) await removeDevices(namespacePath(host.namespace));
   await Promise.all([removeLink(host.hostInterface!), removeNamespace(host.namespace)]);
 }

@@ -97,7 +97,8 @@ export function renderAgent(cluster: Cluster, member: Member, paths: ClusterPath
     tls: files(member.name),
     address: member.address,
     port: member.ports.https!,
-    // The workers share a host, whose system logs they must not serve.
+    // Serves the pod log directory as the node's system logs, because the workers share a host whose real system logs
+    // they must not serve.
     ...(runtime.kind === 'containerd' && { systemLogDir: runtime.podLogsDir }),
     runtime,
     clusterDomain: cluster.network.clusterDomain,

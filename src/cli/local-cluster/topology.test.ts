@@ -69,7 +69,7 @@ describe('planCluster', () => {
     fc.assert(
       fc.property(shapes, used, (shape, ranges) => {
         const occupied = ranges.map(([second, third, length]) => `10.${second}.${third}.0/${length}`);
-        // With more hollow nodes the range is so large that there may be no free one.
+        // Limits the hollow nodes, because more need so large a pod range that no free one may be left.
         const hollow = Math.min(shape.hollow, 1_000);
         const { network } = plan({ ...shape, hollow, runtime: 'containerd', occupied });
         const own = [network.hostCidr!, network.podCidr, network.serviceCidr].map(parseCidr);

@@ -117,7 +117,10 @@ const podRanges = (prefixLength: number) => ({
   start: parseCidr('10.128.0.0/9'),
   count: Math.floor(127 / 2 ** (16 - prefixLength)),
 });
-/** Routes this wide, such as a VPN's 10.0.0.0/8, are ignored, because the cluster's range is more specific and wins. */
+/**
+ * Routes with this prefix length or a shorter one, such as a VPN's 10.0.0.0/8, are ignored, because the cluster's range
+ * is more specific and wins.
+ */
 const narrowestIgnoredPrefix = 15;
 /** The ports for listeners on 127.0.0.1. They are below Linux's ephemeral port range. */
 export const portBlocks = { start: 10_240, count: 80, size: 256 } as const;
@@ -171,7 +174,7 @@ export function planCluster(request: TopologyRequest): Cluster {
   };
 }
 
-/** Gives each node 254 addresses, or 126 if a /16 has too few such ranges. Both exceed a node's pod limit. */
+/** Gives each node 254 pod addresses, or 126 if there are more than 256 nodes. Both exceed a node's pod limit. */
 function podRangeLengths(nodes: number): { podPrefix: number; nodeCidrMaskSize: number } {
   if (nodes <= 256) return { podPrefix: 16, nodeCidrMaskSize: 24 };
   return { podPrefix: 25 - Math.ceil(Math.log2(nodes)), nodeCidrMaskSize: 25 };

@@ -44,7 +44,7 @@ export async function deletableResources(clients: LoopClients): Promise<readonly
   ]);
   const idOf = ({ resource, group }: DiscoveredResource) => `${resource}.${group}`;
   const seen = new Set(items.map(({ metadata }) => metadata?.name));
-  // This is the same kind as core Events.
+  // Omits Events of events.k8s.io, which are the same objects as core Events.
   seen.add('events.events.k8s.io');
   return all.filter((one) => {
     if (seen.has(idOf(one)) || !['list', 'watch', 'delete'].every((verb) => one.verbs.includes(verb))) return false;

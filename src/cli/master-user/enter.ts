@@ -15,7 +15,8 @@ import { type MasterNeeds, needsOf, readUnchecked } from './needs.ts';
 import { prepareFiles } from './prepare.ts';
 
 /**
- * Records the needs that root has prepared for. It survives an in-place restart, but not a restart by the supervisor.
+ * The environment variable that records the directories and capabilities that root has prepared. It survives an
+ * in-place restart, but not a restart by the supervisor.
  */
 const preparedVariable = 'TRIMAST_PREPARED_FOR';
 /** `EX_TEMPFAIL`. */
@@ -38,8 +39,8 @@ export async function enterMasterUser(configFile: string): Promise<void> {
     command = asAccount(account, [...needs.capabilities, ...(mayRaisePriority() ? ['sys_nice'] : [])]);
     await run(command[0], [...command.slice(1), 'true']);
   } catch (error) {
-    // This happens in a new container on the old volumes, for example. The master continues as root, because the
-    // cluster needs it.
+    // Changing the user can fail, for example in a new container on the old volumes. The master continues as root,
+    // because the cluster needs it.
     say(`this master runs as root, not as "${masterAccountName}": ${describeError(error)}`);
     return;
   }
@@ -59,8 +60,8 @@ function needsOfAccount(configFile: string): MasterNeeds | undefined {
 }
 
 /**
- * Exits if the needs have changed, because an in-place restart has no root to grant another directory or capability, or
- * to build a checkout's dashboard.
+ * Exits if the master needs another directory or capability, or a new build of a checkout's dashboard. Only root can
+ * provide these, and an in-place restart does not run as root.
  */
 function restartIfUnprepared({ dataDir, backupDirectory, auditLog, capabilities }: MasterNeeds): void {
   const dashboard = hasSystemd() && hasSources() ? sourceHash() : undefined;

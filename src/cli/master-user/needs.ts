@@ -63,7 +63,9 @@ function namedFiles(value: unknown, name = ''): string[] {
   return Object.entries(value).flatMap(([key, inner]) => namedFiles(inner, key));
 }
 
-/** Abstract sockets (`unix:///@name`) have no owner. */
+/**
+ * Returns the Unix socket paths in `text`. Abstract sockets (`unix:///@name`) are omitted, because they have no owner.
+ */
 function socketsIn(text: string): string[] {
   const lines = text.replace(/^\s*#.*$/gm, '');
   return [...lines.matchAll(/unix:\/*(\/[^\s"',}@/][^\s"',}]*)/g)].map(([, path]) => path!);

@@ -41,7 +41,8 @@ export async function grantOwnFiles(paths: MachinePaths, needs: MasterNeeds, acc
   openToGroup(paths.configDir, account, 0o050);
   for (const file of needs.files) {
     if (!isWithin(file, paths.configDir) || isWithin(file, paths.pkiDir) || !existsSync(file)) continue;
-    // A link may lead to a file that has other readers, such as the system's CA bundle.
+    // Skips a link that leads out of the configuration directory: its target, such as the system's CA bundle, may have
+    // other readers.
     if (isWithin(realpathSync(file), realpathSync(paths.configDir))) openToGroup(file, account, 0o040);
     for (let above = dirname(file); above !== paths.configDir; above = dirname(above))
       openToGroup(above, account, 0o050);
@@ -55,7 +56,7 @@ export function grantCompileCache({ masterCompileCache: cache }: MachinePaths, {
     for (const above of [dirname(cache), dirname(dirname(cache))]) chmodSync(above, 0o755);
     chownSync(cache, uid, gid);
   } catch {
-    // The master compiles its code at each start.
+    // Without the cache, the master compiles its code at each start.
   }
 }
 
@@ -74,7 +75,7 @@ export async function grantOutputDirectories(paths: MachinePaths, needs: MasterN
       for (const name of (await readdir(directory)).filter(isLog))
         await lchown(join(directory, name), account.uid, account.gid);
   }
-  // Without a schedule the master still lists the default directory, for `doctor`.
+  // Without a schedule the default backup directory is granted, because the master still lists it for `doctor`.
   const backups = backupDirectory ?? (existsSync(paths.backupsDir) ? paths.backupsDir : undefined);
   if (backups !== undefined && !isOwn(backups))
     await takeDirectory(paths, backups, (name) => backups === paths.backupsDir || name.startsWith('trimast-'), account);
@@ -102,7 +103,10 @@ async function takeDirectory(
   return true;
 }
 
-/** Directories outside Trimast's own keep their owner: other masters may share them. */
+/**
+ * Makes root the owner of the master's files again. Directories outside Trimast's own keep their owner, because other
+ * masters may share them.
+ */
 export async function returnFilesToRoot(paths: MachinePaths, dataDir = paths.masterData): Promise<void> {
   const account = findMasterAccount();
   if (!account) return;

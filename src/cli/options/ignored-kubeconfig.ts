@@ -1,9 +1,9 @@
-/** Runs before each command; see `reach/confirm-cluster.ts`. */
+/** Warns before a command runs if it ignores `KUBECONFIG`; see `reach/confirm-cluster.ts`. */
 import type { Command } from 'commander';
 import { fullName } from './command-tree.ts';
 import { onlyReads } from './read-only-commands.ts';
 
-/** These take `--kubeconfig` and follow `KUBECONFIG` without looking for a local cluster. */
+/** These commands take `--kubeconfig` and follow `KUBECONFIG` without looking for a local cluster. */
 const followingKubeconfig = ['controllers', 'scheduler'];
 
 /** @throws CliError if the user declines */
@@ -23,7 +23,7 @@ export async function checkIgnoredKubeconfig(command: Command): Promise<void> {
   await confirmCluster(variable, !yes && !isDryRun && !onlyReads(name, command.args), name === 'kubectl');
 }
 
-/** Arguments after `--` belong to a command in a container. */
+/** Whether kubectl's arguments include `--kubeconfig`. Arguments after `--` belong to a command in a container. */
 function namesKubeconfig(args: readonly string[]): boolean {
   const own = args.includes('--') ? args.slice(0, args.indexOf('--')) : args;
   return own.some((arg) => /^--kubeconfig(=|$)/.test(arg));

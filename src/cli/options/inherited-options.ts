@@ -1,6 +1,6 @@
 /**
- * Commander accepts a parent's options before any subcommand, whether that uses them or not. Unchecked,
- * `trimast --kubeconfig prod down --purge` would purge the local cluster.
+ * Rejects a parent command's options that the subcommand does not use, which Commander would accept. Without this
+ * check, `trimast --kubeconfig prod down --purge` would purge the local cluster.
  */
 import type { Command, Option } from 'commander';
 import { CliError } from '../cli-error.ts';

@@ -78,7 +78,7 @@ async function chooseMaster(reached: ReachedCluster, preference: Preference): Pr
     while (answers.size === 0 && performance.now() < deadlineMs) answers = await questions.askAll();
     const leader = leaderOf(answers.values());
     const leading = (status: MasterStatus) => status.name === leader?.name;
-    // A follower that is up to date spares the leader the work.
+    // Sorts the masters, most up to date first. A caller that prefers a follower spares the leader the work.
     const candidates = [...answers.values()].filter((status) => status.role !== 'learner');
     candidates.sort((a, b) => b.appliedIndex - a.appliedIndex);
     const isPreferred = (status: MasterStatus) => (preference === 'follower' ? !leading(status) : leading(status));

@@ -31,7 +31,7 @@ function selectedCluster() {
     const option = reached.kind === 'folder' ? `--dir ${reached.paths.dir}` : `--kubeconfig ${reached.kubeconfig}`;
     return { description: reached.description, option, access: loadKubeconfig(reached.kubeconfig) };
   } catch {
-    // The command reports this itself if it needs a cluster.
+    // The command itself reports the error if it needs a cluster.
     return undefined;
   }
 }

@@ -13,7 +13,10 @@ export function kubeconfigConflict(named: Access, selected: Access): string | un
   return isAdministrator(named) ? undefined : 'another user of that cluster';
 }
 
-/** While the CA is replaced, a kubeconfig holds the old one, the new one or both. */
+/**
+ * Whether the two have a CA certificate in common. During a CA rotation, a kubeconfig holds the old CA, the new one or
+ * both.
+ */
 function shareCa(a: Access, b: Access): boolean {
   const certificates = ({ ca = '' }: Access) => ca.replace(/\s/g, '').split('-----ENDCERTIFICATE-----').filter(Boolean);
   return certificates(a).some((certificate) => certificates(b).includes(certificate));

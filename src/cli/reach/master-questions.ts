@@ -34,7 +34,7 @@ export interface MasterStatus {
 }
 
 export const answerTimeoutMs = 1_500;
-/** Longer than a leader that has lost its followers takes to notice. */
+/** Longer than a leader needs to notice that it has lost its followers. */
 const linearizableTimeoutMs = 4_000;
 
 /** Keeps one connection per master; the caller closes it. */

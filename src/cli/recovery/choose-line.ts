@@ -1,11 +1,14 @@
-/** Keeps a restore from taking the backup of a rehearsal, whose revision is higher than the original's. Pure. */
+/**
+ * Keeps a restore from choosing a backup that was written in a restore rehearsal, whose revision is higher than the
+ * original cluster's. Pure.
+ */
 import { BackupError } from '../../backup/index.ts';
 import { describeLine, type LineBackup, newestOfLines, rivalLines } from '../../server/backup-lines.ts';
 
 /**
- * `others` have lower revisions. `ownEpoch` is the epoch of the masters whose state is replaced. Returns a warning if
- * the candidate may come from a rehearsal, which looks like a real restore unless the original wrote backups
- * afterwards.
+ * Checks the backup `candidate` against `others`, which have lower revisions. `ownEpoch` is the epoch of the masters
+ * whose state is replaced. Returns a warning if the candidate may come from a rehearsal, which looks like a real
+ * restore unless the original cluster wrote backups afterwards.
  *
  * @throws BackupError invalid if the user must choose
  */

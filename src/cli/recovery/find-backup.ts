@@ -53,7 +53,8 @@ export async function readBackupFile(file: string, s3: S3Access): Promise<FoundB
 }
 
 /**
- * Skips only damaged backups. One that cannot be fetched may be intact, and choosing an older one would lose writes.
+ * Reads the named backup, or the newest intact one in `place`. Only damaged backups are skipped: one that cannot be
+ * fetched may be intact, and choosing an older one would lose writes.
  *
  * @throws BackupError
  */

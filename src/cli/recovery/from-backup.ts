@@ -145,7 +145,8 @@ async function applyOptions(
   const client = new HttpClient(access);
   try {
     const given = s3Options(options);
-    // Keys that come with --backup-to alone are those of the new destination.
+    // If --backup-to is given and the backup is not read from a bucket, the given S3 keys belong to the new
+    // destination, not to the volume backups.
     const hasKeys = givesKeys(given) && (isBucket(file) || options.backupTo === undefined);
     const s3 = isBucket(file) || hasKeys ? s3Access(given, options.keys === undefined ? undefined : keys) : undefined;
     return await adaptVolumeBackups(client, {

@@ -117,7 +117,10 @@ export async function readKeysFile(place: string, options: S3Access): Promise<Ke
   throw unreadable;
 }
 
-/** A mix of two clusters' keys would reject the restored cluster's own certificates and tokens. @throws CliError */
+/**
+ * Refuses if `folder` has keys that differ from those in the keys file. With a mix of two clusters' keys, the restored
+ * cluster would reject its own certificates and tokens. @throws CliError
+ */
 export function refuseOtherKeys(folder: string, keys: KeysFile): void {
   const others = keys.files
     .filter(({ path }) => path.startsWith('pki/') || path.endsWith('.key'))

@@ -4,13 +4,16 @@ import type { SettingValues } from '../../server/settings/types.ts';
 import { asksForSchedule, isBucket, type ScheduleOptions } from './backup-schedule.ts';
 
 export interface RestoredSettings {
-  /** The old masters' file, with the stored values that `init` must check or put into certificates. */
+  /** The old masters' configuration, with the stored settings that `init` must check or put into certificates. */
   readonly config: Partial<MasterConfig>;
   /** The settings to remove from the state, because they would override what `init` writes to master.json. */
   readonly unset: readonly string[];
 }
 
-/** `old` is undefined without the old cluster's keys: a different cluster must not write to its backup destination. */
+/**
+ * `old` is undefined without the old cluster's keys. All stored settings are then removed, because a different cluster
+ * must not write to the old one's backup destination.
+ */
 export function planRestoredSettings(
   stored: SettingValues,
   old: Partial<MasterConfig> | undefined,

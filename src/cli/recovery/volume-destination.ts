@@ -35,6 +35,6 @@ export function volumeAccessFor(
   const fixed = saved?.to === to ? saved.s3 : undefined;
   const options = { ...given, endpoint: given.endpoint ?? fixed?.endpoint, region: given.region ?? fixed?.region };
   const s3 = mergeS3Settings(options, known.find((one) => isSameBucket(one?.to, to))?.s3, env);
-  // Another bucket on a known server has that server's CA.
+  // If no CA is given, uses that of a known bucket on the same server.
   return { ...s3, extraCa: s3.extraCa ?? known.find((one) => one?.s3.endpoint === s3.endpoint)?.s3.extraCa };
 }

@@ -23,7 +23,7 @@ export function reasonToWait(
 ): string | undefined {
   const silent = masters.filter(({ name }) => !answers.has(name)).map(({ name }) => name);
   if (silent.length > 0) return `${silent.join(', ')} does not answer`;
-  // The old process still responds for a moment.
+  // After a restart request, the old process still responds for a moment.
   if (restarted?.beganMs !== undefined && answers.get(restarted.name)?.beganMs === restarted.beganMs)
     return `${restarted.name} has not restarted yet`;
   for (const { name, role, problem, leaderId, problems = {} } of answers.values()) {

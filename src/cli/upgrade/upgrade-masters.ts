@@ -12,7 +12,10 @@ import type { UpgradeRequest } from './upgrade-machines.ts';
 import { waitUntilWell } from './wait-until-well.ts';
 
 const answerTimeoutMs = 10_000;
-/** Long enough for a just-repaired master to be restarted, and for a busy one to respond. */
+/**
+ * How long to wait for all masters to be healthy before the first restart. It allows a just-repaired master to start,
+ * and a busy one to respond.
+ */
 const firstTimeoutMs = 30_000;
 
 /** Restarts followers first. @throws CliError when a master does not become healthy again */

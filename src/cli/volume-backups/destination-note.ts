@@ -16,7 +16,7 @@ export function destinationNotes(
   if (!policy || policy.spec.suspend) return [];
   const { to } = policy.spec;
   const notes: string[] = [];
-  // A directory of the masters may not exist on the nodes.
+  // Suggests the new destination only if it is a bucket, because a directory on the masters may not exist on the nodes.
   const place = bucketOf(stateTo) ? stateTo : 'PLACE';
   if (changed.includes('backup.to') && plain(to) !== plain(stateTo))
     notes.push(

@@ -22,7 +22,7 @@ export async function readBackupHealth(reached: ReachedCluster): Promise<VolumeB
     const backups = policy ? (await client.list<VolumeBackup>(backupResources.backups, options)).items : [];
     const health = healthOf({ policy, backups }, Date.now());
     if (!health) return undefined;
-    // A skipped claim has no VolumeBackup.
+    // Lists the claims whose backups a restore has suspended. They have no VolumeBackup, so `health` lacks them.
     const held = await client.list<PersistentVolumeClaim>(resources.persistentVolumeClaims, options).then(
       ({ items }) => items.filter(isHeld).map((claim) => holdAdvice(keyOf(claim))),
       ({ message }: Error) => [`claims whose backups are on hold after a restore could not be listed: ${message}`],

@@ -39,7 +39,8 @@ export function claimToCreate(
 ): PersistentVolumeClaim {
   const { metadata, spec } = saved?.claim ?? {};
   const capacity = formatQuantity({ nanos: BigInt(bytes) * 1_000_000_000n, format: 'binarySI' });
-  // The capacity is the request rounded up, and a manifest with the smaller request would be refused as shrinking.
+  // Keeps the saved request unless a larger size is wanted. The capacity is that request rounded up, so requesting it
+  // would make the API refuse the original manifest as shrinking the claim.
   const keepsRequest = saved !== undefined && bytes <= Math.max(backup.bytes, unitValue(claimSize(saved.claim)));
   return {
     ...{ apiVersion: 'v1', kind: 'PersistentVolumeClaim' },
@@ -55,7 +56,10 @@ export function claimToCreate(
   };
 }
 
-/** A saved policy of Delete is not applied: the class of this cluster may want its volumes retained. */
+/**
+ * Restores the volume's labels, annotations and a reclaim policy of Retain. A saved policy of Delete is not applied,
+ * because this cluster's storage class may retain its volumes.
+ */
 export async function restoreVolumeSettings(client: HttpClient, key: string, { volume }: ClaimObjects): Promise<void> {
   if (!volume) return;
   const { spec } = await client.get<PersistentVolumeClaim>(resources.persistentVolumeClaims, parseKey(key));

@@ -100,7 +100,8 @@ export async function withSourceSecret<T>(
     (await client.list<VolumeTransfer>(backupResources.transfers)).items.filter(
       ({ spec }) => spec.restore?.from?.secret === name,
     );
-  // If the command is interrupted, the garbage collector deletes the Secret after its transfers.
+  // Makes the transfers the Secret's owners, so that the garbage collector deletes it after them if the command is
+  // interrupted.
   const started = async () => {
     const ownerReferences = (await users()).map(({ metadata }) => ({
       ...{ apiVersion: backupApiVersion, kind: 'VolumeTransfer', name: metadata!.name!, uid: metadata!.uid! },

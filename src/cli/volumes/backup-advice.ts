@@ -4,7 +4,7 @@ import type { VolumeBackup, VolumeBackupPolicy } from '../../api/volume-backups/
 import { isInRepository } from '../../backup/volumes/ownership.ts';
 import { keyOf } from '../../client/object-cache.ts';
 
-/** The VolumeBackup of an earlier claim of the same name does not count. */
+/** Returns the claim's last successful backup. The VolumeBackup of an earlier claim of the same name does not count. */
 export function lastBackupOf(claim: PersistentVolumeClaim, backups: readonly VolumeBackup[] = []) {
   const own = backups.find(
     (one) => keyOf(one) === keyOf(claim) && one.metadata?.ownerReferences?.[0]?.uid === claim.metadata?.uid,
@@ -13,7 +13,10 @@ export function lastBackupOf(claim: PersistentVolumeClaim, backups: readonly Vol
   return snapshot && lastSuccessAt ? { id: snapshot.slice(0, 8), takenAt: lastSuccessAt } : undefined;
 }
 
-/** The cluster records no backups while they are off, but the repository may still hold some. */
+/**
+ * Says how to restore the claim. If no backup is recorded, it suggests listing the repository, which may hold backups
+ * although they are turned off.
+ */
 export function backupAdvice(
   claim: PersistentVolumeClaim,
   backups?: readonly VolumeBackup[],

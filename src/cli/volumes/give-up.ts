@@ -83,7 +83,7 @@ export function claimAnew({ metadata, spec }: PersistentVolumeClaim): Persistent
 
 export async function giveUp(client: HttpClient, loss: Loss, tell: (line: string) => void): Promise<void> {
   const { claims, pods, volumes, snapshots, contents } = loss;
-  // With Retain, data that reappears later becomes an orphaned volume.
+  // Sets the reclaim policy to Retain, so that data that reappears later is kept as an orphaned volume.
   for (const volume of volumes) await patch(client, resources.persistentVolumes, volume, {}, retained);
   // Claims are deleted first, so that replacement pods do not bind to the old ones.
   for (const claim of claims) await remove(client, resources.persistentVolumeClaims, claim);

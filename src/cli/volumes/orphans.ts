@@ -25,7 +25,10 @@ export interface ClaimName {
   readonly name: string;
 }
 
-/** The leader's report may lag, so volumes that have since got a PersistentVolume or a claim are omitted. */
+/**
+ * Returns the orphaned volumes that the leader reports. That report may lag, so volumes that have since got a
+ * PersistentVolume or a claim are omitted.
+ */
 export function findOrphans({ csiNodes, volumes, claims }: VolumeFacts): Orphan[] {
   // While a volume is moved or restored, one of its two copies has no PersistentVolume.
   const moving = claims.filter(({ metadata }) => metadata?.annotations?.[transferAnnotation] !== undefined);

@@ -36,7 +36,10 @@ async function openLayout(path: string): Promise<ImageSource> {
   };
 }
 
-/** The standard annotation often holds only a tag, which is not a usable name. */
+/**
+ * Returns the image's name from its annotations, or no name if they hold only a tag, as the standard annotation often
+ * does.
+ */
 function nameOf({ annotations = {} }: Descriptor): string[] {
   const name = annotations['io.containerd.image.name'] ?? annotations['org.opencontainers.image.ref.name'] ?? '';
   return /[/:]/.test(name) ? [name] : [];

@@ -11,7 +11,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { ClusterAccess } from '../../../client/kubeconfig.ts';
 import { CliError } from '../../cli-error.ts';
 
-/** The number of attempts without progress on a blob. A new leader is elected within seconds. */
+/**
+ * The maximum number of attempts without progress on a blob or manifest. They last long enough for a leader election.
+ */
 const maxTries = 8;
 const firstPauseMs = 250;
 const maxPauseMs = 8_000;

@@ -32,7 +32,7 @@ export function changeMembership(cluster: Cluster, paths: ClusterPaths, change: 
   return callForChange(folderCluster(cluster, paths), change);
 }
 
-/** Resolves when the new master votes. */
+/** Adds a master to the cluster and starts it. Resolves once it is a voter. */
 export async function addMaster(
   before: Cluster,
   paths: ClusterPaths,
@@ -49,7 +49,8 @@ export async function addMaster(
   await Promise.all([ensureCertificates(cluster, paths), ensureNetwork(cluster)]);
   saveCluster(paths, cluster);
   try {
-    // A replacement completes only when the new master has caught up, which is awaited below.
+    // Ignores the timeout of a replacement, which completes only when the new master has caught up. That is awaited
+    // below.
     const asked = changeMembership(before, paths, change).catch((error: Error) => {
       if (!options.replaces || !/not complete within|DEADLINE/.test(error.message)) throw error;
     });
@@ -63,7 +64,8 @@ export async function addMaster(
     throw error;
   }
   progress.done(`${master.name} (member ${master.memberId}) is taken in as a learner`);
-  // The master is already a member and must not request to join again, which would lose the record of whom it replaces.
+  // Marks the data directory as being rebuilt. The master is already a member and must not request to join again, which
+  // would lose the record of the master that it replaces.
   writeRebuild(paths.memberData(master.name), { phase: 'fill', reason: 'it is new', since: new Date().toISOString() });
   await ensureMember(cluster, master, paths);
   progress.done(`${master.name} started`);

@@ -20,7 +20,7 @@ import { findUnrecorded, launch } from './launch.ts';
 /** The pause image, which `up` imports under this name. */
 export const sandboxImage = 'trimast.local/pause:latest';
 
-/** A killed process exits only when its pending disk I/O completes. */
+/** How long to wait for a killed process, which exits only when its pending disk I/O completes. */
 const endTimeoutMs = 30_000;
 
 export interface EnsuredMember {

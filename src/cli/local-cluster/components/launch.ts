@@ -61,7 +61,8 @@ export async function launch(
   const log = openSync(logFile, 'a', 0o600);
   try {
     const command = memberCommand(member, paths, await programOf(member.kind, member.name));
-    // `ip netns exec` would create a mount namespace too, which would hide a sandbox's mounts from other processes.
+    // Uses nsenter, because `ip netns exec` would also create a mount namespace, which would hide a sandbox's mounts
+    // from other processes.
     const [program, ...args] = member.namespace
       ? ['nsenter', `--net=${namespacePath(member.namespace)}`, ...command]
       : command;
