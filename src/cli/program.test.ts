@@ -31,13 +31,13 @@ async function run(line: string): Promise<{ ends: string | undefined; said: stri
 
 const lines = everyCommand(createProgram()).map(lineOf);
 
-test.each(lines.filter((line) => !handingOver.includes(line)))('%s --help', async (line) => {
+test.each(lines.filter((line) => !handingOver.includes(line)))('%s --help prints its usage', async (line) => {
   const { ends, said } = await run(`${line} --help`);
   expect(ends).toBe('commander.helpDisplayed');
   expect(said).toContain(`Usage: ${line} `);
 });
 
-test.each(handingOver)('%s passes --help on', async (line) => {
+test.each(handingOver)('%s passes --help on to the program that it runs', async (line) => {
   expect(await run(`${line} --help`)).toEqual({ ends: undefined, said: 'it runs' });
 });
 

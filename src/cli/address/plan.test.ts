@@ -12,7 +12,7 @@ const move = { from: ['10.0.0.1'], to: '10.0.0.9' };
 test.each([
   ['10.0.0.1', '10.0.0.9'],
   ['fd00::1', 'fd00::9'],
-])('moveMaster changes only its own addresses from %s to %s', (from, to) => {
+])('moveMaster changes the addresses of its own master from %s to %s, and no others', (from, to) => {
   expect(moveMaster(master(from), { from: [from], to })).toEqual(master(to));
   expect(moveMaster(master(from, from), { from: [from], to })).toEqual(master(to, to));
 });

@@ -62,7 +62,7 @@ describe('delete', () => {
     expect(await remaining()).toEqual(['a', 'b', 'c']);
   });
 
-  it('takes several RESOURCE/NAME arguments', async () => {
+  it('accepts several RESOURCE/NAME arguments', async () => {
     await deleteObjects('secret/a', ['secret/b'], { kubeconfig });
     expect(await remaining()).toEqual(['c']);
   });

@@ -109,7 +109,7 @@ test('keys that the bucket refuses are not saved', async () => {
   expect(stored).toEqual(before);
 });
 
-test('a bucket that only the nodes can reach is tried by a node', async () => {
+test('a bucket that this host cannot reach is saved with a warning, and tried by a node', async () => {
   const closed = new TestS3Server();
   await closed.listen();
   const { endpoint } = closed;
@@ -153,7 +153,7 @@ test("another cluster's repository replaces a working one only with --take-over"
   expect(volumeBackupTakeOver).toHaveBeenCalledOnce();
 });
 
-test('a new policy limits the pause, and an existing one only on request', async () => {
+test('a new policy sets limitPause, and an existing policy gets it only with --limit-pause', async () => {
   expect(stored.policy?.spec.limitPause).toBe(true);
   savePolicy({ ...stored.policy!.spec, limitPause: undefined });
   printed = '';

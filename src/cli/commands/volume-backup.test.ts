@@ -137,7 +137,7 @@ test('list keeps its columns, notes doubtful backups on standard error, and adds
   expect(world.out).toMatch(/CLAIM UID +DATA +CONSISTENCY +CLUSTER\n.* unverified +-\n.* 100Mi +live +prod#1\n/);
 });
 
-test('at a terminal, a restore asks only about a doubtful backup, and never with --yes', async () => {
+test('at a terminal, a restore asks for confirmation only if the backup is doubtful; with --yes it refuses such a backup', async () => {
   process.stdin.isTTY = true;
   backUp(9, {}, 'former');
   const id = backUp(2);
@@ -173,7 +173,7 @@ test("another cluster's backup is not chosen by default while this cluster has i
   expect(restored()).toEqual([foreign, foreign]);
 });
 
-test('a claim that was emptied and kept its UID is restored only by an ID', async () => {
+test('the backup of a claim that was emptied and kept its UID is restored only with --snapshot', async () => {
   backUp(9);
   const shrunk = backUp(8, { dataBytes: 30 * mib });
   await volumeBackupRestore([], { allNamespaces: true });
@@ -183,7 +183,7 @@ test('a claim that was emptied and kept its UID is restored only by an ID', asyn
   expect(restored()).toEqual([shrunk]);
 });
 
-test('data without a record is reported, and is restored by its ID with --allow-damaged', async () => {
+test('data without a completion record is reported, and is restored only with --snapshot and --allow-damaged', async () => {
   const older = backUp(9);
   const snapshot = backUp(1, 'unrecorded');
   world.resticWarning = 'could not load snapshot 77';
@@ -265,7 +265,7 @@ test('a cluster without a backup of its own warns when several clusters wrote th
 });
 
 test.each(['annotation', 'other backup'])(
-  'restoring data without a record suspends backups if an %s names a directory',
+  "restoring data without a completion record suspends the claim's backups if an %s names a directory",
   async (sign) => {
     const options = { snapshot: backUp(1, 'unrecorded'), allowDamaged: true };
     await volumeBackupRestore(['a'], options);
@@ -279,7 +279,7 @@ test.each(['annotation', 'other backup'])(
   },
 );
 
-test('verify points to list if the cluster has no record of a backup', async () => {
+test('verify suggests "volume backup list" if the cluster has no record of a backup', async () => {
   backUp(1);
   for (const names of [[], ['a']])
     await expect(volumeBackupVerify(names, {})).rejects.toThrow(/recorded in this cluster.*volume backup list/);

@@ -42,12 +42,12 @@ test('"help --all" lists every command under its task (see groups.ts)', async ()
   expect(listed).toEqual(['Options:', ...sections, 'Commands:', 'help']);
 });
 
-test('the first page names the other commands too, for scripts that search it', async () => {
+test('--help also names the less common commands, for scripts that search it', async () => {
   const words = (await run('--help')).printed.split(/\s+/);
   expect(words).toEqual(expect.arrayContaining(['migrate', 'encryption', 'downgrade-log', 'master-user']));
 });
 
-test('a misspelled command that the first page does not describe gets a suggestion', async () => {
+test('a misspelled command gets a suggestion even if --help does not describe that command', async () => {
   expect((await run('encrypton')).printed).toContain('Did you mean encryption?');
 });
 
@@ -64,7 +64,7 @@ test.each([
   expect((await run(line)).ran).toBe(`trimast ${command}`);
 });
 
-test('every alias belongs to a command, and help follows it', async () => {
+test('every alias belongs to a command, and "help ALIAS" shows that command\'s help', async () => {
   for (const name of Object.keys(commandAliases)) expect(names).toContain(`trimast ${name}`);
   expect((await run('help certificate rotate')).printed).toMatch(/^Usage: trimast certs renew .*alias: rotate/s);
 });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { copyMissingPlugins, stockCniDirectory } from './cni-plugins.ts';
 
-test("finds Fedora's plugins, and copies them beside another network's without replacing any", () => {
+test("finds Fedora's plugin directory, and copies its plugins without replacing those of another pod network", () => {
   const root = mkdtempSync(join(tmpdir(), 'trimast-cni-'));
   onTestFinished(() => rmSync(root, { recursive: true }));
   const [stock, standard] = [join(root, 'usr/libexec/cni'), join(root, 'opt/cni/bin')];

@@ -7,7 +7,7 @@ import { checkReachable } from './greeting.ts';
 
 const contactThat = (ask: () => Promise<object>) => ({ ask }) as unknown as Contact;
 
-test('returns although a master keeps a connection open that was meant for a previous host', async () => {
+test('checkReachable returns even if a peer keeps its connection to a probed port open', async () => {
   const port = await freePort();
   let peer: Socket | undefined;
   const contact = contactThat(async () => {

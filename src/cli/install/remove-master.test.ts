@@ -39,7 +39,7 @@ test("a host that stays a worker keeps its node's files, and no key of the maste
   expect(readdirSync(paths.configDir)).toEqual(['agent.json', 'company.crt', 'pki']);
 });
 
-test('keys that are kept beside backups never replace other keys', () => {
+test('keepKeys never overwrites different keys that it saved earlier beside the backups', () => {
   put(paths.serviceAccountKeyFile, 'first');
   keepKeys(paths, config);
   keepKeys(paths, config);
@@ -57,7 +57,7 @@ test('a worker that fails to become a master keeps its worker files and no maste
   expect([...own, paths.caKeyFile].filter(existsSync)).toEqual(own);
 });
 
-test('data that was set aside can be spared', () => {
+test('removeState keeps set-aside data that is listed in `spared`', () => {
   const [aside, current] = ['before-epoch-2/log', 'log'].map((name) => put(join(paths.masterData, name)));
   removeState(paths, { spared: new Set([dirname(aside!)]) });
   expect([aside!, current!].filter(existsSync)).toEqual([aside]);

@@ -90,13 +90,13 @@ describe('planCluster', () => {
     }
   });
 
-  it('gives two clusters with the same first choice different ranges once one is up', () => {
+  it('chooses another host range if its first choice is already in use', () => {
     const first = plan();
     const second = plan({ occupied: [first.network.hostCidr!, '0.0.0.0/0', '10.0.0.0/8'] });
     expect(second.network.hostCidr).not.toBe(first.network.hostCidr);
   });
 
-  it('moves on to a free block of ports', () => {
+  it('chooses another block of ports if its first choice is in use', () => {
     const first = plan({ runtime: 'hollow' });
     const taken = membersOfKind(first, 'lb')[0]!.ports.api!;
     const second = plan({ runtime: 'hollow', isFree: (port) => port !== taken });
@@ -124,7 +124,7 @@ describe('planCluster', () => {
 });
 
 describe('dual stack', () => {
-  it('gives hosts, pods and Services ranges of IPv6 that do not overlap, and each host an address', () => {
+  it('gives hosts, pods and Services IPv6 ranges that do not overlap, and each host an IPv6 address', () => {
     const cluster = plan({ ipFamily: 'dual', hash: 'abcdef0123456789' });
     expect(cluster.network.ipv6).toEqual({
       hostCidr: 'fdab:cdef:123:1::/64',
@@ -175,7 +175,7 @@ describe('the virtual address', () => {
 });
 
 describe('nodeNames', () => {
-  it('is the name itself for one node, numbered for many', () => {
+  it("returns the member's name for one node, and numbered names for several", () => {
     const member = { name: 'hollow', kind: 'agent', address: '', ports: {} } as const;
     expect(nodeNames({ ...member, hollowNodes: 1 })).toEqual(['hollow']);
     expect(nodeNames({ ...member, hollowNodes: 3 })).toEqual(['hollow-1', 'hollow-2', 'hollow-3']);

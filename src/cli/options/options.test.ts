@@ -61,7 +61,7 @@ describe("a parent's option", () => {
     },
   );
 
-  test('causes a warning where it is harmless', async () => {
+  test('only causes a warning if the subcommand selects no cluster', async () => {
     const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
     await parse('--dir a version');
     expect(stderr.mock.calls).toEqual([['warning: --dir has no effect on "trimast version"\n']]);

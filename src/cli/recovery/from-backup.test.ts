@@ -121,7 +121,7 @@ test('the keys file selects the cluster, and keys of another cluster are rejecte
   expect((await findBackupAndKeys(join(dir, name), {}, progress)).keys?.clusterId).toBe('a');
 });
 
-test('the keys file alone opens the bucket; the environment overrides it', async () => {
+test('the credentials in the keys file suffice to read the bucket, and those in the environment override them', async () => {
   const target = openTarget('s3://bucket/p', s3Access({}, undefined, s3.environment));
   await write(target, 'a', 1, 2020);
   const name = await write(target, 'a', 2, 2021);

@@ -59,7 +59,7 @@ describe('planRecovery with data that was set aside', () => {
     candidate(name, { dataDir: `/data/${name}/corrupt-1`, setAsideReason: 'stalled', ...changes });
   const current = [candidate('m1'), missing('m2'), candidate('m3', { rebuilding: true, lastIndex: 2 })];
 
-  test('offers it when it is ahead, and says why it was set aside', () => {
+  test('chooses set-aside data that is ahead of the current data, and says why it was set aside', () => {
     const from = aside('m2', { lastIndex: 13 });
     const losses = expect.arrayContaining([expect.stringMatching(/m2.corrupt-1.*stalled/)]);
     expect(planRecovery([...current, from, aside('m3')], 'c')).toMatchObject({ from, losses });

@@ -65,7 +65,7 @@ describe('a move', () => {
     expect(target(cluster(homes, nodes, [tolerant]))).toBe('n2');
   });
 
-  test('counts the pods and the space of earlier groups', () => {
+  test('of several claims counts the pods and disk space that earlier claims take on each node', () => {
     const both = { ...homes, b: 'n1' };
     const targets = (where: ClusterVolumes) => planMoves(where, ['shop/a', 'shop/b'], undefined).map(({ to }) => to);
     expect(targets(cluster(both, three, [user('a', 'n1', oneCpu), user('b', 'n1', oneCpu)]))).toEqual(['n2', 'n3']);
@@ -89,7 +89,7 @@ describe('a restore of the volumes of the lost node n1', () => {
     expect(restore(cluster(homes, left, pair), ['a']).nodes).toEqual(['n3']);
   });
 
-  test('keeps them together if they fit, and else splits them by pod', () => {
+  test('places the volumes on one node if their pods fit there, and otherwise on several', () => {
     const both = { a: 'n1', b: 'n1' };
     expect(restore(cluster(both, left, [user('a', 'n1'), user('b', 'n1')]), ['a', 'b']).nodes).toEqual(['n2', 'n2']);
     const large = [user('a', 'n1', oneCpu), user('b', 'n1', oneCpu)];

@@ -146,7 +146,7 @@ it('explains why a snapshot failed, and how to use a ready one', () => {
   );
 });
 
-it('a lost node takes only its own volumes and snapshots with it, and its claims are recreated with the same request', () => {
+it('giving up a lost node affects only its own volumes and snapshots, and recreates its claims with the same request', () => {
   const elsewhere: PersistentVolume = { metadata: { name: 'other' }, spec: { nfs: { server: 's', path: '/' } } };
   const loss = planLoss('a', facts({ volumes: [volume, elsewhere] }));
   expect(loss).toEqual({
