@@ -4,7 +4,7 @@ import type { HttpClient } from '../../client/http-client.ts';
 import { CliError } from '../cli-error.ts';
 import { changePrinter, printLine, watchUntil } from '../volume-backups/follow.ts';
 
-const noController = 'no master has picked it up; all masters must run a version with add-ons';
+const noController = 'no master has started to process it; all masters must run a version that supports add-ons';
 
 /**
  * Waits until the add-on is ready or removed, as `goal` says. @throws CliError if the add-on fails or the timeout

@@ -44,7 +44,7 @@ export class MachinesTarget implements ChaosTarget {
 
   /** Restarts the master and waits until the cluster is healthy, so `start` has nothing to do. */
   async stop(master: string): Promise<void> {
-    await this.#untilWell(`${master} was left alone`);
+    await this.#untilWell(`${master} was not restarted`);
     const beganMs = (await this.#questions.ask(master))?.beganMs;
     await restartMaster({ identity: this.#identity }, this.#masters.find(({ name }) => name === master)!, false);
     await this.#untilWell(`${master} was told to restart`, { name: master, beganMs });

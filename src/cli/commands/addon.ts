@@ -81,7 +81,7 @@ export async function addonEnable(name: string, options: EnableOptions): Promise
   const given = readSettings(options);
   if (!builtIn && !options.filename)
     throw usageError(`there is no built-in add-on "${name}" (only ${builtInNames}); give your own manifests with -f`);
-  if (!builtIn && given.length > 0) throw usageError('--set is for built-in add-ons');
+  if (!builtIn && given.length > 0) throw usageError('--set applies only to built-in add-ons');
   const skipped: string[] = [];
   const skip = (file: string) => {
     skipped.push(file);
@@ -94,7 +94,8 @@ export async function addonEnable(name: string, options: EnableOptions): Promise
     // older than the built-in one.
     if (manifests && builtIn && !old?.spec.manifests)
       throw usageError(`"${name}" is a built-in add-on; choose another name for your manifests`);
-    if (!manifests && old?.spec.manifests) throw usageError(`"${name}" has your own manifests; give them with -f`);
+    if (!manifests && old?.spec.manifests)
+      throw usageError(`add-on "${name}" consists of your own manifests; give them with -f`);
     if (manifests && old && skipped.length > 0) manifests.push(...(await keepSkipped(client, old, manifests)));
     const merged = { ...old?.spec.options, ...Object.fromEntries(given) };
     if (builtIn && !manifests) resolveOptions(builtIn, merged);

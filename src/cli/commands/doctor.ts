@@ -33,7 +33,7 @@ export async function doctor(options: DoctorOptions): Promise<void> {
   const file =
     bundle === true ? `trimast-support-${new Date().toISOString().replace(/[-:]|\.\d+/g, '')}.tar.gz` : bundle;
   await writeFile(file, await createBundle(survey, findings, members), { flag: 'wx', mode: 0o600 }).catch((cause) => {
-    throw new CliError(`write the bundle to the new file "${file}"`, { cause, exitCode: 2 });
+    throw new CliError(`cannot create the bundle file "${file}"`, { cause, exitCode: 2 });
   });
   process.stderr.write(
     `Wrote ${file}. It contains names, addresses and redacted logs: review it before you share it.\n`,

@@ -53,7 +53,8 @@ function localNodes(options: LoadOptions, pushAdvice: string): Target[] {
   requireRights(cluster);
   const all = membersOfKind(cluster, 'containerd');
   const unknown = options.nodes?.filter((name) => !all.some(({ worker }) => worker === name)) ?? [];
-  if (unknown.length > 0) throw new CliError(`no worker with containers: ${unknown.join(', ')}`, { exitCode: 2 });
+  if (unknown.length > 0)
+    throw new CliError(`these names are not workers that run containers: ${unknown.join(', ')}`, { exitCode: 2 });
   const containerds = all.filter(({ worker }) => options.nodes?.includes(worker!) ?? true);
   if (containerds.length === 0) throw new CliError('this cluster has no worker with containers: its nodes are hollow');
   const down = containerds.find((member) => !runningProcess(paths.runDir, member.name));

@@ -131,7 +131,8 @@ const foreignRefusal = (to: string) =>
 
 function planSpec(options: EnableOptions, old: VolumeBackupPolicy | undefined, scheduled?: BackupConfig): Spec {
   const place = options.to ?? old?.spec.to ?? (isBucket(scheduled?.to) ? scheduled.to : undefined);
-  if (!place) throw new CliError('name the place with --to s3://BUCKET/PREFIX or --to DIRECTORY', { exitCode: 2 });
+  if (!place)
+    throw new CliError('give the destination with --to s3://BUCKET/PREFIX or --to DIRECTORY', { exitCode: 2 });
   const to = isBucket(place) ? place : resolve(place);
   const schedule = options.schedule ?? old?.spec.schedule ?? '24h';
   const problem = readSchedule(schedule);

@@ -10,7 +10,7 @@ export function addAddonCommands(program: Command): void {
   const waits = (command: Command) =>
     command
       .option('--no-wait', 'return as soon as the request is stored')
-      .option('--timeout <duration>', 'how long to wait', '5m');
+      .option('--timeout <duration>', 'how long to wait for the add-on to be ready or removed', '5m');
   anywhereCommand(addon, 'list', 'list add-ons with their status and any problem')
     .option('-o, --output <format>', 'json')
     .action(async (_, command: Command) => (await load()).addonList(command.optsWithGlobals()));
@@ -20,7 +20,11 @@ export function addAddonCommands(program: Command): void {
   waits(anywhereCommand(addon, 'enable <name>', 'install or change a built-in add-on, or your own manifests'))
     .option('--set <option=value>', 'set an option of a built-in add-on; an empty value restores the default', collect)
     .option('--set-file <option=file>', 'like --set, but read the value from a file', collect)
-    .option('-f, --filename <path>', 'your manifests: a file, a directory with subdirectories, or -', collect)
+    .option(
+      '-f, --filename <path>',
+      'your manifests: a file, a directory (with its subdirectories), or - for standard input',
+      collect,
+    )
     .option('--adopt', 'take ownership of objects that already exist')
     .action(async (name: string, _, command: Command) => (await load()).addonEnable(name, command.optsWithGlobals()));
   waits(anywhereCommand(addon, 'disable <name>', "delete an add-on's objects, except those that hold data")).action(

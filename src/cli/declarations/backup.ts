@@ -8,7 +8,7 @@ export function addBackupCommands(program: Command): void {
     'recover',
     'recover from permanent loss of quorum; in a multi-host cluster, run it on the surviving master',
   )
-    .option('--dry-run', 'show the surviving data and the plan')
+    .option('--dry-run', 'only show the surviving data and the recovery plan')
     .option(
       '--from <directory>',
       'recover from this data directory, current or set aside (default: the most up to date)',
@@ -25,7 +25,7 @@ export function addBackupCommands(program: Command): void {
     .command('downgrade-log <data-directory>')
     .description("convert a stopped master's Raft log to the previous format, to roll back an unfinished upgrade")
     .action(async (dataDir: string) => (await import('../commands/downgrade-log.ts')).downgradeLogCommand(dataDir));
-  const member = program.command('member').description('masters: list, add, remove, replace, promote');
+  const member = program.command('member').description('list, add, remove, replace or promote masters');
   const load = () => import('../commands/member.ts');
   anywhereCommand(member, 'list', 'list masters with their role and replication lag')
     .option('-o, --output <format>', 'json')
@@ -46,7 +46,9 @@ export function addBackupCommands(program: Command): void {
   anywhereCommand(member, 'promote <name>', 'promote a learner to a voting master').action(
     async (name: string, _, command: Command) => (await load()).memberPromote(name, command.optsWithGlobals()),
   );
-  const encryption = program.command('encryption').description('encryption at rest: status, rotate');
+  const encryption = program
+    .command('encryption')
+    .description('show the state of encryption at rest, or rotate its key');
   anywhereCommand(encryption, 'status', 'show encrypted kinds, their keys and re-encryption progress')
     .option('-o, --output <format>', 'json')
     .action(async (_, command: Command) =>
@@ -58,14 +60,14 @@ export function addBackupCommands(program: Command): void {
   );
   const backup = program
     .command('backup')
-    .description('backups of the cluster state: create, keys, list, verify, restore');
+    .description('create, list, verify or restore backups of the cluster state, and export their keys');
   const placed = (nameAndArgs: string, description: string, command = anywhereCommand) =>
     command(backup, nameAndArgs, description)
-      .option('--s3-endpoint <url>', 'S3-compatible storage (default: $AWS_ENDPOINT_URL, else Amazon)')
+      .option('--s3-endpoint <url>', 'URL of S3-compatible storage (default: $AWS_ENDPOINT_URL, else Amazon S3)')
       .option('--s3-region <name>', 'S3 region (default: $AWS_REGION, else us-east-1)')
       .option(
         '--s3-credentials <file>',
-        'AWS_ACCESS_KEY_ID=... lines or an AWS credentials file (default: environment)',
+        'AWS credentials file, or a file of AWS_ACCESS_KEY_ID=... lines (default: the environment)',
       );
   const to = [
     '--to <place>',
@@ -73,7 +75,7 @@ export function addBackupCommands(program: Command): void {
   ] as const;
   placed('create', 'take a consistent backup of a running cluster')
     .option(...to)
-    .option('--compression <name>', 'none, gzip or zstd', 'zstd')
+    .option('--compression <name>', 'compress the backup with none, gzip or zstd', 'zstd')
     .option('--with-keys', 'also write the CA, all other keys and the configuration to NAME.keys')
     .action(async (_, command: Command) =>
       (await import('../commands/backup.ts')).backupCreate(command.optsWithGlobals()),
@@ -97,9 +99,9 @@ export function addBackupCommands(program: Command): void {
     'restore a backup, or the newest in a directory or bucket, into a new or stopped cluster (on new hosts, use "init --from-backup")',
     diskCommand,
   )
-    .option('--masters <n>', 'number of masters (default 3; new clusters)', wholeNumber)
-    .option('--workers <n>', 'number of workers (default 2; new clusters)', wholeNumber)
-    .option('--hollow <n>', 'number of simulated nodes (default 0; new clusters)', wholeNumber)
+    .option('--masters <n>', 'number of masters of a new cluster (default 3)', wholeNumber)
+    .option('--workers <n>', 'number of workers of a new cluster (default 2)', wholeNumber)
+    .option('--hollow <n>', 'number of simulated nodes of a new cluster (default 0)', wholeNumber)
     .option(
       '--keys <file>',
       'the keys file from "trimast backup keys", with the CA, all other keys and the settings (new local clusters)',
@@ -107,7 +109,7 @@ export function addBackupCommands(program: Command): void {
     .option('--replace', 'replace the existing cluster state; the old data is moved aside')
     .option(
       '--key <file>',
-      "only the service-account.key of the backup's cluster, which decrypts its Secrets; not needed with --keys (default: found automatically)",
+      "service-account.key of the backup's cluster, to decrypt its Secrets; not needed with --keys (default: found automatically)",
     )
     .action(async (file: string, _, command: Command) =>
       (await import('../commands/backup-restore.ts')).backupRestore(file, command.optsWithGlobals()),

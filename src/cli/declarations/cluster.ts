@@ -8,11 +8,23 @@ import { anywhereCommand, clusterCommand, commaSeparated, disableHelp, wholeNumb
 export function addClusterCommands(program: Command): void {
   const up = clusterCommand(program, 'up', 'create a local cluster, or start its stopped components')
     .option('--masters <n>', 'number of masters (default 3); resizes an existing cluster', wholeNumber)
-    .option('--workers <n>', 'number of workers (default 2; new clusters)', wholeNumber)
-    .option('--hollow <n>', 'simulated nodes that run no containers (default 0)', wholeNumber)
-    .option('--node-grace-seconds <n>', 'mark a silent node NotReady after this long (new clusters)', wholeNumber)
-    .option('--eviction-seconds <n>', 'evict pods from a node NotReady this long (new clusters)', wholeNumber)
-    .option('--scrub-seconds <n>', 'interval between checksum scrubs (default 600; new clusters)', wholeNumber)
+    .option('--workers <n>', 'number of workers of a new cluster (default 2)', wholeNumber)
+    .option('--hollow <n>', 'number of simulated nodes, which run no containers (default 0; new clusters)', wholeNumber)
+    .option(
+      '--node-grace-seconds <n>',
+      'mark a node NotReady after this many seconds without a heartbeat (new clusters)',
+      wholeNumber,
+    )
+    .option(
+      '--eviction-seconds <n>',
+      'evict the pods of a node that has been NotReady this many seconds (new clusters)',
+      wholeNumber,
+    )
+    .option(
+      '--scrub-seconds <n>',
+      "seconds between checksum checks of a master's data (default 600; new clusters)",
+      wholeNumber,
+    )
     .option(recoverAfterFlag, `${recoverAfterHelp} (new clusters)`, parseRecoverAfter)
     .option('--certificate-minutes <n>', 'certificate lifetime (default 525600, a year; new clusters)', wholeNumber)
     .option(
@@ -53,7 +65,7 @@ export function addClusterCommands(program: Command): void {
   anywhereCommand(program, 'ui', 'open the dashboard in your browser, signed in, or print its address')
     .option('--no-open', 'only print the address')
     .action(async (_, command: Command) => (await import('../commands/ui.ts')).ui(command.optsWithGlobals()));
-  anywhereCommand(program, 'upgrade', 'rolling restart of masters and agents into the installed version')
+  anywhereCommand(program, 'upgrade', 'restart masters and agents one at a time with the installed version')
     .option('--all', 'also restart components that are up to date')
     .option('--timeout <time>', 'time for each component of a multi-host cluster to become healthy', '2m')
     .action(async (_, command: Command) => (await import('../commands/upgrade.ts')).upgrade(command.optsWithGlobals()));

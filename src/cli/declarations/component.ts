@@ -2,14 +2,15 @@
 import type { Command } from 'commander';
 import { clusterCommand } from './shared.ts';
 
-const memberHelp = 'a component by name, "leader" or "all-masters"';
+const memberHelp = 'a stopped component, or "all-masters"';
 
 export function addMemberCommands(program: Command): void {
   clusterCommand(program, 'start <member>', `start ${memberHelp}`).action(async (member: string, _, command: Command) =>
     (await import('../commands/start.ts')).start(member, command.optsWithGlobals()),
   );
-  clusterCommand(program, 'stop <member>', 'stop a component').action(async (member: string, _, command: Command) =>
-    (await import('../commands/stop.ts')).stop(member, command.optsWithGlobals()),
+  clusterCommand(program, 'stop <member>', 'stop a component, "leader" or "all-masters" with SIGTERM').action(
+    async (member: string, _, command: Command) =>
+      (await import('../commands/stop.ts')).stop(member, command.optsWithGlobals()),
   );
   clusterCommand(
     program,
@@ -18,7 +19,7 @@ export function addMemberCommands(program: Command): void {
   ).action(async (member: string, _, command: Command) =>
     (await import('../commands/restart.ts')).restart(member, command.optsWithGlobals()),
   );
-  clusterCommand(program, 'kill <member>', 'kill a component with SIGKILL').action(
+  clusterCommand(program, 'kill <member>', 'kill a component, "leader" or "all-masters" with SIGKILL').action(
     async (member: string, _, command: Command) =>
       (await import('../commands/kill.ts')).kill(member, command.optsWithGlobals()),
   );

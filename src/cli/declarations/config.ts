@@ -5,7 +5,11 @@ import { anywhereCommand } from './shared.ts';
 export function addConfigCommands(program: Command): void {
   const load = () => import('../commands/config.ts');
   const config = program.command('config').description('show and change settings for all masters at once');
-  anywhereCommand(config, 'get [key]', 'list the settings, their source and what each master has applied; or print one')
+  anywhereCommand(
+    config,
+    'get [key]',
+    "list the settings with their source and each master's status, or print one setting",
+  )
     .option('-o, --output <format>', 'json')
     .action(async (key: string | undefined, _, command: Command) =>
       (await load()).configGet(key, command.optsWithGlobals()),
@@ -18,7 +22,7 @@ export function addConfigCommands(program: Command): void {
     'set <key=value...>',
     'validate and store settings; separate list items with commas, or read a value with @FILE',
   ).action(async (pairs: string[], _, command: Command) => (await load()).configSet(pairs, command.optsWithGlobals()));
-  changing('unset <key...>', "remove stored settings, so that each master's file applies again").action(
+  changing('unset <key...>', "remove stored settings, so that each master's master.json applies again").action(
     async (keys: string[], _, command: Command) => (await load()).configUnset(keys, command.optsWithGlobals()),
   );
 }

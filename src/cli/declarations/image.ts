@@ -3,7 +3,7 @@ import { type Command, Option } from 'commander';
 import { anywhereCommand, clusterCommand, commaSeparated } from './shared.ts';
 
 export function addImageCommands(program: Command): void {
-  const image = program.command('image').description('container images and the built-in registry');
+  const image = program.command('image').description('manage container images and the built-in registry');
   const imageCommand = (nameAndArgs: string, description: string) => anywhereCommand(image, nameAndArgs, description);
   const load = () => import('../commands/image.ts');
   imageCommand('list', 'list images with their sizes and nodes')
@@ -36,7 +36,7 @@ export function addImageCommands(program: Command): void {
     .addOption(
       new Option('--tags <action>', 'what to do with a tag that now points to another image').choices(['move', 'keep']),
     )
-    .option('--layers <name:tag>', 'instead, adopt the layers that have no image, as one artifact of this name')
+    .option('--layers <name:tag>', 'adopt only the layers that belong to no image, as one artifact with this name')
     .option('--dry-run', 'only list what would be adopted')
     .action(async (repository: string | undefined, _, command: Command) =>
       (await maintenance()).imageAdopt(repository, command.optsWithGlobals()),
@@ -45,7 +45,10 @@ export function addImageCommands(program: Command): void {
     .option('-n, --namespace <name>', 'namespace')
     .option('-A, --all-namespaces', 'prune in all namespaces')
     .option('--older-than <duration>', 'keep manifests pushed within this time (default: 1h)')
-    .option('--unrecorded', 'instead, delete the images and layers without a record that "image check" lists')
+    .option(
+      '--unrecorded',
+      'delete the images and layers that "image check" lists as without a record, instead of manifests',
+    )
     .option('--dry-run', 'only list what would be deleted')
     .action(async (repository: string | undefined, _, command: Command) =>
       (await maintenance()).imagePrune(repository, command.optsWithGlobals()),

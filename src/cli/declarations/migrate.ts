@@ -12,12 +12,12 @@ export function addMigrateCommand(program: Command): void {
   anywhereCommand(program, 'migrate', "copy another cluster's objects, Helm releases and volumes into this one")
     .requiredOption('--from <kubeconfig>', 'kubeconfig of the source cluster')
     .option('--from-context <name>', 'context in that file (default: its current context)')
-    .option('--dry-run', 'only print the report')
+    .option('--dry-run', 'only print the migration plan; copy nothing')
     .option('-o, --output <format>', 'json')
     .option('-n, --namespace <name>', 'only this namespace and the cluster-scoped objects (repeatable)', collect)
     .option('--exclude <pattern>', 'leave out RESOURCE.GROUP/NAMESPACE/NAME; * matches any text (repeatable)', collect)
     .option('--include <pattern>', 'also copy these objects of system namespaces (repeatable)', collect)
-    .option('--storage-class <old=new>', "put a class's claims into another class (repeatable)", pair)
+    .option('--storage-class <old=new>', 'create the claims of storage class OLD with class NEW (repeatable)', pair)
     .option('--node <old=new>', "replace a node's name in selectors and affinities (repeatable)", pair)
     .option('--drop-traefik-config', "confirm that the values of Traefik's HelmChartConfig are not migrated")
     .option('--copy-live', 'copy volumes even while pods write to them')
@@ -29,7 +29,7 @@ export function addMigrateCommand(program: Command): void {
     )
     .option(
       '--helper-image <image>',
-      'image with bash and GNU tar, findutils and coreutils',
+      'image of the pods that copy volumes; needs bash and GNU tar, findutils and coreutils',
       'docker.io/library/debian:13-slim',
     )
     .option('--yes', 'skip all confirmations, including the one before helper pods start in the source')

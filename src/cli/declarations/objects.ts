@@ -28,10 +28,10 @@ export function addObjectCommands(program: Command): void {
     .requiredOption(filenameFlags, filenameHelp, collect)
     .option(...recursive)
     .addOption(dryRun())
-    .addOption(new SwitchOption('--validate', 'handling of unknown fields; strict by default', validations, 'strict'))
+    .addOption(new SwitchOption('--validate', 'how to handle unknown fields (default: strict)', validations, 'strict'))
     .option('--server-side', 'use server-side apply')
     .option('--force-conflicts', 'with --server-side: take over fields that others manage')
-    .option('--field-manager <name>', "manager of the applied fields (default: kubectl's)")
+    .option('--field-manager <name>', 'name of the field manager (default: the name that kubectl uses)')
     .action(async (_, command: Command) => (await import('../commands/apply.ts')).apply(command.optsWithGlobals()));
   selectingCommand('get', 'show objects: TYPE[,TYPE...] [NAME...], TYPE/NAME... or all')
     .option('-o, --output <format>', 'wide, json, yaml or name')
@@ -49,10 +49,16 @@ export function addObjectCommands(program: Command): void {
     .option(...all)
     .option(...allNamespaces)
     .option(...ignoreNotFound)
-    .option('--grace-period <seconds>', 'time for pods to terminate; 0 means 1 without --force', wholeNumber)
+    .option(
+      '--grace-period <seconds>',
+      'seconds for pods to terminate; 0 is treated as 1 unless --force is given',
+      wholeNumber,
+    )
     .option('--force', 'remove pods from the API without waiting for their containers to stop')
-    .addOption(new SwitchOption('--cascade', 'handling of dependents; background by default', cascades, 'background'))
-    .addOption(new SwitchOption('--wait', 'wait for finalizers; true by default', ['true', 'false'], 'true'))
+    .addOption(
+      new SwitchOption('--cascade', 'how to delete dependent objects (default: background)', cascades, 'background'),
+    )
+    .addOption(new SwitchOption('--wait', 'wait until the objects are gone (default: true)', ['true', 'false'], 'true'))
     .option('--timeout <time>', 'time limit for the wait, such as 30s (default: none)', durationMs)
     .addOption(dryRun())
     .action(async (resource: string | undefined, names: string[], _, command: Command) =>
@@ -60,7 +66,7 @@ export function addObjectCommands(program: Command): void {
     );
   selectingCommand('scale', 'set the number of replicas')
     .requiredOption('--replicas <n>', 'desired number of replicas', wholeNumber)
-    .option('--current-replicas <n>', 'fail unless this is the current number', wholeNumber)
+    .option('--current-replicas <n>', 'fail unless the object has this many replicas now', wholeNumber)
     .option(...all)
     .addOption(dryRun())
     .action(async (resource: string | undefined, names: string[], _, command: Command) =>
@@ -71,18 +77,23 @@ export function addObjectCommands(program: Command): void {
     'print the log of a pod, TYPE/NAME or local component; without a name, merge the logs of many pods',
   )
     .option('-f, --follow', 'stream new lines')
-    .option('--tail <n>', 'only the last lines; -1 for all', (text) => (text === '-1' ? -1 : wholeNumber(text)))
+    .option('--tail <n>', 'print only the last n lines; -1 prints all', (text) =>
+      text === '-1' ? -1 : wholeNumber(text),
+    )
     .option('-c, --container <name>', 'pods: the container')
-    .option('--since <time>', 'pods: only lines newer than 90s, 10m or 1h')
-    .option('--since-time <time>', 'pods: only lines after this RFC 3339 time')
-    .option('--timestamps', 'pods: prefix lines with their time')
-    .option('--grep <pattern>', 'pods: only lines that match (RE2)')
-    .option('-p, --previous', 'one pod: the container before its last restart')
-    .option('--limit-bytes <n>', 'one pod: at most this many bytes', wholeNumber)
+    .option('--since <time>', 'print only pod log lines newer than this duration, such as 90s, 10m or 1h')
+    .option('--since-time <time>', 'print only pod log lines after this RFC 3339 time')
+    .option('--timestamps', 'prefix each pod log line with its time')
+    .option('--grep <pattern>', 'print only pod log lines that match this RE2 regular expression')
+    .option('-p, --previous', "print the log from before the container's last restart (single pod only)")
+    .option('--limit-bytes <n>', 'print at most this many bytes (single pod only)', wholeNumber)
     .addOption(new Option(selector[0], 'many pods: label selector').argParser(once))
-    .option(allNamespaces[0], 'many pods: select from all namespaces')
-    .option('--pretty', 'components: text instead of JSON')
-    .option('--input <file>', 'logs test -f PIPELINE.yaml --input LINES.log: preview what a LogPipeline sends')
+    .option(allNamespaces[0], 'without a name, merge the logs of pods in all namespaces')
+    .option('--pretty', "print the log of a local cluster's component as text instead of JSON")
+    .option(
+      '--input <file>',
+      'sample lines for "logs test -f PIPELINE.yaml", which previews what a LogPipeline would send',
+    )
     .action(async (name: string | undefined, second: string | undefined, _, command: Command) =>
       (await import('../commands/logs.ts')).logs(name, second, command.optsWithGlobals()),
     );

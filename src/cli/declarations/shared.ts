@@ -11,7 +11,7 @@ export const collect = (value: string, before: string[] = []): string[] => [...b
 
 export const commaSeparated = (value: string): string[] => value.split(',').filter((part) => part !== '');
 export const kubeconfigHelp = 'kubeconfig of a remote cluster';
-export const disableHelp = 'turn off scheduler, controllers or single controllers (comma-separated)';
+export const disableHelp = 'turn off "scheduler", all "controllers", or controllers by name (comma-separated)';
 const whichClusterHelp = `
 Without --dir or --kubeconfig, the first of these is used: $TRIMAST_DIR, the local cluster, the cluster of this
 master, $KUBECONFIG.`;

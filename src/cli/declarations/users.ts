@@ -21,7 +21,7 @@ export function addUserCommands(program: Command): void {
   anywhereCommand(user, 'list', 'list users with role, expiry and status')
     .option('-o, --output <format>', 'json')
     .action(async (_, command: Command) => (await load()).userList(command.optsWithGlobals()));
-  anywhereCommand(user, 'revoke <name>', "end a user's access at once, open streams included")
-    .option('--force', 'revoke the name even if "user add" did not create it, such as one from "pki issue-user"')
+  anywhereCommand(user, 'revoke <name>', "revoke a user's access at once, and close the user's open streams")
+    .option('--force', 'revoke the user even if "user add" did not create it, such as one from "pki issue-user"')
     .action(async (name: string, _, command: Command) => (await load()).userRevoke(name, command.optsWithGlobals()));
 }

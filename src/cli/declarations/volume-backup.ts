@@ -5,7 +5,7 @@ import { anywhereCommand, wholeNumber } from './shared.ts';
 export function addVolumeBackupCommands(volume: Command): void {
   const backup = volume
     .command('backup')
-    .description('backups of local volumes with restic: enable, create, list, verify, restore');
+    .description('back up local volumes with restic, and list, verify or restore the backups');
   const setUp = () => import('../commands/volume-backup-setup.ts');
   const load = () => import('../commands/volume-backup.ts');
   const inNamespace = (parent: Command, nameAndArgs: string, description: string) =>
@@ -13,12 +13,15 @@ export function addVolumeBackupCommands(volume: Command): void {
   const everywhere = ['-A, --all-namespaces', 'select claims in all namespaces'] as const;
   const reading = (nameAndArgs: string, description: string) =>
     inNamespace(backup, nameAndArgs, description)
-      .option('--from <place>', 'use the repository at this location, read-only; the same value as for "enable --to"')
+      .option('--from <place>', 'read the repository at this location, given as for "enable --to"')
       .option(
         '--password-file <file>',
         "with --from: file with the repository's password (default: this cluster's password)",
       )
-      .option('--s3-endpoint <url>', 'with --from: S3-compatible storage (default: $AWS_ENDPOINT_URL, else Amazon)')
+      .option(
+        '--s3-endpoint <url>',
+        'with --from: URL of S3-compatible storage (default: $AWS_ENDPOINT_URL, else Amazon S3)',
+      )
       .option('--s3-region <name>', 'with --from: S3 region (default: $AWS_REGION, else us-east-1)')
       .option('--s3-credentials <file>', 'with --from: S3 credentials file (default: environment)');
   anywhereCommand(backup, 'enable', 'back up all local volumes on a schedule, or change the settings')
@@ -32,11 +35,17 @@ export function addVolumeBackupCommands(volume: Command): void {
     .option('--keep-weekly <n>', 'also keep one backup per week for n weeks', wholeNumber)
     .option('--keep-monthly <n>', 'also keep one backup per month for n months', wholeNumber)
     .option('--limit-pause', 'fail a backup that would pause writes for more than 5 s (default for a new policy)')
-    .option('--password-file <file>', 'password of an existing repository (default: generated once)')
+    .option(
+      '--password-file <file>',
+      'file with the password of an existing repository (default: a generated password)',
+    )
     .option('--take-over', 'take ownership of the repository from another cluster, which then stops its backups')
-    .option('--s3-endpoint <url>', 'S3-compatible storage (default: $AWS_ENDPOINT_URL, else Amazon)')
+    .option('--s3-endpoint <url>', 'URL of S3-compatible storage (default: $AWS_ENDPOINT_URL, else Amazon S3)')
     .option('--s3-region <name>', 'S3 region (default: $AWS_REGION, else us-east-1)')
-    .option('--s3-credentials <file>', 'AWS_ACCESS_KEY_ID=... lines or an AWS credentials file (default: environment)')
+    .option(
+      '--s3-credentials <file>',
+      'AWS credentials file, or a file of AWS_ACCESS_KEY_ID=... lines (default: the environment)',
+    )
     .action(async (_, command: Command) => (await setUp()).volumeBackupEnable(command.optsWithGlobals()));
   anywhereCommand(backup, 'disable', 'stop volume backups; the repository and its password stay').action(
     async (_, command: Command) => (await setUp()).volumeBackupDisable(command.optsWithGlobals()),
@@ -66,7 +75,7 @@ export function addVolumeBackupCommands(volume: Command): void {
   reading('restore [claims...]', 'restore claims that are deleted or have lost their data')
     .option('--all', 'restore all claims of the namespace, including deleted ones')
     .option('-A, --all-namespaces', 'restore existing claims in all namespaces')
-    .option('--snapshot <id>', 'backup to restore (default: the newest; single claim only)')
+    .option('--snapshot <id>', 'ID of the backup to restore (default: the newest; single claim only)')
     .option('--as <[namespace/]name>', 'restore into this claim (single claim only)')
     .option('--size <quantity>', 'larger capacity for the restored volume (single claim only)')
     .option('--node <name>', 'node to restore onto (default: the original node, else the one with the fewest volumes)')

@@ -7,7 +7,7 @@ import { addOrphanedVolumeCommands } from './volume-orphans.ts';
 export function addVolumeCommands(program: Command): void {
   const volume = program
     .command('volume')
-    .description('persistent volumes: list, explain, snapshot, restore, backup, move, give-up');
+    .description('inspect, snapshot, back up, restore and move persistent volumes');
   const load = () => import('../commands/volume.ts');
   const volumeCommand = (nameAndArgs: string, description: string) =>
     anywhereCommand(volume, nameAndArgs, description).option('-n, --namespace <name>', 'namespace');
@@ -27,9 +27,11 @@ export function addVolumeCommands(program: Command): void {
     .action(async (claim: string, _, command: Command) =>
       (await load()).volumeSnapshot(claim, command.optsWithGlobals()),
     );
-  volumeCommand('restore <snapshot> [claim]', 'create a claim from a snapshot (default: with the same name)').action(
-    async (snapshot: string, claim: string | undefined, _, command: Command) =>
-      (await load()).volumeRestore(snapshot, claim, command.optsWithGlobals()),
+  volumeCommand(
+    'restore <snapshot> [claim]',
+    "create a claim from a snapshot; by default the claim gets the snapshot's name",
+  ).action(async (snapshot: string, claim: string | undefined, _, command: Command) =>
+    (await load()).volumeRestore(snapshot, claim, command.optsWithGlobals()),
   );
   anywhereCommand(volume, 'give-up <node>', 'abandon the lost volumes of a node and recreate their claims empty')
     .option('--yes', 'skip the confirmation')

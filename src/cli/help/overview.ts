@@ -11,7 +11,7 @@ export const commonCommands: Readonly<Record<string, Readonly<Record<string, str
     init: 'create a cluster with this host as its first master',
     join: 'add this host to a cluster',
     node: 'list nodes, or remove a lost worker',
-    upgrade: 'restart the cluster into the installed version',
+    upgrade: 'restart the cluster with the installed version',
   },
   'Run applications': {
     apply: 'create or update objects from manifests',

@@ -24,7 +24,7 @@ export async function* askRegistry<T>(
       for (const line of lines) yield JSON.parse(line) as T;
     }
   } catch (cause) {
-    throw new CliError(`the master stopped before the end: ${(cause as Error).message}. Run the command again`, {
+    throw new CliError(`the master's response was cut off: ${(cause as Error).message}. Run the command again`, {
       cause,
     });
   }

@@ -59,7 +59,7 @@ export function addMachineCommands(program: Command): void {
     )
     .option(
       '--key <file>',
-      "only the service-account.key of the backup's cluster, which decrypts its Secrets; not needed with --keys (default: found automatically)",
+      "service-account.key of the backup's cluster, to decrypt its Secrets; not needed with --keys (default: found automatically)",
     )
     .option(...foregroundHelp);
   addBackupOptions(init, '/var/lib/trimast/backups on the leader').action(async (options) =>
@@ -122,7 +122,7 @@ export function addMachineCommands(program: Command): void {
     .action(async (user, options) => (await import('../commands/master-user.ts')).masterUser(user, options));
   program
     .command('prepare-master')
-    .description("give the master's files to its user; its systemd unit runs this before each start")
+    .description("make the master's user the owner of its files; the master's systemd unit runs this before each start")
     .action(async () => (await import('../commands/prepare-master.ts')).prepareMaster());
   program
     .command('run')
@@ -132,7 +132,7 @@ export function addMachineCommands(program: Command): void {
 }
 
 function addTokenCommands(program: Command): void {
-  const token = program.command('token').description('join tokens: create, list, revoke');
+  const token = program.command('token').description('create, list or revoke join tokens');
   const load = () => import('../commands/token.ts');
   const command = (nameAndArgs: string, description: string) =>
     token
@@ -142,7 +142,7 @@ function addTokenCommands(program: Command): void {
   command('create', 'create a token and print the join command')
     .option('--worker', 'create a token for a worker (default)')
     .option('--master', 'create a token for a master; it grants full control of the cluster')
-    .option('--ttl <time>', 'lifetime: 90m, 24h, 7d (default 24h, for a master 2h)')
+    .option('--ttl <time>', 'lifetime of the token, such as 90m or 7d (default 24h for a worker, 2h for a master)')
     .action(async (_, own: Command) => (await load()).tokenCreate(own.optsWithGlobals()));
   command('list', 'list valid tokens')
     .option('-o, --output <format>', 'json')

@@ -29,10 +29,13 @@ export function addLoopCommands(program: Command): void {
       '--service-account-private-key-file <file>',
       'key that signs the tokens of ServiceAccount Secrets; without it they stay empty',
     )
-    .option('--cluster-signing-cert-file <file>', 'CA for CertificateSigningRequests; without it none are signed')
-    .option('--cluster-signing-key-file <file>', 'private key of that CA')
+    .option(
+      '--cluster-signing-cert-file <file>',
+      'CA certificate that signs CertificateSigningRequests; without it none are signed',
+    )
+    .option('--cluster-signing-key-file <file>', 'private key for --cluster-signing-cert-file')
     .addOption(flag('--allocate-node-cidrs', 'give each node a range of addresses for its pods', false))
-    .option('--cluster-cidr <range>', 'pod CIDR; two, comma-separated, for dual stack')
+    .option('--cluster-cidr <range>', 'pod address range; for dual stack, two ranges separated by a comma')
     .addOption(new Option('--node-cidr-mask-size-ipv4 <n>').argParser(wholeNumber).default(24))
     .addOption(new Option('--node-cidr-mask-size-ipv6 <n>').argParser(wholeNumber).default(64))
     .addOption(

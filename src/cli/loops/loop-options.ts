@@ -48,12 +48,12 @@ export function addLoopOptions(command: Command, lease: string, port: number): C
   return command
     .option('--bind-address <ip>', 'address that serves /healthz, /readyz and /metrics', '127.0.0.1')
     .addOption(
-      new Option('--secure-port <n>', 'HTTPS port for these endpoints; 0 picks a free port')
+      new Option('--secure-port <n>', 'HTTPS port for /healthz, /readyz and /metrics; 0 picks a free port')
         .argParser(portNumber)
         .default(port),
     )
-    .option('--tls-cert-file <file>', 'certificate for that port, PEM (default: generated at each start)')
-    .option('--tls-private-key-file <file>', 'private key of that certificate, PEM');
+    .option('--tls-cert-file <file>', 'PEM certificate for --secure-port (default: generated at each start)')
+    .option('--tls-private-key-file <file>', 'PEM private key for --tls-cert-file');
 }
 
 export function yesOrNo(text: string): boolean {

@@ -46,7 +46,7 @@ export async function accountProblems(paths: MachinePaths, needs: MasterNeeds): 
     const [setpriv, ...options] = asAccount(account, needs.capabilities);
     const attempt = (...command: string[]) => tryRun(setpriv, [...options, ...command], '', probeTimeoutMs);
     const change = await attempt('true');
-    if (change.exitCode !== 0) return [`this host does not let root change the user: ${change.stderr.trim()}`];
+    if (change.exitCode !== 0) return [`this host does not let root switch to another user: ${change.stderr.trim()}`];
     const { dataDir, keyDirectories, backupDirectory, auditLog, sockets, files } = needs;
     const written = [dataDir, ...keyDirectories, backupDirectory, auditLog && dirname(auditLog), ...sockets];
     const problems: string[] = [];

@@ -12,7 +12,10 @@ export function addBackupOptions(command: Command, defaultPlace: string): Comman
     )
     .option('--backup-keep <n>', 'number of scheduled backups to keep (default 7)', wholeNumber)
     .option('--no-backup', 'schedule no backups (new and restored clusters)')
-    .option('--s3-endpoint <url>', 'S3-compatible storage (default: $AWS_ENDPOINT_URL, else Amazon)')
+    .option('--s3-endpoint <url>', 'URL of S3-compatible storage (default: $AWS_ENDPOINT_URL, else Amazon S3)')
     .option('--s3-region <name>', 'S3 region (default: $AWS_REGION, else us-east-1)')
-    .option('--s3-credentials <file>', 'AWS_ACCESS_KEY_ID=... lines or an AWS credentials file (default: environment)');
+    .option(
+      '--s3-credentials <file>',
+      'AWS credentials file, or a file of AWS_ACCESS_KEY_ID=... lines (default: the environment)',
+    );
 }
