@@ -80,14 +80,14 @@ export function addObjectCommands(program: Command): void {
     .option('--tail <n>', 'print only the last n lines; -1 prints all', (text) =>
       text === '-1' ? -1 : wholeNumber(text),
     )
-    .option('-c, --container <name>', 'pods: the container')
+    .option('-c, --container <name>', 'print the log of this container of the pod')
     .option('--since <time>', 'print only pod log lines newer than this duration, such as 90s, 10m or 1h')
     .option('--since-time <time>', 'print only pod log lines after this RFC 3339 time')
     .option('--timestamps', 'prefix each pod log line with its time')
     .option('--grep <pattern>', 'print only pod log lines that match this RE2 regular expression')
     .option('-p, --previous', "print the log from before the container's last restart (single pod only)")
     .option('--limit-bytes <n>', 'print at most this many bytes (single pod only)', wholeNumber)
-    .addOption(new Option(selector[0], 'many pods: label selector').argParser(once))
+    .addOption(new Option(selector[0], 'without a name, merge the logs of pods with these labels').argParser(once))
     .option(allNamespaces[0], 'without a name, merge the logs of pods in all namespaces')
     .option('--pretty', "print the log of a local cluster's component as text instead of JSON")
     .option(

@@ -63,7 +63,7 @@ async function restart(api: Api, name: string, onlyIfOutdated: boolean): Promise
       );
     }
     throw new CliError(
-      `the restart request to ${name} failed: ${describeError(error)}. Run "systemctl restart trimast-agent" on its machine` +
+      `the restart request to ${name} failed: ${describeError(error)}. Run "systemctl restart trimast-agent" on its machine ` +
         '(its pods keep running), then "trimast upgrade" again. The others were left alone',
     );
   }

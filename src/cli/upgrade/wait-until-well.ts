@@ -25,7 +25,7 @@ export async function waitUntilWell({ reason, timeoutMs, when, advice }: Waiting
     const passedMs = performance.now() - startedMs;
     if (passedMs > timeoutMs) {
       throw new CliError(
-        `stopped ${when}: ${now}. ${advice}. Nothing more was touched. To continue, fix that and run "trimast upgrade" again;` +
+        `stopped ${when}: ${now}. ${advice}. Nothing more was touched. To continue, fix that and run "trimast upgrade" again; ` +
           'to go back, install the earlier version on the machines that run the new one, and run it there as well',
       );
     }

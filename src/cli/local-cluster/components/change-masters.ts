@@ -135,7 +135,7 @@ async function waitForVoter(
     await new Promise((resolve) => setTimeout(resolve, pollMs));
   }
   throw new CliError(
-    `${master.name} ${found ? 'is still a learner' : 'is not a member'} after ${promotionTimeoutMs / 1000} s; it keeps trying:` +
+    `${master.name} ${found ? 'is still a learner' : 'is not a member'} after ${promotionTimeoutMs / 1000} s; it keeps trying: ` +
       `see "trimast member list" and "trimast logs ${master.name}"`,
   );
 }
