@@ -390,7 +390,7 @@ export const agentFields = {
     type: 'list',
     of: { type: 'address' },
     meaning:
-      'More names of the built-in registry, such as a load balancer. The masters, the virtual address and `apiNames` are always included. Pods pull from these with their service accounts.',
+      'More names of the built-in registry, such as a load balancer. The masters, the virtual IP and `apiNames` are always included. Pods pull from these with their service accounts.',
   },
   ...agentSettingFields,
 } satisfies FieldsOf<AgentConfig>;

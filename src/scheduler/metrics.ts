@@ -20,7 +20,7 @@ const attemptDurations = metrics.histogram({
 const decisions = metrics
   .histogram({
     name: 'scheduler_scheduling_algorithm_duration_seconds',
-    help: 'One decision.',
+    help: 'Time to choose a node for one pod.',
     buckets: doubling(0.0001, 16),
   })
   .with();

@@ -84,7 +84,7 @@ export async function authorityTakeBack(options: ClusterOptions): Promise<void> 
 export async function authoritySkip(names: readonly string[], options: ClusterOptions): Promise<void> {
   await order(options, { action: 'skip', names });
   process.stdout.write(
-    `The CA replacement no longer waits for ${names.join(', ')}. To rejoin, a member needs a token: see docs/security/certificates.md\n`,
+    `The CA replacement no longer waits for ${names.join(', ')}. To rejoin, run "trimast certs enrol MASTER --token TOKEN" on that host.\n`,
   );
 }
 

@@ -10,7 +10,7 @@ const known: Readonly<Record<string, string>> = {
   EAI_AGAIN: 'the name could not be looked up',
   EHOSTUNREACH: 'no route to that address',
   ENETUNREACH: 'no route to that address',
-  ERR_IP_BLOCKED: 'pipelines of a namespace may not send to the nodes themselves',
+  ERR_IP_BLOCKED: "a namespace's LogPipeline may not send to a node's address",
 };
 
 export function unreachable(receiver: string, error: unknown, again?: readonly number[]): OutputError {

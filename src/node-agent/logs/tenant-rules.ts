@@ -26,7 +26,7 @@ export interface Target {
   readonly protocol: 'tcp' | 'udp';
 }
 
-const ofNodes = 'pipelines of a namespace may not send to nodes or masters';
+const ofNodes = "a namespace's LogPipeline may not send to nodes or masters";
 
 export class TenantRules {
   readonly #view: KnownNetwork;
