@@ -38,7 +38,7 @@ export class CacheProgress {
     });
   }
 
-  /** A list or a bookmark has confirmed this revision. */
+  /** Records that a list or a bookmark has confirmed this revision, and resolves the waiters that it satisfies. */
   confirmed(revision: number): void {
     this.#revision = revision;
     this.#isFailing = false;

@@ -19,8 +19,8 @@ import type { CreatedObject } from './package/types.ts';
 /** The stream fails after this long without activity. */
 const silentMs = 60_000;
 /**
- * The limit of objects in flight, above the server's own concurrency. If the connection is lost, their outcome is
- * unknown.
+ * The limit of objects in flight, which is higher than the server's own concurrency. If the connection is lost, the
+ * outcome of the objects in flight is unknown.
  */
 const maxUnanswered = 512;
 const headBytes = 5;
@@ -88,7 +88,7 @@ async function createOnStream(
     ...{ ca, cert, key, rejectUnauthorized: insecureSkipVerify !== true },
     ...(serverName && { servername: serverName }),
   });
-  // The stream reports the same error.
+  // Ignores session errors, because the stream reports the same error.
   session.on('error', () => undefined);
   try {
     const stream = session.request({
@@ -96,7 +96,8 @@ async function createOnStream(
       ...{ 'user-agent': userAgent, ...(token && { authorization: `Bearer ${token}` }) },
     });
     const created = await new Creating(stream, kind, objects).outcome();
-    // Nothing was created, so the caller may repeat all of it with new credentials.
+    // If every object was rejected as Unauthorized, throws that error. Nothing was created, so the request can be
+    // repeated with new credentials.
     const reasons = (created ?? []).map((one): unknown => one.status === 'rejected' && one.reason);
     if (reasons.length > 0 && reasons.every((reason) => isReason(reason, 'Unauthorized'))) throw reasons[0];
     return created;
@@ -148,6 +149,7 @@ class Creating {
     const status = this.#status === undefined ? undefined : Number(this.#status);
     if (!this.#isKnown || status === grpcStatus.unimplemented || speaksNoHttp2(this.#error)) return undefined;
     // If the server sent a final status or refused the stream, the objects without a response were not created.
+    // Otherwise their outcome is unknown, so they are reported as failed and are not sent again.
     const isTold = status !== undefined || this.#stream.rstCode === constants.NGHTTP2_REFUSED_STREAM;
     const reason = new ApiError(
       'ServiceUnavailable',

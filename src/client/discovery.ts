@@ -63,8 +63,8 @@ export async function discover(get: (path: string, accept: string) => Promise<st
 }
 
 /**
- * Finds by plural, singular, short name or kind, any case; `.group` or `.version.group` may follow
- * (`deployments.v1.apps`). A full name wins over a short name, an earlier group over a later one.
+ * Finds a resource by plural, singular, short name or kind, ignoring case. `.group` or `.version.group` may follow
+ * (`deployments.v1.apps`). A full name wins over a short name, and an earlier group over a later one.
  */
 export function findResource(all: readonly DiscoveredResource[], typed: string): DiscoveredResource | undefined {
   const [name = '', ...rest] = typed.toLowerCase().split('.');

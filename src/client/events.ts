@@ -27,7 +27,7 @@ const similarMs = 10 * 60_000;
  */
 const updateBurst = 25;
 const updateIntervalMs = 60_000;
-/** The number of distinct events kept for aggregation. The least recently used half is evicted first. */
+/** The number of distinct events kept for aggregation. The least recently used events are evicted. */
 const maxRemembered = 4_096;
 /** The limits of unwritten events, for delayed and for immediate ones. Further events are dropped. */
 const maxPending = { delayed: 25_000, prompt: 5_000 };
@@ -38,7 +38,10 @@ const maxDelayMs = 15_000;
 const maxWaiting = 20_000;
 /** The limit of concurrent writes of normal events. */
 const writtenAtOnce = 32;
-/** If the client supports bulk creation: the events per call (a few milliseconds of work), and the concurrent calls. */
+/**
+ * For a client that supports bulk creation: the number of events per call (a few milliseconds of work), and the number
+ * of concurrent calls.
+ */
 const bulkSize = 128;
 const bulksAtOnce = 2;
 /** The maximum length of `note` and `message`. */
@@ -67,13 +70,16 @@ interface Similar {
 }
 
 interface Remembered {
-  /** Generated when the event is recorded, because lists order events by name. */
+  /**
+   * The name of the Event. It is generated when the event is recorded, not when it is written, because lists order
+   * events by name.
+   */
   name: string;
   readonly involvedObject: ObjectReference;
   readonly type: string;
   readonly reason: string;
   exists: boolean;
-  /** The Unix times of the first and last occurrence. */
+  /** The Unix times of the first and last occurrence, in milliseconds. */
   firstMs: number;
   lastMs: number;
   count: number;
@@ -113,7 +119,7 @@ export class EventRecorder {
     });
   }
 
-  /** `object` needs apiVersion, kind and metadata. */
+  /** Records an event about `object`, which needs apiVersion, kind and metadata. */
   record(object: TypedObject, type: 'Normal' | 'Warning', reason: string, message: string): void {
     const { kind, metadata } = object;
     const about = [kind, metadata?.namespace, metadata?.name, metadata?.uid, type, reason].join('\0');
@@ -235,7 +241,7 @@ export class EventRecorder {
   }
 
   #failed(entry: Remembered, error: unknown): void {
-    // An earlier create succeeded, but its response was lost.
+    // AlreadyExists means that an earlier create succeeded, but its response was lost.
     if (isReason(error, 'AlreadyExists')) entry.exists = true;
     const { reason, involvedObject } = entry;
     this.#options.logger.debug({ reason, object: involvedObject.name, error: String(error) }, 'event not written');

@@ -63,7 +63,7 @@ export function watchRequest(resource: GroupVersionResource, options: ListOption
 export interface HttpClientOptions {
   /** The program name in the User-Agent, by default `trimast`; see {@link HttpsTransport}. */
   readonly program?: string | undefined;
-  /** The timeout until the last byte of a response, or until the headers of a watch. Default 60,000. */
+  /** The timeout in milliseconds until the last byte of a response. It does not apply to watches. Default 60,000. */
   readonly timeoutMs?: number | undefined;
   /**
    * Wraps every request, and may delay it, retry it or throw instead. For a watch, it wraps only the opening request.

@@ -16,11 +16,14 @@ import type { ClusterAccess } from './kubeconfig.ts';
 const defaultTimeoutMs = 60_000;
 const httpsPort = 443;
 export const connectTimeoutMs = 10_000;
-/** More requests than this wait for a connection, up to their own deadline. */
+/** The limit of connections for requests. Further requests wait for a free connection, up to their own deadline. */
 export const maxSockets = 64;
 /** The equivalent of {@link maxSockets} for streams. */
 const maxStreams = 4_096;
-/** TCP then fails a stream about 10 s later if its peer has lost power, or at once if the address has moved. */
+/**
+ * The idle time before TCP keep-alive probes start on a stream. The stream then fails about 10 s later if its peer has
+ * lost power, or at once if the address has moved to another host.
+ */
 const streamKeepAliveMs = 2_000;
 /** A larger response is refused. */
 const maxResponseBytes = 256 * 1024 * 1024;
@@ -33,7 +36,7 @@ export interface HttpRequest {
   readonly contentType?: string | undefined;
   readonly accept?: string | undefined;
   readonly signal?: AbortSignal | undefined;
-  /** The timeout until the last byte of the response, or until the headers of a stream. Default 60,000. */
+  /** The timeout in milliseconds until the last byte of the response. It does not apply to streams. Default 60,000. */
   readonly timeoutMs?: number | undefined;
   /** Called with the text of each `Warning` header of the response. */
   readonly onWarning?: ((text: string) => void) | undefined;
@@ -109,7 +112,10 @@ export class HttpsTransport {
     this.#streamAgent.destroy();
   }
 
-  /** Retries only a GET on a stale connection, because the first attempt of a write may have reached the server. */
+  /**
+   * Opens a request, and retries a GET once if its kept-alive connection was closed. A write is not retried, because
+   * its first attempt may have reached the server.
+   */
   async #open(
     options: HttpRequest,
     credentials: Credentials,
@@ -139,7 +145,8 @@ export class HttpsTransport {
       this.#tls = { credentials: { cert, key }, secureContext: createSecureContext({ ca: this.access.ca, cert, key }) };
       this.#generation++;
     }
-    // The agent pools connections and TLS sessions by this name, so those of an older certificate are not reused.
+    // The agent pools connections and TLS sessions by `sessionIdContext`, so connections with an older certificate are
+    // not reused.
     return { secureContext: this.#tls.secureContext, sessionIdContext: String(this.#generation) };
   }
 
@@ -188,7 +195,10 @@ export class HttpsTransport {
   }
 }
 
-/** `Warning: 299 - "text"`. Kubernetes sends UTF-8, and Node.js reads headers as Latin-1. */
+/**
+ * Returns the texts of the `Warning: 299 - "text"` headers. Kubernetes sends UTF-8, but Node.js reads headers as
+ * Latin-1.
+ */
 function warningsOf({ headers }: IncomingMessage): string[] {
   const header = Buffer.from(headers.warning ?? '', 'latin1').toString('utf8');
   return [...header.matchAll(/299 \S+ "((?:[^"\\]|\\.)*)"/g)].map(([, text]) => text!.replace(/\\(.)/g, '$1'));

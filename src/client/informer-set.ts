@@ -1,4 +1,4 @@
-/** One informer per resource, shared by all loops of a leader: one cache, one watch. */
+/** Provides one informer per resource, so that all control loops of a leader share one cache and one watch. */
 import { withoutManagedFields } from '../api/meta/without-managed-fields.ts';
 import type { GroupVersionResource, TypedObject } from '../api/types.ts';
 import type { Clock } from '../lib/clock.ts';
@@ -17,7 +17,7 @@ export interface InformerSetOptions {
   /** Guards the informers' handlers and the loops that process their objects. */
   readonly guard?: ObjectGuard | undefined;
   readonly clock?: Clock | undefined;
-  /** See the informer's option. */
+  /** See the informer option of the same name. */
   readonly hasBookmarksOnDemand?: boolean | undefined;
   /** The informer option `keep`, by `group/version/resource`. The default keeps everything except `managedFields`. */
   readonly keep?: Readonly<Record<string, (object: TypedObject) => TypedObject>> | undefined;

@@ -53,8 +53,8 @@ export interface InformerOptions<T> {
   /** How far {@link Informer.revision} may fall behind when nothing changes; see {@link ListOptions}. */
   readonly bookmarkIntervalMs?: number | undefined;
   /**
-   * The client honours `bookmarkIntervalMs` and `offerBookmarks`, so {@link Informer.refresh} can wait for the watch
-   * instead of listing, and {@link Informer.reach} can confirm a revision.
+   * Whether the client honors `bookmarkIntervalMs` and `offerBookmarks`. If so, {@link Informer.refresh} can wait for
+   * the watch instead of listing, and {@link Informer.reach} can confirm a revision.
    */
   readonly hasBookmarksOnDemand?: boolean | undefined;
   /** While the guard quarantines an object, handlers see only its deletion. On release they see its latest state. */
@@ -195,15 +195,18 @@ export class Informer<T extends TypedObject> {
   }
 
   /**
-   * For a kind that older API servers lack: if it cannot be listed (404, or 403 because their roles do not name it),
-   * the cache counts as synced and empty until a later list succeeds.
+   * Marks the resource as optional, for a kind that older API servers lack. If it cannot be listed (404, or 403 because
+   * their roles do not name it), the cache counts as synced and empty until a later list succeeds.
    */
   optional(): this {
     this.#isOptional = true;
     return this;
   }
 
-  /** When {@link synced} resolves again, the cache has every write that was acknowledged before this call. */
+  /**
+   * Resyncs the cache. When {@link synced} resolves again, the cache has every write that was acknowledged before this
+   * call.
+   */
   refresh(): void {
     if (this.#hasEnded) return;
     if (this.#hasSynced) this.#synced = Promise.withResolvers();
@@ -310,7 +313,8 @@ export class Informer<T extends TypedObject> {
     const target = Number(
       (await client.list(this.resource, { namespace, limit: 1, lean: true, signal })).resourceVersion,
     );
-    // The aborted watch may have delivered only some events of its last revision. Repeated ones change nothing.
+    // Restarts one revision earlier, because the aborted watch may have delivered only some events of its last
+    // revision. Repeated events change nothing.
     this.#resourceVersion = String(Math.max(1, this.#revision - 1));
     if ((await this.#watch(signal, target)) && !signal.aborted) this.#markSynced();
   }
@@ -390,7 +394,8 @@ export class Informer<T extends TypedObject> {
       this.#tell('update', object, old);
       return;
     }
-    // The UID differs: the object was deleted and recreated under the same name while the informer was not watching.
+    // If there is an old object, its UID differs: the object was deleted and recreated under the same name while the
+    // informer was not watching.
     if (old) this.#tell('delete', old);
     this.#tell('add', object);
   }

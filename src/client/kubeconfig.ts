@@ -64,7 +64,7 @@ export function parseKubeconfig(text: string, folder = '.', contextName?: string
 }
 
 /**
- * @param file a path, or several with colons between as in `KUBECONFIG`. Missing files of a list are skipped, and the
+ * @param file A path, or several colon-separated paths as in `KUBECONFIG`. Missing files in a list are skipped, and the
  * first file that defines a name or `current-context` wins.
  * @throws Error that names the file and what is wrong in it
  */

@@ -28,7 +28,7 @@ export const defaultElectionTimes: ElectionTimes = {
   retryPeriodMs: 2_000,
 };
 
-/** Candidates wait up to this many extra retry periods, so that their attempts do not coincide. */
+/** Candidates wait a random extra time of up to this many retry periods, so that their attempts do not coincide. */
 const jitter = 1.2;
 
 export interface LeaderElectionOptions {
@@ -166,7 +166,7 @@ export class LeaderElection implements Election {
     const { client, lease: key, identity, logger } = this.#options;
     const startedMs = this.#clock.monotonicMs();
     try {
-      // Fast path: usually no other process has modified the lease.
+      // Fast path: the leader renews without reading the lease first, because usually no other process has modified it.
       if (this.isLeading && (await this.#write(this.#lease, startedMs).catch(() => false))) return true;
       const lease = await client.get<Lease>(resources.leases, key).catch((error: unknown) => {
         if (isReason(error, 'NotFound')) return undefined;

@@ -1,10 +1,10 @@
 /**
- * Notices a master that has lost power or is frozen. Its connections stay open and silent, exactly like those of a
- * quiet watch or a slow list, so the client probes a master that it waits for and has not heard from.
+ * Detects a master that has lost power or is frozen. Its connections stay open and silent, exactly like those of a
+ * quiet watch or a slow list. The client therefore probes a silent master while requests to it are pending.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** A master with pending requests is probed after one to two such intervals without a response or event. */
+/** A master with pending requests is probed after one to two of these intervals without a response or event. */
 export const idleCheckMs = 1_500;
 
 export class Liveness {

@@ -36,9 +36,7 @@ interface Master {
   readonly posts: () => number;
 }
 
-/**
- * Starts a fake master that responds with an object named after it. With `drops`, it drops the connection on a write.
- */
+/** Starts a fake master that responds with an object named `name`. With `drops`, it drops the connection on a write. */
 async function master(name: string, { drops = false } = {}): Promise<Master> {
   let posts = 0;
   const server = createServer(tls, (request, response) => {

@@ -42,7 +42,7 @@ interface Server {
   readonly client: HttpClient;
   readonly liveness: Liveness;
   skipUntilMs: number;
-  /** The leader has marked its endpoint as not ready. */
+  /** Whether the leader has marked this master's endpoint as not ready. */
   isWithdrawn: boolean;
 }
 
@@ -281,7 +281,10 @@ export class MastersClient implements ApiClient {
   }
 }
 
-/** Any HTTP status counts. The probe is a stream, so that it does not queue behind slow requests. */
+/**
+ * Whether the server responds to a probe with any HTTP status. The probe uses the stream pool, so that it does not
+ * queue behind slow requests.
+ */
 async function responds({ client }: Server): Promise<boolean> {
   try {
     const request = { method: 'GET', path: '/livez', signal: AbortSignal.timeout(probeTimeoutMs) };

@@ -19,10 +19,13 @@ import { orphansOf } from '../api/volume-binding/inventory.ts';
 import { snapshotNodeLabel, snapshotResources } from '../api/volume-snapshots/types.ts';
 import type { ApiClient } from './types.ts';
 
-/** Descriptions by node name. Includes nodes whose Node object is gone. */
+/** The descriptions of each node's data, by node name. Includes nodes whose Node object is gone. */
 export type NodeData = ReadonlyMap<string, readonly string[]>;
 
-/** Also used by commands that read a host's disks instead of the API, so that both use the same wording. */
+/**
+ * Describes a volume or a snapshot. Commands that read a host's disks instead of the API also call this, so that the
+ * wording is the same.
+ */
 export function describeDatum(
   kind: 'volume' | 'snapshot',
   name: string | undefined,
@@ -36,8 +39,8 @@ export function describeLayers(count: number): string {
 }
 
 /**
- * Returns the data of each node. A layer with several copies is attributed to exactly one holder, the first ready one
- * in `nodes`, so that all other holders can be removed at the same time.
+ * Returns the data of each node. An image layer with several copies is attributed to exactly one of the nodes that
+ * store it, the first ready one in `nodes`, so that all the others can be removed at the same time.
  *
  * @throws ApiError if a list fails, because an unknown result must not count as empty
  */
@@ -45,7 +48,7 @@ export async function readNodeData(client: Pick<ApiClient, 'list'>, nodes: reado
   const list = <T extends TypedObject>(resource: GroupVersionResource): Promise<readonly T[]> =>
     client.list<T>(resource).then(
       ({ items }) => items,
-      // The cluster does not serve this custom resource.
+      // NotFound means that the cluster does not serve this custom resource, so there are no objects.
       (error: unknown) => (isReason(error, 'NotFound') ? [] : Promise.reject(error)),
     );
   const data = new Map<string, string[]>();
@@ -56,7 +59,7 @@ export async function readNodeData(client: Pick<ApiClient, 'list'>, nodes: reado
   };
   for (const volume of await list<PersistentVolume>(resources.persistentVolumes)) {
     const { claimRef: claim, csi } = volume.spec ?? {};
-    // An unclaimed local disk holds no data.
+    // Counts only claimed volumes and CSI volumes. An unclaimed local disk holds no data.
     if (claim || csi) add(homeOf(volume, nodes)?.node, describeDatum('volume', volume.metadata?.name, claim));
   }
   // After a restore, volumes that are newer than the backup have no PersistentVolume.
@@ -80,7 +83,10 @@ export async function readNodeData(client: Pick<ApiClient, 'list'>, nodes: reado
   return data;
 }
 
-/** Layers that only the pull-through cache uses can be fetched again. */
+/**
+ * Returns a test for the layers that only the pull-through cache uses. They can be fetched again, so they do not count
+ * as data.
+ */
 function cachedLayers(images: readonly Image[]): (blob: ImageBlob) => boolean {
   const candidates = images.filter(({ metadata }) => metadata?.namespace === cacheNamespace);
   const digestsOf = (inCache: boolean) =>

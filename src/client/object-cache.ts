@@ -10,7 +10,7 @@ import type { ObjectKey } from './types.ts';
 /** Returns the index values of an object. An empty array leaves it out of the index. */
 export type Indexer<T> = (object: T) => readonly string[];
 
-/** `namespace/name`, or `name` for cluster-scoped objects: also the key of every work queue. */
+/** Returns `namespace/name`, or `name` for a cluster-scoped object. Work queues use the same key. */
 export function keyOf(object: TypedObject): string {
   const { namespace, name } = object.metadata ?? {};
   return namespace ? `${namespace}/${name}` : (name ?? '');

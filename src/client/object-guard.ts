@@ -1,11 +1,14 @@
 /**
- * Loops declare which object they are working on, so that a master can quarantine one that blocks or crashes them
- * (src/server/quarantine). Without a guard, work simply runs.
+ * Control loops declare which object they are working on, so that a master can quarantine an object that blocks or
+ * crashes them (src/server/quarantine). Without a guard, the work runs unchecked.
  */
 import type { GroupVersionResource, TypedObject } from '../api/types.ts';
 import { keyOf } from './object-cache.ts';
 
-/** Loops that treat all pods of a template alike. For these, a pod's workload is quarantined in its place. */
+/**
+ * The names of the control loops that treat all pods of a template alike. For these loops, the pod's workload is
+ * quarantined instead of the pod.
+ */
 export const schedulerLoop = 'scheduler';
 export const handlersLoop = 'watch-handlers';
 

@@ -1,6 +1,6 @@
 /**
- * Replays a filled cache to handlers that were added late, in time slices. Each object goes to all handlers at once,
- * because memory access dominates the cost of a pass over a large cache.
+ * Replays a filled cache, in time slices, to handlers that were added late. Each object goes to all handlers at once,
+ * because memory access dominates the cost of iterating over a large cache.
  *
  * Changes to an object that has not been replayed yet are not forwarded: the replay will deliver its latest state.
  */
@@ -14,13 +14,14 @@ export class Replay<Handler> {
     return this.#shown.has(key);
   }
 
-  /** An object that is created again under this key goes to the end of the cache, where the replay finds it. */
+  /** Forgets a deleted object. If it is created again, it goes to the end of the cache, where the replay finds it. */
   forget(key: string): void {
     this.#shown.delete(key);
   }
 
   /**
-   * `keys` must be a live iterator. `done` is called in the same turn as the last `show`, so no change falls between.
+   * Calls `show` for each key until it returns false. `keys` must be a live iterator. `done` is called in the same
+   * event loop turn in which the iteration ends, so no change is missed in between.
    */
   async run(keys: Iterable<string>, show: (key: string) => boolean, done: () => void): Promise<void> {
     const slices = new Slices();

@@ -92,13 +92,17 @@ export interface DeleteOptions {
 }
 
 /**
- * Writes of one turn of the event loop share one round of consensus: issue them together (`Promise.all`) and never one
- * by one in a loop. Objects returned by `list` and `watch` may be shared with other readers: copy before changing.
+ * Writes made in one event loop turn share one Raft round trip, so issue them together (`Promise.all`) and not one by
+ * one in a loop. Objects returned by `list` and `watch` may be shared with other readers, so copy them before changing
+ * them.
  */
 export interface ApiClient {
   get<T extends TypedObject>(resource: GroupVersionResource, key: ObjectKey, options?: GetOptions): Promise<T>;
   list<T extends TypedObject>(resource: GroupVersionResource, options?: ListOptions): Promise<ListResult<T>>;
-  /** Yields events until `signal` aborts or after an ERROR event. Pass the `resourceVersion` of the preceding list. */
+  /**
+   * Yields events until `signal` aborts, the server closes the watch, or an ERROR event has been yielded. Pass the
+   * `resourceVersion` of the preceding list.
+   */
   watch<T extends TypedObject>(resource: GroupVersionResource, options: ListOptions): AsyncIterable<WatchEvent<T>>;
   create<T extends TypedObject>(resource: GroupVersionResource, object: T): Promise<T>;
   /**
@@ -130,8 +134,8 @@ export interface ApiClient {
    */
   evict(pod: ObjectKey & { readonly uid?: string | undefined }): Promise<void>;
   /**
-   * In-process only: creates Events that differ only in their occurrence, with a separate result for each. This is
-   * cheaper than individual creates.
+   * In-process only: creates Events that differ only in the fields of {@link Occurrence}, with a separate result for
+   * each. This is cheaper than individual creates.
    */
   readonly createEvents?:
     | ((common: Event, occurrences: readonly Occurrence[]) => Promise<PromiseSettledResult<unknown>[]>)
@@ -139,8 +143,7 @@ export interface ApiClient {
   /** In-process only: deletes each of the Events if it is unchanged. This is cheaper than individual deletes. */
   readonly expireEvents?: ((events: readonly ObjectVersion[]) => Promise<void>) | undefined;
   /**
-   * In-process only: adds a condition with the reason to the pod and deletes it, in one write. Ignores disruption
-   * budgets.
+   * In-process only: adds the condition `why` to the pod and deletes the pod, in one write. Ignores disruption budgets.
    */
   readonly disrupt?:
     | ((pod: ObjectKey & { readonly uid?: string | undefined }, why: PodCondition) => Promise<void>)

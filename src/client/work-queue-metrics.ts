@@ -33,7 +33,7 @@ export interface QueueMetrics {
   end(): void;
 }
 
-/** The queue is named by its logger (`controller` or `part`). */
+/** Registers the queue's metrics. The queue's name is the `controller` or `part` binding of `logger`. */
 export function observeQueue(queue: { readonly depth: number }, logger: Logger | undefined): QueueMetrics {
   const { controller, part } = (logger?.bindings?.() ?? {}) as { controller?: string; part?: string };
   const name = controller ?? part ?? 'unnamed';

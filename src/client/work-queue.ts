@@ -9,8 +9,8 @@ import { backoffMs } from './backoff.ts';
 import { observeQueue, type QueueMetrics } from './work-queue-metrics.ts';
 
 /**
- * Node.js fires timers with a longer delay immediately. Longer delays are capped, and the reconciler then requeues the
- * key.
+ * The longest delay that Node.js timers support; a longer one fires immediately. Longer delays are capped to this
+ * value, and the reconciler then requeues the key.
  */
 const maxTimerMs = 2 ** 31 - 1;
 
@@ -138,7 +138,7 @@ export class WorkQueue {
 /** Lets a reconciler request another call after a delay, even if nothing changes. */
 export interface ReconcileResult {
   readonly requeueAfterMs?: number | undefined;
-  /** No work was tried, so the backoff of earlier failures stays. */
+  /** True if the reconciler attempted no work, so the backoff from earlier failures is not reset. */
   readonly isPostponed?: boolean | undefined;
 }
 

@@ -30,7 +30,7 @@ export function parseDurationNanos(text: string, { days = false }: DurationSynta
   while (partPattern.lastIndex < body.length) {
     const [, whole = '', fraction = '', name] = partPattern.exec(body) ?? [];
     if (name === undefined || whole + fraction === '' || (name === 'd' && !days)) return undefined;
-    // Beyond the range of a double. This also bounds the cost of the conversion below.
+    // Rejects a number beyond the range of a double. This also bounds the cost of the conversion below.
     if (!Number.isFinite(Number(whole))) return undefined;
     const unit = unitNanos[name]!;
     const digits = fraction.slice(0, maxFractionDigits);

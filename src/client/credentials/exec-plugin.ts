@@ -9,7 +9,7 @@ import type { CredentialSource, Credentials } from './source.ts';
 
 const apiVersions = ['client.authentication.k8s.io/v1', 'client.authentication.k8s.io/v1beta1'];
 const interactiveModes = ['Never', 'IfAvailable', 'Always'];
-/** Long enough for a sign-in in a browser. */
+/** The time limit for one run of the plugin, long enough for a sign-in in a browser. */
 const timeoutMs = 5 * 60_000;
 const maxOutputBytes = 1024 * 1024;
 

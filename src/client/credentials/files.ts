@@ -6,10 +6,10 @@ import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 import type { CredentialSource, Credentials } from './source.ts';
 
-/** The same interval as in client-go. */
+/** The interval after which the files are read again, the same as in client-go. */
 export const rereadIntervalMs = 60_000;
 
-/** Absolute paths. A file takes precedence over the fixed value of the same name. */
+/** The absolute paths of the credential files. A file takes precedence over the corresponding fixed credential. */
 export type CredentialFiles = Credentials;
 
 export class FileCredentials implements CredentialSource {
@@ -40,7 +40,10 @@ export class FileCredentials implements CredentialSource {
     if (used === this.#current) this.#reread();
   }
 
-  /** A file that is missing or half written is being replaced: its last good content stays in use. */
+  /**
+   * Reads the files again. If a file is missing or half written because it is being replaced, its last good content
+   * stays in use.
+   */
   #reread(): void {
     const last = this.#current;
     this.#readAtMs = performance.now();

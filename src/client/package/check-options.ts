@@ -25,7 +25,7 @@ const known = {
   createMany: {},
   update: {},
   patch: { fieldManager: 'string', force: 'boolean' },
-  // These go to the server as a DeleteOptions, and it checks the values.
+  // The options of `delete` are sent as a DeleteOptions, whose values the server checks.
   delete: { ...deletion, dryRun: 'object', orphanDependents: 'boolean' },
   deleteCollection: { ...list, ...deletion },
   preconditions: { uid: 'string', resourceVersion: 'string' },

@@ -53,7 +53,7 @@ const clientOf = (user: object) => keep(new HttpClient(loadKubeconfig(kubeconfig
 const admin = async () =>
   keep(await connect({ kubeconfig: kubeconfigOf({ 'client-certificate': 'admin.crt', 'client-key': 'admin.key' }) }));
 
-/** Creates the service account, with the right to use these verbs on ConfigMaps. */
+/** Creates a service account that may use `verbs` on ConfigMaps, and returns its token. */
 async function tokenOf(name: string, verbs = ['create']): Promise<string> {
   const metadata = { name, namespace };
   const apiVersion = 'rbac.authorization.k8s.io/v1';

@@ -65,7 +65,7 @@ class ConnectedCluster extends MastersClient implements Cluster {
       const { items } = await this.list<EndpointSlice>(resource, selection);
       await this.follow(items);
     } catch (error) {
-      // Discovery is optional: without it, all requests go to the kubeconfig's server.
+      // A client that may not list the masters works without them: all its requests go to the kubeconfig's server.
       if (error instanceof ApiError && error.reason === 'Forbidden') return;
       throw error;
     }

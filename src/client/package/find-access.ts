@@ -1,4 +1,4 @@
-/** Finds the cluster and the credentials in the order that kubectl does. */
+/** Finds the cluster and the credentials, searching in the same order as kubectl. */
 import { existsSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import type { ConnectOptions } from './types.ts';
 
 const serviceAccountDirectory = '/var/run/secrets/kubernetes.io/serviceaccount';
 
-/** @throws Error that says where it looked */
+/** @throws Error that names the file that is missing or invalid */
 export function findAccess(
   { kubeconfig, context }: ConnectOptions,
   env: NodeJS.ProcessEnv = process.env,
@@ -17,7 +17,7 @@ export function findAccess(
   if (kubeconfig) return loadKubeconfig(kubeconfig, context);
   const files = env.KUBECONFIG || join(homedir(), '.kube/config');
   const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port = '443' } = env;
-  // Only a kubeconfig has contexts.
+  // Prefers a kubeconfig to the pod's service account. A `context` always requires a kubeconfig.
   if (!host || context || files.split(':').some((file) => existsSync(file))) return loadKubeconfig(files, context);
   const read = (name: string) => readFileSync(join(podDirectory, name), 'utf8').trim();
   return {

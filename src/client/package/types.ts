@@ -17,22 +17,22 @@ import type { Kind } from './kinds.ts';
 
 export interface ConnectOptions {
   /**
-   * Path of a kubeconfig. Default: the files in `KUBECONFIG`, merged, then `~/.kube/config`; in a pod its service
-   * account.
+   * The path of a kubeconfig. The default is the merged files in `KUBECONFIG`, or else `~/.kube/config`. In a pod
+   * without these files, the pod's service account is used.
    */
   readonly kubeconfig?: string | undefined;
   /** The kubeconfig context to use. Defaults to the current context. */
   readonly context?: string | undefined;
   /** The user agent in audit logs, and the default field manager. Default `trimast-client`. */
   readonly program?: string | undefined;
-  /** Called for failures that the client retries by itself, such as a broken watch. */
+  /** Called for failures that the client retries automatically, such as a broken watch. */
   readonly onProblem?: ((message: string) => void) | undefined;
 }
 
 export type Selection = Pick<ListOptions, 'namespace' | 'labelSelector' | 'fieldSelector'>;
 export type ListQuery = Selection & Pick<ListOptions, 'resourceVersion' | 'limit' | 'continue' | 'signal'>;
 
-/** Every failure is an `ApiError`, with the Kubernetes Status. */
+/** A connection to a cluster. Every failure is an `ApiError` with the Kubernetes Status. */
 export interface Cluster {
   /** Namespace of the kubeconfig's context. */
   readonly namespace: string;
@@ -40,7 +40,9 @@ export interface Cluster {
   readonly masters: readonly string[];
   get<T extends TypedObject>(kind: Kind<T>, key: ObjectKey): Promise<T>;
   list<T extends TypedObject>(kind: Kind<T>, query?: ListQuery): Promise<ListResult<T>>;
-  /** Ends when its master stops. Resume from the last resource version, or use an informer. */
+  /**
+   * The watch closes when the master that serves it stops. Resume from the last resource version, or use an informer.
+   */
   watch<T extends TypedObject>(kind: Kind<T>, query: ListQuery): AsyncIterable<WatchEvent<T>>;
   create<T extends TypedObject>(kind: Kind<T>, object: T): Promise<T>;
   /** Bulk creation of one kind. Each object settles separately, in order. */
@@ -48,7 +50,7 @@ export interface Cluster {
     kind: Kind<T>,
     objects: readonly T[],
   ): Promise<PromiseSettledResult<CreatedObject>[]>;
-  /** Replaces; fails with `Conflict` when `metadata.resourceVersion` is set and stale. */
+  /** Replaces the object. Fails with `Conflict` if `metadata.resourceVersion` is set and stale. */
   update<T extends TypedObject>(kind: Kind<T>, object: T, subresource?: string): Promise<T>;
   patch<T extends TypedObject>(
     kind: Kind<T>,
@@ -73,7 +75,7 @@ export interface CreatedObject extends ObjectKey {
   readonly resourceVersion: string;
 }
 
-/** Called in the order of the changes. Existing objects arrive as additions. */
+/** The handlers are called in the order of the changes. Existing objects are passed to `onAdd`. */
 export interface InformerOptions<T> extends Selection {
   readonly onAdd?: ((object: T) => void) | undefined;
   readonly onUpdate?: ((object: T, old: T) => void) | undefined;
@@ -82,7 +84,7 @@ export interface InformerOptions<T> extends Selection {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Objects are shared: copy before changing. */
+/** A live cache. The objects that it returns are shared, so copy them before changing them. */
 export interface Informer<T> {
   /** Returns the object with the key `namespace/name`, or `name` if it is cluster-scoped. */
   get(key: string): T | undefined;
@@ -92,7 +94,7 @@ export interface Informer<T> {
 }
 
 export interface ApiErrorShape extends Error {
-  /** Such as `NotFound`, `Conflict`, `ServiceUnavailable`. */
+  /** The Kubernetes status reason, such as `NotFound`, `Conflict` or `ServiceUnavailable`. */
   readonly reason: string;
   /** The HTTP status. */
   readonly code: number;

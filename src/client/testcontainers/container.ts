@@ -12,7 +12,10 @@ import { readYaml, writeYaml } from '../../lib/yaml/index.ts';
 const apiPort = 8443;
 const startupTimeoutMs = 180_000;
 const maxQuotedOutput = 4_000;
-/** Every master's certificate has this name, whereas none has the container engine's host. */
+/**
+ * The TLS server name to verify. Every master's certificate includes this name, but not the container engine's host
+ * name.
+ */
 const serverName = 'kubernetes';
 
 export class TrimastContainer extends GenericContainer {
@@ -112,9 +115,12 @@ export class StartedTrimastContainer extends AbstractStartedContainer {
     await this.trimast('start', name);
   }
 
-  /** Pods' cgroups and volumes' loop devices belong to the host's kernel, and would outlive the container. */
+  /**
+   * Stops the cluster before the container. The pods' cgroups and the volumes' loop devices belong to the host's
+   * kernel, and would otherwise outlive the container.
+   */
   override async stop(options?: Partial<StopOptions>): Promise<StoppedTestContainer> {
-    // A container that has died must still be removed.
+    // Ignores a failure, because a container that has died must still be removed.
     await this.trimast('down', '--grace-period=0').catch(() => undefined);
     return super.stop(options);
   }

@@ -3,13 +3,13 @@ import { AbstractStartedContainer, GenericContainer } from 'testcontainers';
 
 /** A whole cluster in one privileged container, by default with three masters and one worker. */
 export declare class TrimastContainer extends GenericContainer {
-  /** `image`: from `trimast package --format image`, such as `trimast:0.2.0`. */
+  /** `image` names an image built by `trimast package --format image`, such as `trimast:0.2.0`. */
   constructor(image: string);
   withMasters(count: number): this;
   withWorkers(count: number): this;
   /** Pods are reported as running, but no containers start. Needs no privileges. */
   withSimulatedNodes(): this;
-  /** Real pods then need `withAddedCapabilities` and `withSecurityOpt`. */
+  /** Runs the container unprivileged. Real pods then need `withAddedCapabilities` and `withSecurityOpt`. */
   withoutPrivilegedMode(): this;
   /** Passes additional options to `trimast up`. */
   withUpOptions(...options: string[]): this;
@@ -20,11 +20,11 @@ export declare class TrimastContainer extends GenericContainer {
 export declare class StartedTrimastContainer extends AbstractStartedContainer {
   /** The text of an administrator's kubeconfig. Its server fails over between the masters. */
   getKubeConfig(): string;
-  /** Runs a command in the container. Resolves to its standard output, and rejects if it fails. */
+  /** Runs `trimast` with these arguments in the container. Resolves to its standard output, and rejects if it fails. */
   trimast(...args: string[]): Promise<string>;
-  /** Undefined during an election. */
+  /** Resolves to the leader's name, or to undefined during an election. */
   getLeader(): Promise<string | undefined>;
-  /** Sends SIGKILL, and resolves to the master's name. It stays down until `startMaster`. */
+  /** Sends SIGKILL to the leader, and resolves to its name. That master stays down until `startMaster` is called. */
   killLeader(): Promise<string>;
   startMaster(name: string): Promise<void>;
 }

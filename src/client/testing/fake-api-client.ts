@@ -1,10 +1,11 @@
 /**
- * An `ApiClient` over a map, for tests of controllers, scheduler and others: one revision sequence, optimistic
- * concurrency, finalizers, graceful deletion of assigned pods, status isolation, list and watch with selectors. Objects
- * handed out are frozen, so that a consumer that changes a shared object fails its test.
+ * An in-memory `ApiClient` for tests of controllers, the scheduler and other clients. It implements one revision
+ * sequence, optimistic concurrency, finalizers, graceful deletion of assigned pods, the status subresource, and list
+ * and watch with selectors. Returned objects are frozen, so that a consumer that changes a shared object fails its
+ * test.
  *
- * `calls` records every request; `intercept` may throw or delay one; `holdWatches` makes watchers fall behind;
- * `compact` makes old resourceVersions expire. Garbage collection and other controllers are not here.
+ * `calls` records every request; `intercept` may fail or delay a request; `holdWatches` makes watchers fall behind;
+ * `compact` makes old resourceVersions expire. Garbage collection and other controllers are not simulated.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { LabelSelector } from '../../api/generated/types/meta-v1.ts';
@@ -111,7 +112,10 @@ export class FakeApiClient implements ApiClient {
     return this.#put(resource, copy) as unknown as T;
   }
 
-  /** Changes a stored object without going through the API (no conflict, no status isolation). */
+  /**
+   * Changes a stored object directly. Unlike an API update, this checks no conflicts and can change both spec and
+   * status.
+   */
   change<T extends TypedObject>(resource: GroupVersionResource, key: ObjectKey, update: (object: T) => void): T {
     const copy = structuredClone(this.#find(resource, key)) as KubernetesObject;
     update(copy as unknown as T);

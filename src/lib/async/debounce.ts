@@ -35,7 +35,7 @@ export class Debounce {
     this.#cancel = clock.setTimer(quietMs, this.#look);
   }
 
-  /** Reports other activity, which postpones the timer by `forMs`. */
+  /** Reports other activity, which postpones the timer until at least `forMs` from now, within the maximum delay. */
   disturb(forMs = this.#options.quietMs): void {
     this.#quietFromMs = Math.max(this.#quietFromMs, this.#options.clock.monotonicMs() + forMs);
   }

@@ -1,7 +1,7 @@
 /** Measures the utilization of this thread's event loop, for callers that can postpone work. */
 import { performance } from 'node:perf_hooks';
 
-/** A shorter window would be noisy: one garbage collection could fill it. */
+/** The sampling window. A shorter one would be noisy, because one garbage collection could fill it. */
 const windowMs = 250;
 /** The utilization at which the loop counts as busy. */
 const busyShare = 0.3;

@@ -9,11 +9,11 @@
  * }
  * ```
  *
- * All loops in a thread share one slice per turn, so a request waits for one slice however many loops are running.
- * Every loop advances by at least one item per turn, and the loops take turns at using the rest of the slice.
+ * All loops in a thread share one slice per event loop turn, so a request waits for one slice however many loops are
+ * running. Every loop advances by at least one item per turn, and the loops alternate in using the rest of the slice.
  *
- * A slice lasts as long as the loops waited for it. They therefore get half of an overloaded thread, and cannot be
- * starved by the requests that create their work.
+ * A slice lasts as long as the loops waited for it, within bounds. The loops therefore get up to half of a busy thread,
+ * and cannot be starved by the requests that create their work.
  */
 import { TimeBudget } from './time-budget.ts';
 
@@ -32,12 +32,12 @@ function beginSlice(): void {
   last!();
 }
 
-/** The number of backlog loops that will resume in the next turn. */
+/** The number of loops with `isBacklog` that will resume in the next event loop turn. */
 let backlogs = 0;
 
 /**
- * Resolves in a later turn, once no backlog loop is running, or after `mostMs`. Callers use it to batch the output of
- * such loops: a message with a hundred changes costs little more than a message with one.
+ * Resolves in a later event loop turn, once no loop with `isBacklog` is running, or after `mostMs`. Callers use it to
+ * batch the output of these loops: a message with a hundred changes costs little more than a message with one.
  */
 export async function backlogsDone(mostMs: number): Promise<void> {
   const untilMs = performance.now() + mostMs;

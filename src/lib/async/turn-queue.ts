@@ -15,7 +15,7 @@
  */
 import { TimeBudget } from './time-budget.ts';
 
-/** The cost that passes per turn without waiting. */
+/** The total cost of the callers that may proceed without waiting in one event loop turn. */
 const freeCostPerTurn = 32;
 const shortestBudgetMs = 10;
 

@@ -4,7 +4,7 @@ import type { Value } from './values.ts';
 interface Node {
   /** Unique within one expression. */
   readonly id: number;
-  /** Index in the source, for messages. */
+  /** The index in the source text, for error messages. */
   readonly offset: number;
 }
 

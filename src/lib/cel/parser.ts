@@ -86,7 +86,7 @@ class Parser {
     return this.#logical('||', '_||_', () => this.#logical('&&', '_&&_', () => this.#binary(0)));
   }
 
-  /** Long chains become a balanced tree, so that nothing recurses deeply over them. */
+  /** Parses a chain of `||` or `&&` into a balanced tree, so that a long chain does not cause deep recursion. */
   #logical(sign: string, name: string, operand: () => Expression): Expression {
     const terms = [operand()];
     const offsets: number[] = [];

@@ -5,7 +5,7 @@ import { CelEvaluationError } from './errors.ts';
 const second = 1_000_000_000n;
 
 export class Timestamp {
-  /** Since 1970-01-01T00:00:00Z. */
+  /** The nanoseconds since 1970-01-01T00:00:00Z. */
   readonly nanos: bigint;
 
   constructor(nanos: bigint) {

@@ -312,7 +312,7 @@ function isPlain(value: object): value is Record<string, unknown> {
   return prototype === Object.prototype || prototype === null;
 }
 
-/** The reverse of `fromJson`; whole numbers become numbers, or stay bigint beyond 2^53. */
+/** The reverse of `fromJson`. Integers become numbers, or stay bigint outside the safe integer range. */
 export function unwrap(value: Value): unknown {
   if (value === null) return null;
   if (typeof value === 'bigint') return safeNumber(value);

@@ -34,7 +34,7 @@ function watch(port: number): { ended: Promise<void>; watch: LifelineWatch } {
   return { ended: promise, watch: line };
 }
 
-/** Kills such a process, and returns which closed first: its lifeline or its own socket. */
+/** Starts and kills the program above, and returns which closed first: its lifeline or its own socket. */
 async function firstToEnd(): Promise<string> {
   const free = [await freePort(), await freePort()].map(String);
   const child = spawn(process.execPath, ['--input-type=module', '--eval', program, ...free], {
@@ -53,7 +53,7 @@ async function firstToEnd(): Promise<string> {
 test('the lifeline of a killed process is cut before its own sockets are closed', async () => {
   const first: string[] = [];
   for (let kill = 0; kill < 6; kill++) first.push(await firstToEnd());
-  // Allow one miss on a busy machine.
+  // Allows the opposite order once, which can happen on a busy machine.
   expect(first.filter((one) => one === 'lifeline').length).toBeGreaterThanOrEqual(5);
 }, 60_000);
 

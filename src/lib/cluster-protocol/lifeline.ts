@@ -19,14 +19,17 @@ import { type AddressInfo, connect, createServer, type Server, type Socket } fro
 import type { Writable } from 'node:stream';
 import { dependentCommand } from '../process/dependent-process.ts';
 
-/** A machine that disappeared does not close its connections. */
+/**
+ * The idle time before TCP keep-alive probes start. They detect a machine that disappeared without closing its
+ * connections.
+ */
 const keepaliveMs = 5_000;
 /**
  * The delay before reconnecting after repeated quick disconnects. Another program may own the port and close every
  * connection.
  */
 const steadyMs = 1_000;
-/** More members than a cluster has. */
+/** The listen backlog, which must hold a connection from every member of the cluster. */
 const backlog = 64;
 
 /** The HTTP response header that gives the responding host's lifeline port. */
@@ -62,7 +65,10 @@ export async function holdLifeline(host: string, port: number): Promise<Lifeline
   }
 }
 
-/** Call this from a second thread, which must then live as long as the process. */
+/**
+ * Spawns the tie process, which keeps `descriptor` open. Call this from a second thread, which must then live as long
+ * as the process.
+ */
 export async function tieLifeline(descriptor: number): Promise<void> {
   await start(descriptor);
 }
@@ -126,7 +132,8 @@ export class LifelineWatch {
     socket.on('close', () => {
       if (this.#socket !== socket) return;
       this.#socket = undefined;
-      // A connection can break for many reasons. Only a refused reconnect proves that the holder has exited.
+      // A connection can break for many reasons. Only a refused reconnect proves that the peer's helper process has
+      // exited.
       const hasty = again && performance.now() - sinceMs < steadyMs;
       if (open && hasty) this.#timer = setTimeout(() => this.#connect(true), steadyMs);
       else if (open) this.#connect(true);

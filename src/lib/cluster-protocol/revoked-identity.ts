@@ -1,4 +1,4 @@
-/** Certificates with this common name that were issued until `cutoffMs` are refused. */
+/** Certificates with this common name that were issued at or before `cutoffMs` are refused. */
 export interface RevokedIdentity {
   readonly name: string;
   readonly cutoffMs: number;

@@ -1,8 +1,11 @@
-/** What a master's ports need of its serving state (`src/server/serving/serving-state.ts`). */
+/** The interface through which a master's listeners read its serving state (`src/server/serving/serving-state.ts`). */
 export interface Serving {
-  /** Why this master's replica may be stale. Undefined while it may serve watches. */
+  /** Returns why this master's replica may be stale, or undefined while it may serve watches. */
   staleReason(): string | undefined;
-  /** Aborts when the replica may be stale, and is already aborted while it is. Take a new one for each watch. */
+  /**
+   * Returns a signal that aborts when the replica may have become stale, or is already aborted if it may be stale now.
+   * Get a new signal for each watch.
+   */
   watchSignal(): AbortSignal;
   /** Calls the listener after every change of state, until the returned function is called. */
   onChange(listener: () => void): () => void;

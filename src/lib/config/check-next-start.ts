@@ -1,5 +1,6 @@
 /**
- * Validates the configuration before a restart, because a process that exits with an invalid one would not start again.
+ * Validates the configuration before a restart, because a process with an invalid configuration would exit and not
+ * start again.
  */
 import { programState } from '../process/program.ts';
 import { readConfigObject } from './read-config.ts';

@@ -34,7 +34,7 @@ export type Field = Value & About;
 export type Fields = Readonly<Record<string, Field>>;
 
 type KeysOf<T> = T extends unknown ? keyof T : never;
-/** Every field of `T` and no other. */
+/** A description that has an entry for every field of `T`, and no other entries. */
 export type FieldsOf<T> = Readonly<Record<KeysOf<T>, Field>>;
 
 /** The `max` of numbers that have no meaningful upper bound. */

@@ -7,7 +7,7 @@ import { writeDurably } from '../tls/pair-files.ts';
 import { makeDirectory, makeDirectorySync, removeDurablySync, replaceFile, replaceFileSync } from './durable-file.ts';
 import { writeKept } from './state-file.ts';
 
-/** Every sync, under the name that the file had at that moment. `failure` fails the syncs of matching paths. */
+/** Records every sync under the name that the file had at that moment. `failure` fails the syncs of matching paths. */
 const disk = vi.hoisted(() => ({
   synced: [] as string[],
   failure: undefined as { path: RegExp; code: string } | undefined,

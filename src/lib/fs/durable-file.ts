@@ -1,6 +1,7 @@
 /**
- * The one way to write a file that must survive a power cut. When a function returns, the content and the directory
- * entry are on disk. A reader, and the host after a cut, sees the whole old content or the whole new content.
+ * Use these functions for every file that must survive a power cut. When a function returns, the content and the
+ * directory entry are on disk. A reader sees either the whole old content or the whole new content, also after a power
+ * cut.
  */
 import { randomBytes } from 'node:crypto';
 import { closeSync, existsSync, fsyncSync, mkdirSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -38,25 +39,25 @@ export function replaceFileSync(path: string, content: string | Uint8Array, mode
   }
 }
 
-/** The content of `from` must be synced already. */
+/** Renames a file and syncs the parent directories. The caller must first sync the content of `from`. */
 export async function renameDurably(from: string, to: string): Promise<void> {
   await rename(from, to);
   for (const directory of parentsOf(from, to)) await syncDirectory(directory);
 }
 
-/** The content of `from` must be synced already. */
+/** Renames a file and syncs the parent directories. The caller must first sync the content of `from`. */
 export function renameDurablySync(from: string, to: string): void {
   renameSync(from, to);
   for (const directory of parentsOf(from, to)) syncDirectorySync(directory);
 }
 
-/** Also creates missing parents. */
+/** Creates a directory and its missing parents, and syncs the new directory entries. */
 export async function makeDirectory(path: string, mode = 0o700): Promise<void> {
   const first = await mkdir(resolve(path), { recursive: true, mode });
   for (const directory of changedDirectories(path, first)) await syncDirectory(directory);
 }
 
-/** Also creates missing parents. */
+/** Creates a directory and its missing parents, and syncs the new directory entries. */
 export function makeDirectorySync(path: string, mode = 0o700): void {
   const first = mkdirSync(resolve(path), { recursive: true, mode });
   for (const directory of changedDirectories(path, first)) syncDirectorySync(directory);
@@ -98,12 +99,15 @@ export function syncDirectorySync(path: string): void {
   }
 }
 
-/** Some shared file systems cannot sync a directory, and a user cannot open one that is writable but not readable. */
+/**
+ * Rethrows the error unless it means that the directory cannot be synced at all. Some shared file systems cannot sync a
+ * directory, and a user cannot open a directory that is writable but not readable.
+ */
 function unlessUnsupported(error: unknown): void {
   if (!['EINVAL', 'ENOTSUP', 'EACCES'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
 }
 
-/** The name is unique, because threads and processes may write one file at once. It is never an existing link. */
+/** Returns a random name next to `path`, because several threads and processes may write the same file at once. */
 function temporaryPath(path: string): string {
   return `${path}.${randomBytes(6).toString('hex')}.tmp`;
 }

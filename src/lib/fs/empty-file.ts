@@ -1,9 +1,14 @@
 /**
- * Earlier versions did not sync keys and configuration, so a power cut soon after they were written left them empty.
+ * Detects empty key and configuration files. Earlier versions did not sync them, so a power cut soon after a write
+ * could leave them empty.
  */
 import { statSync } from 'node:fs';
 
-/** Missing files are left to the code that reads them. @throws Error that names every empty file */
+/**
+ * Ignores missing files, which the code that reads them reports.
+ *
+ * @throws Error that names every empty file
+ */
 export function refuseEmptyFiles(files: readonly (string | undefined)[]): void {
   const empty = [...new Set(files)].filter((file) => file !== undefined && isEmptyFile(file));
   if (empty.length === 0) return;
@@ -17,7 +22,7 @@ export function refuseEmptyFiles(files: readonly (string | undefined)[]): void {
 function isEmptyFile(path: string): boolean {
   try {
     const stats = statSync(path);
-    // A pipe also reports size 0.
+    // Only regular files count, because a pipe also reports size 0.
     return stats.isFile() && stats.size === 0;
   } catch {
     // The code that reads the file reports why it is inaccessible.

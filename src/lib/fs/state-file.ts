@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { makeDirectorySync, replaceFileSync } from './durable-file.ts';
 
-/** Returns undefined if the file is missing or unreadable. The caller validates the content. */
+/** Returns undefined if the file is missing, unreadable or not valid JSON. The caller validates the content. */
 export function readKept(file: string): unknown {
   try {
     return JSON.parse(readFileSync(file, 'utf8'));

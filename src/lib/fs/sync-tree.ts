@@ -15,7 +15,7 @@ export async function syncTree(directory: string): Promise<void> {
   try {
     await syncEach(directory);
   } catch (error) {
-    // A name that is not UTF-8 cannot be opened as a string.
+    // Falls back to syncing the whole file system on ENOENT, which occurs for a file name that is not valid UTF-8.
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
     await syncFileSystem(directory);
   }

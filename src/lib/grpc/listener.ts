@@ -18,8 +18,9 @@ const handshakeTimeoutMs = 10_000;
 /** At most this many TLS handshakes begin in one turn of the event loop. */
 const sockets = 16;
 /**
- * The backlog is short so that an accepted client is served before it times out. With a long one, thousands of agents
- * that connect at once would all time out in it, and the server would handshake only with clients that have left.
+ * The listen backlog is short, so that an accepted client is served before it times out. With a long backlog, thousands
+ * of agents that connect at once would all time out while they wait, and the server would handshake only with clients
+ * that have already given up.
  */
 const backlog = 32 * sockets;
 

@@ -4,7 +4,7 @@ import { http2SessionLimits } from '../http/http2-limits.ts';
 /** Disables channelz, whose statistics for each connection, call and message are unused. */
 export const withoutChannelz = { 'grpc.enable_channelz': 0 } as const;
 
-/** A grpc-js server that keeps the connections of busy clients. */
+/** Creates a grpc-js server with raised HTTP/2 limits, so that it does not close the connections of busy clients. */
 export function createGrpcServer(options: grpc.ServerOptions): grpc.Server {
   const server = new grpc.Server({ ...withoutChannelz, ...options });
   // grpc-js has no options for these limits, but passes this object to node:http2.

@@ -161,7 +161,8 @@ export class GrpcClient<S extends DescService> {
     return new Promise((resolve, reject) => {
       this.#client.waitForReady(Date.now() + timeoutMs, (error) => {
         if (!error) resolve();
-        // Nothing has failed yet, and probing for a reason would cost a busy server another handshake.
+        // While the channel is still connecting, rejects without a diagnostic connection: nothing has failed yet, and
+        // it would cost a busy server another handshake.
         else if (this.state === grpc.connectivityState.CONNECTING) reject(error);
         else this.#rejectWithReason(error, reject);
       });
@@ -241,7 +242,10 @@ function dialledHost(name: string): string {
   return name.startsWith(addressPrefix) ? Buffer.from(name.slice(addressPrefix.length), 'hex').toString() : name;
 }
 
-/** Mutual TLS: a client without a certificate of our CA is refused at the handshake. */
+/**
+ * Returns server credentials for mutual TLS. A client without a certificate signed by the CA in `caFile` is refused at
+ * the handshake.
+ */
 export function serverCredentials(tls: TlsFiles): grpc.ServerCredentials {
   return grpc.ServerCredentials.createSsl(
     readFileSync(tls.caFile),

@@ -1,6 +1,6 @@
 /**
- * One gRPC call on an HTTP/2 stream. {@link Call} has the handlers' API, and a second set of methods for the connection
- * only.
+ * One gRPC call on an HTTP/2 stream. {@link Call} has methods for handlers, and a second set that only the connection
+ * calls.
  */
 import { gunzipSync } from 'node:zlib';
 import { errorCode, messagePrefixBytes } from './frames.ts';
@@ -301,7 +301,7 @@ export class Call extends ServerStream {
     this.#credit();
   }
 
-  /** Returns undefined after failing the call. */
+  /** Returns the decompressed message. If that is not possible, fails the call and returns undefined. */
   #decompressed(message: Buffer): Buffer | undefined {
     const encoding = this.header('grpc-encoding') ?? 'identity';
     if (encoding !== 'gzip') {

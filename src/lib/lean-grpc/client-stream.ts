@@ -64,7 +64,7 @@ export class ClientStream {
   #keepalive: NodeJS.Timeout | undefined;
   #ended = false;
   #unflushed: Buffer[] = [];
-  /** Written by the owner and not yet accepted by the socket. */
+  /** The number of bytes that the owner has written and the socket has not yet accepted. */
   #unsentBytes = 0;
   #partialResponse: Buffer | undefined;
 
@@ -78,12 +78,12 @@ export class ClientStream {
     this.#socket.on('close', () => this.#end(grpcStatus.unavailable, 'the connection was closed'));
   }
 
-  /** If this is false, `onDrain` follows. */
+  /** Whether the owner may write more. If this is false, `onDrain` is called when it becomes true again. */
   get writable(): boolean {
     return this.#unsentBytes < highWaterBytes;
   }
 
-  /** The message is copied. */
+  /** Buffers a copy of the message until the next {@link flush}. */
   write(message: Uint8Array): void {
     if (this.#ended) return;
     const framed = Buffer.allocUnsafe(messagePrefixBytes + message.length);
@@ -106,13 +106,14 @@ export class ClientStream {
     });
   }
 
-  /** No callback is called after this. */
+  /** Closes the connection. No callback is called after this. */
   close(): void {
     if (this.#ended) return;
     this.#ended = true;
     clearInterval(this.#keepalive);
     this.#unflushed = [];
-    // node:http2 writes at the end of the turn. The last flush may hold a leader's request to take over.
+    // Destroys the connection in the next event loop turn, because node:http2 writes only at the end of this one. The
+    // last flush may contain a Raft leader's request to transfer leadership.
     setImmediate(() => {
       this.#session?.destroy();
       this.#socket.destroy();
@@ -152,7 +153,7 @@ export class ClientStream {
   #onHeaders(headers: IncomingHttpHeaders): void {
     const { 'grpc-status': status, 'grpc-message': message = '', ':status': httpStatus = 200 } = headers;
     if (status !== undefined) {
-      // Messages that arrived before the status are still in the stream's buffer.
+      // First delivers the messages that arrived before the status and are still in the stream's buffer.
       while (this.#call!.readableLength > 0 && !this.#ended) this.#call!.read();
       this.#end(Number(status) as GrpcStatus, decodeMessage(String(message)));
     } else if (Number(httpStatus) !== 200) this.#end(grpcStatus.unavailable, `HTTP status ${httpStatus}`);
@@ -173,7 +174,10 @@ export class ClientStream {
     this.#partialResponse = bytes.length > 0 ? bytes : undefined;
   }
 
-  /** Any received byte counts, because on a slow link a ping waits behind the data that was sent before it. */
+  /**
+   * Pings a silent server, and fails the stream if it stays silent. Any received byte counts as a response, because on
+   * a slow link a ping waits behind the data that was sent before it.
+   */
   #watchLiveness(session: ClientHttp2Session): void {
     let lastBytesRead = -1;
     let wasSilent = false;

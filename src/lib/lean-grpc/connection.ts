@@ -391,7 +391,10 @@ export class ServerConnection implements CallTransport, HttpTransport {
     else stream.halfClosed();
   }
 
-  /** Only HEADERS and PRIORITY may arrive on an idle stream. Returns whether the connection was closed for that. */
+  /**
+   * Closes the connection and returns true if the stream is idle, because only HEADERS and PRIORITY may arrive on an
+   * idle stream.
+   */
   #refuseIdle(stream: number): boolean {
     if (!this.#ids.isIdle(stream)) return false;
     this.#goAway(errorCode.protocol, `stream ${stream} was never opened`);
@@ -454,7 +457,10 @@ export class ServerConnection implements CallTransport, HttpTransport {
     }
   }
 
-  /** No handler reads a request's trailers. */
+  /**
+   * Handles HEADERS on a stream that was already opened. Valid trailers only end the request, because no handler reads
+   * them.
+   */
   #trailers(id: number, isValid: boolean): void {
     const stream = this.#streams.get(id);
     if (!stream) {
@@ -575,7 +581,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
     if (!stream.remoteEnded) this.#sendReset(stream.id, errorCode.none);
     this.#wantFlush();
     this.#forget(stream, false);
-    // No other call is open, so there are no further responses to batch.
+    // If no other call is open, flushes early, because there are no further responses to batch.
     if (this.#streams.size === 0) queueMicrotask(this.#flushNow);
   }
 

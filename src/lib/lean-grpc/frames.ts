@@ -42,7 +42,7 @@ export const setting = {
 
 export const preface: Buffer = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
 export const frameHeaderBytes = 9;
-/** The HTTP/2 default, used in both directions. */
+/** The maximum size of a frame's payload. This is the HTTP/2 default, and applies in both directions. */
 export const maxFrameBytes = 16_384;
 export const defaultWindowBytes = 65_535;
 export const maxWindowBytes = 2 ** 31 - 1;

@@ -91,7 +91,7 @@ const bytes = fc.uint8Array({ maxLength: 300, size: 'max' });
 const ending = fc.constantFrom(0, flag.endStream);
 const amount = fc.constantFrom(1, 4_096, 20_000, 65_535, 2 ** 31 - 1, 0);
 const path = fc.constantFrom(...methods.keys(), '/t/Unknown', '/http');
-/** A step gets the newest stream ID; opening steps get a new one. */
+/** Each step receives the newest stream ID. A step that opens a stream receives a new ID. */
 const opening = fc.tuple(path, ending, fc.nat(20)).map(([name, flags, cut]) => ({
   opens: true,
   make: (id: number) =>

@@ -202,7 +202,7 @@ export class ResponseHeaders {
     return this.#resized(encodeLiteral(':status', String(status)), encodeLiteral('content-type', type));
   }
 
-  /** Must be called after {@link head}. */
+  /** Returns the trailers of a successful call. Must be called after {@link head}. */
   trailersOk(): Buffer {
     if (!this.#table) return this.#resized(encodeLiteral('grpc-status', '0'));
     if (!this.#sentStatusOk) {
@@ -212,7 +212,10 @@ export class ResponseHeaders {
     return statusOkReference;
   }
 
-  /** `accepted` lists the supported message encodings, for a client that used another. */
+  /**
+   * Returns the trailers of a failed call. `accepted` lists the supported message encodings, for a client that used an
+   * unsupported one.
+   */
   trailersError(status: number, message: string, accepted?: string): Buffer {
     const more = accepted === undefined ? [] : [encodeLiteral('grpc-accept-encoding', accepted)];
     return this.#resized(encodeLiteral('grpc-status', String(status)), encodeLiteral('grpc-message', message), ...more);

@@ -29,7 +29,7 @@ export const maxHttpBodyBytes = 4 * 1024 * 1024;
 export const streamWindowBytes = maxMessageBytes + 64 * 1024;
 /** The flow-control window of a connection. */
 export const connectionWindowBytes = 8 * 1024 * 1024;
-/** A connection that has not begun to speak HTTP/2 after this time is closed. */
+/** A connection that has not sent the HTTP/2 preface after this time is closed. */
 export const handshakeTimeoutMs = 10_000;
 /** A silent connection is pinged after the interval, and closed if it does not respond within the timeout. */
 export const keepaliveIntervalMs = 120_000;

@@ -9,15 +9,15 @@ export interface Ending {
   readonly message: string;
 }
 
-/** A part costs about 100 bytes beyond its content, so smaller ones are joined. */
+/** A buffered part of a request costs about 100 bytes beyond its content, so parts smaller than this are joined. */
 const minPartBytes = 1_024;
 
-/** Appends a copy of some of a request's bytes: a few bytes must not keep a whole network buffer alive. */
+/** Appends a copy of `bytes` to `parts`. Copying prevents a few bytes from keeping a whole network buffer alive. */
 export function keepPart(parts: Buffer[], bytes: Buffer): void {
   const last = parts.at(-1);
   const joins = last !== undefined && last.length < minPartBytes;
   if (joins) parts.pop();
-  // Not from Node's pool, where one part would keep the whole slab alive.
+  // Allocates outside the Buffer pool of Node.js, where one part would keep the whole pool alive.
   const part = Buffer.allocUnsafeSlow((joins ? last.length : 0) + bytes.length);
   bytes.copy(part, joins ? last.copy(part) : 0);
   parts.push(part);
@@ -66,6 +66,6 @@ export abstract class ServerStream {
   abstract halfClosed(): void;
   /** Called when the send queue becomes empty. */
   abstract drained(): void;
-  /** The connection calls it once, when nothing of this stream will follow in either direction. */
+  /** Called once by the connection, when this stream has no more frames in either direction. */
   abstract close(cancelled: boolean): void;
 }

@@ -29,7 +29,10 @@ import {
 export interface LeanServerOptions {
   /** Keyed by path: `/package.Service/Method`. */
   readonly methods: ReadonlyMap<string, Method>;
-  /** PEM files. Clients must have a certificate of this CA. Absent: plain text, for tests. */
+  /**
+   * The certificates, as PEM files or PEM data. Clients must have a certificate signed by this CA. If absent,
+   * connections are unencrypted, for tests.
+   */
   readonly tls?: { readonly caFile: string; readonly certFile: string; readonly keyFile: string } | TlsPems | undefined;
   readonly limits?: Partial<LeanLimits> | undefined;
   /**
@@ -125,7 +128,7 @@ export class LeanServer {
     return this.#sockets.size;
   }
 
-  /** Resolves to the port. */
+  /** Starts listening, and resolves to the bound port. */
   async listen(host: string, port: number): Promise<number> {
     const sockets = this.#options.acceptors ?? 1;
     const backlog = sockets * backlogPerSocket;
@@ -177,7 +180,10 @@ export class LeanServer {
     socket.on('error', () => socket.destroy());
   }
 
-  /** A client without an accepted certificate gets the reason in response to every call, and is then disconnected. */
+  /**
+   * Handles a completed TLS handshake. A client whose certificate is rejected gets the reason in response to every
+   * call, and is then disconnected.
+   */
   #secured(socket: TLSSocket): void {
     const problem = admitClient(socket, this.#ca!, this.#refusals);
     if (socket.alpnProtocol === notesProtocol) return;

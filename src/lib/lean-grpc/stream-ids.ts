@@ -1,6 +1,8 @@
 /** Tracks the state of a connection's idle and closed streams (RFC 9113, section 5.1) in bounded memory. */
 
-/** For older resets, only the highest stream ID is kept. */
+/**
+ * The number of reset streams that are remembered individually. For older resets, only the highest stream ID is kept.
+ */
 const maxRememberedResets = 256;
 
 export class StreamIds {

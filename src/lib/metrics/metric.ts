@@ -121,7 +121,10 @@ export class Gauge extends Family<Value> implements Metric {
 
 /** Native bucket `i` ends at 2^(i / 2^nativeSchema): each is 9% wider than the one before. */
 export const nativeSchema = 3;
-/** About a microsecond, which limits durations of up to a day to 300 buckets. */
+/**
+ * Values up to this threshold, about a microsecond, go to the zero bucket. Durations of up to a day then need at most
+ * 300 buckets.
+ */
 export const nativeZeroThreshold = 2 ** -20;
 
 /** The exponential buckets of a native histogram. */

@@ -26,7 +26,7 @@ test('a native histogram has both kinds of buckets, and a metric without series 
   const histogram = messages(metric!, 7)[0]!;
   const counts = (bytes: Uint8Array, number: number) => fields(bytes, number, (reader) => reader.uint32());
   expect([counts(histogram, 1), counts(messages(histogram, 3)[0]!, 1), counts(histogram, 7)]).toEqual([[5], [4], [1]]);
-  // Bucket i ends at 2^(i/8): the values are in -8, 0, 0 and 1.
+  // Bucket i ends at 2^(i/8), so the four nonzero values are in buckets -8, 0, 0 and 1.
   const spans = messages(histogram, 12).map((span) => [...fields(span, 1, (one) => one.sint32()), ...counts(span, 2)]);
   expect(spans).toEqual([
     [-8, 1],

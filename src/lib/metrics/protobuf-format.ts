@@ -50,7 +50,7 @@ function writeHistogram(out: BinaryWriter, { bounds, counts, sum, native }: Obse
   if (native) writeNative(out, native);
 }
 
-/** Buckets are spans of adjacent indexes, and each count is the difference from the one before. */
+/** Writes the buckets as spans of adjacent indexes, and each count as the difference from the previous count. */
 function writeNative(out: BinaryWriter, { zeroCount, counts }: NativeBuckets): void {
   out.tag(5, Varint).sint32(nativeSchema).tag(6, Bit64).double(nativeZeroThreshold).tag(7, Varint).uint64(zeroCount);
   const spans: { readonly offset: number; length: number }[] = [];

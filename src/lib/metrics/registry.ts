@@ -20,8 +20,8 @@ export class MetricsRegistry {
   }
 
   /**
-   * `read` runs at every collection. A later metric with the same name replaces this one. Aborting `signal` unregisters
-   * it.
+   * Registers a metric whose `read` runs at every collection. A later metric with the same name replaces it. Aborting
+   * `signal` unregisters it.
    */
   sampled(
     described: Described & { readonly type: 'counter' | 'gauge' },

@@ -183,7 +183,11 @@ export class MsgpackReader {
   }
 }
 
-/** @throws MsgpackError for an array, map or extension */
+/**
+ * Converts a scalar value to a string. `what` names the value in the error.
+ *
+ * @throws MsgpackError for an array, map or extension
+ */
 export function scalarText(value: MsgpackValue, what: string): string {
   if (typeof value === 'object' && value !== null && !Buffer.isBuffer(value))
     throw new MsgpackError(`${what} is not a string or number`);

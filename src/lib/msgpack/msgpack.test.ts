@@ -57,7 +57,7 @@ test('round-trips values however the stream is split into chunks', () => {
   fc.assert(property, { seed: 20, numRuns: 200 });
 });
 
-// From the examples and tables of the specification.
+// These cases come from the examples and tables of the MessagePack specification.
 test.each<[string, MsgpackValue]>([
   ['82a7636f6d70616374c3a6736368656d6100', { compact: true, schema: 0 }],
   ['cd0100', 256],

@@ -6,10 +6,13 @@ import { createServer, type ListenOptions, type Server } from 'node:net';
 
 export interface AcceptorOptions {
   readonly host: string;
-  /** With 0, and on systems other than Linux, there is only one socket. */
+  /** With port 0, and on systems other than Linux, only one socket is used. */
   readonly port: number;
   readonly sockets: number;
-  /** Connections that may wait in the kernel, shared among the sockets. Clients beyond it retransmit their SYN. */
+  /**
+   * The number of connections that may wait in the kernel, divided among the sockets. Further clients retransmit their
+   * SYN.
+   */
   readonly backlog: number;
 }
 
@@ -23,8 +26,8 @@ export async function listenWithAcceptors(server: Server, options: AcceptorOptio
   const sockets = port !== 0 && process.platform === 'linux' ? options.sockets : 1;
   const reusePort = sockets > 1;
   if (reusePort) {
-    // With `reusePort`, binding succeeds even if another such server has the port, so first check with an exclusive
-    // bind.
+    // With `reusePort`, binding succeeds even if another server that uses `reusePort` has the port, so first check with
+    // an exclusive bind.
     const probe = createServer((socket) => server.emit('connection', socket));
     await listening(probe, { host, port });
     probe.close();

@@ -1,4 +1,7 @@
-/** Whether a configured address belongs to this machine. Binding it proves nothing where `ip_nonlocal_bind` is set. */
+/**
+ * Checks whether a configured address belongs to this machine. A successful bind does not prove that if
+ * `ip_nonlocal_bind` is set.
+ */
 import { existsSync, readFileSync } from 'node:fs';
 import { isIP, isIPv6, SocketAddress } from 'node:net';
 import { networkInterfaces } from 'node:os';
@@ -20,13 +23,16 @@ export function lacksAddress(host: string): boolean {
   }
 }
 
-/** Unlike `networkInterfaces`, these include the IPv4 addresses of links without a carrier. */
+/**
+ * Returns the local IPv4 addresses from the routing tables. Unlike `networkInterfaces`, this includes the addresses of
+ * links without a carrier.
+ */
 function localRoutes(): string[] {
   if (!existsSync(routingTables)) return [];
   return [...readFileSync(routingTables, 'utf8').matchAll(/-- (\S+)\n\s+\/32 host LOCAL/g)].map((match) => match[1]!);
 }
 
-/** The message for logs and conditions; undefined while the machine has the address. */
+/** Returns the message for logs and conditions if the machine lacks the address, and otherwise undefined. */
 export function missingAddressProblem(host: string): string | undefined {
   if (!lacksAddress(host)) return undefined;
   return `this machine does not have its configured address ${host}. If its address has changed, run "trimast set-address" on it`;

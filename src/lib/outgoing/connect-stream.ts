@@ -18,7 +18,7 @@ export interface StreamOptions extends Reach {
   readonly serverName?: string | undefined;
   /** The ALPN protocols to offer. Default: none. */
   readonly protocols?: readonly string[] | undefined;
-  /** The timeout for TCP and TLS setup together. Default: 10,000. */
+  /** The timeout in milliseconds for TCP and TLS setup together. Default: 10,000. */
   readonly connectTimeoutMs?: number | undefined;
 }
 

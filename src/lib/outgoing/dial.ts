@@ -11,7 +11,8 @@ export interface Destination {
   readonly port: number;
   readonly protocol: 'tcp' | 'udp';
   /**
-   * Whether a proxy makes the connection, so that the route is only checked. The name may resolve only at the proxy.
+   * True if a proxy makes the connection. `route` then only checks that the destination is allowed, and the name may be
+   * resolvable only at the proxy.
    */
   readonly isProxied?: boolean | undefined;
 }

@@ -1,6 +1,7 @@
 /**
- * Loads the root CAs from the locations that Go programs such as Kubernetes use, plus those bundled with Node.js. A
- * company's private CA is only in the former, and a machine without a CA bundle has only the latter.
+ * Loads the root CAs from the system locations that Go programs such as Kubernetes use, plus the CAs bundled with
+ * Node.js. A company's private CA is only in the system locations, and a machine without a CA bundle has only the CAs
+ * of Node.js.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

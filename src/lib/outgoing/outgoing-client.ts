@@ -186,7 +186,7 @@ function answerTo(
     asked.on('error', reject);
     asked.setTimeout(silenceMs);
     asked.on('timeout', () => {
-      // The socket is idle because the caller has not read the buffered data, so keep waiting.
+      // If the socket is idle because the caller has not read the buffered data, keep waiting.
       if (answer && answer.readableLength > 0) asked.setTimeout(silenceMs);
       else {
         const silent = new Error(`no data was received for ${silenceMs / 1000} s`);

@@ -10,7 +10,7 @@ child.once('spawn', () => console.log(child.pid));
 setInterval(() => {}, 1_000);
 `;
 
-/** A zombie process counts as not running. */
+/** Whether the process is running. A zombie counts as not running. */
 function runs(pid: number): boolean {
   const stat = `/proc/${pid}/stat`;
   return existsSync(stat) && !/\) [ZX] /.test(readFileSync(stat, 'utf8'));

@@ -12,7 +12,7 @@ export interface ProcessEntry {
   readonly name: string;
 }
 
-/** Leaves out zombies. */
+/** Lists the running processes, without zombies. */
 export async function listProcesses(): Promise<ProcessEntry[]> {
   const entries: ProcessEntry[] = [];
   for (const pid of (await readdir('/proc').catch(() => [])).map(Number).filter(Number.isInteger)) {
@@ -22,7 +22,10 @@ export async function listProcesses(): Promise<ProcessEntry[]> {
   return entries;
 }
 
-/** Can block for as long as the process hangs, for example on a frozen file system. */
+/**
+ * Returns the process's command line. The read can block for as long as the process hangs, for example on a frozen file
+ * system.
+ */
 export async function readCommand(pid: number): Promise<string[]> {
   return (await readProcessFile(pid, 'cmdline')).split('\0');
 }
@@ -32,7 +35,7 @@ export function readProcessFile(pid: number, name: string): Promise<string> {
   return readFile(`/proc/${pid}/${name}`, 'utf8').catch(() => '');
 }
 
-/** Ignores a process that has already exited. */
+/** Sends a signal, and ignores a process that has already exited. */
 export function signalProcess(pid: number, signal: NodeJS.Signals): void {
   try {
     process.kill(pid, signal);

@@ -5,7 +5,10 @@ import { fileURLToPath } from 'node:url';
 import { flushLog } from '../logger.ts';
 import { optionsForRestart } from '../runtime-tuning/runtime-flags.ts';
 
-/** In a checkout, members run from a bundle built from this module (src/cli/host/member-program.ts). */
+/**
+ * The source of the entry point of cluster members. In a checkout, they run from a bundle built from that file
+ * (src/cli/host/member-program.ts).
+ */
 const memberSource = fileURLToPath(new URL('../../cli/member-main.ts', import.meta.url));
 /** `EX_TEMPFAIL`, which asks the supervisor for a restart if the process cannot re-execute itself. */
 const restartExitCode = 75;

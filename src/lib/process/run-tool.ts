@@ -4,7 +4,11 @@ import { execFile } from 'node:child_process';
 const timeoutMs = 60_000;
 const maxOutputBytes = 64 * 1024 * 1024;
 
-/** Returns its standard output. @throws Error with its message; see {@link isMissingTool} */
+/**
+ * Returns the tool's standard output.
+ *
+ * @throws Error with the tool's standard error; see {@link isMissingTool}
+ */
 export function runTool(program: string, args: readonly string[], input = ''): Promise<string> {
   return new Promise((resolve, reject) => {
     const env = { ...process.env, LC_ALL: 'C', PATH: `${process.env.PATH ?? '/usr/bin'}:/usr/sbin:/sbin` };
@@ -13,7 +17,7 @@ export function runTool(program: string, args: readonly string[], input = ''): P
       if (cause) reject(new Error(`${program} failed: ${stderr.trim() || cause.message}`, { cause }));
       else resolve(stdout);
     });
-    // A tool that exits without reading its input reports the reason itself.
+    // Ignores errors on stdin: a tool that exits without reading its input reports the reason itself.
     stdin?.on('error', () => stdin.destroy()).end(input);
   });
 }

@@ -3,8 +3,9 @@ const slabBytes = 64 * 1024;
 const maxPart = 1 / 4;
 
 /**
- * Copies bytes that will be retained for a while. Node.js cuts small Buffers from 64 KiB pools, and one retained Buffer
- * keeps its whole pool alive. Here only consecutive copies share memory.
+ * Copies bytes that will be retained for a while. Node.js allocates small Buffers from 64 KiB pools, and one retained
+ * Buffer keeps its whole pool alive. In an arena, a copy shares its slab only with the copies made just before and
+ * after it.
  */
 export class BufferArena {
   #slab = Buffer.alloc(0);

@@ -1,5 +1,6 @@
 /**
- * Node.js cuts small Buffers out of a 64 KiB pool, and one live Buffer retains its whole pool. Applies to this thread.
+ * Reduces this thread's Buffer pool to 8 KiB. By default Node.js allocates small Buffers from a 64 KiB pool, and one
+ * live Buffer retains its whole pool.
  */
 export function useSmallPools(): void {
   Buffer.poolSize = 8 * 2 ** 10;

@@ -7,9 +7,12 @@
 const quietShare = 0.1;
 /** The minimum heap growth that justifies a collection. */
 const worthBytes = 2 * 2 ** 20;
-/** A collection pauses the program for about a millisecond per MiB of live data. */
+/**
+ * No collection runs if more data than this survived the last one, because a collection pauses the program for about a
+ * millisecond per MiB of live data.
+ */
 const largestKeptBytes = 64 * 2 ** 20;
-/** The limit on the heap size including garbage. */
+/** No collection runs if the heap, including garbage, is larger than this. */
 const largestHeapBytes = 128 * 2 ** 20;
 
 /** Returns a function to call periodically, which reports whether it ran a collection. */

@@ -7,7 +7,7 @@ const launcher = join(import.meta.dirname, '../../../trimast');
 const main = join(import.meta.dirname, '../../cli/main.ts');
 const printAtExit = `process.on('exit', () => console.error(JSON.stringify([process.env.MALLOC_ARENA_MAX, ...process.execArgv])))`;
 
-/** The allocator setting and the flags that a command ends up with. */
+/** Runs a command, and returns its final MALLOC_ARENA_MAX followed by its Node.js flags. */
 function settingsOf([command, ...args]: readonly string[], environment = {}): (string | null)[] {
   const preload = `--import=data:text/javascript,${encodeURIComponent(printAtExit)}`;
   const env = { ...process.env, MALLOC_ARENA_MAX: undefined, NODE_OPTIONS: preload, ...environment };

@@ -1,14 +1,17 @@
 /**
- * The one list of Node.js flags and allocator settings for long-running processes. Flags are only ever set on the
- * command line. `up` and the supervisor pass them directly. The launcher, which systemd runs, only names a profile, and
- * the process then re-executes itself with that profile's flags. So does a process that was restarted into a new
- * version.
+ * Defines all Node.js flags and allocator settings for long-running processes. Flags are only ever set on the command
+ * line. `trimast up` and the supervisor pass them directly. The launcher, which systemd runs, only names a profile, and
+ * the process then re-executes itself with that profile's flags. A process that was restarted into a new version does
+ * the same.
  */
 
 /** `hollow` is an agent that simulates many nodes. */
 export type RuntimeProfile = 'master' | 'agent' | 'hollow' | 'lb';
 
-/** Any value that is not a profile, such as `none`, leaves the process as it was started. */
+/**
+ * The environment variable that names the profile. Any other value, such as `none`, leaves the process as it was
+ * started.
+ */
 const profileVariable = 'TRIMAST_RUNTIME_PROFILE';
 
 interface Flag {
@@ -25,11 +28,12 @@ const flags: readonly Flag[] = [
   { flag: '--max-semi-space-size=32', profiles: ['hollow'] },
   { flag: '--max-semi-space-size=4', profiles: ['lb'] },
   { flag: '--max-semi-space-size=1', profiles: ['agent'] },
-  // V8 otherwise lets garbage grow to several times the live data. The store's default quota relies on this bound.
-  // On a starved CPU it goes to the other extreme, and marks the whole heap after every 10 % of growth.
+  // Limits heap growth between collections; the store's default quota relies on this bound. Without the flag, V8 lets
+  // garbage grow to several times the live data or, when it is short of CPU, marks the whole heap after every 10 % of
+  // growth.
   { flag: '--heap-growing-percent=50', profiles: ['master', 'agent', 'hollow', 'lb'], nodeVersions: [24, 25, 26] },
-  // Without these two, the buffers that pass through the Raft thread's small heap trigger several full collections a
-  // second, which delays heartbeats.
+  // Without the next two flags, the buffers that pass through the Raft thread's small heap trigger several full
+  // collections a second, which delays heartbeats.
   { flag: '--initial-old-space-size=48', profiles: ['master'], nodeVersions: [24, 25, 26] },
   { flag: '--external-memory-accounted-in-global-limit', profiles: ['master', 'hollow'], nodeVersions: [26] },
   // Compiled code is a large part of an agent's memory, and an idle agent collects its garbage (idle-gc.ts).
@@ -37,7 +41,7 @@ const flags: readonly Flag[] = [
   { flag: '--expose-gc', profiles: ['agent'] },
 ];
 
-/** Earlier releases pass these on when they restart into this one. */
+/** Flags that are removed at startup. Earlier releases pass them on when they restart into this release. */
 const retiredFlags = [
   '--no-parallel-scavenge',
   '--parallel-scavenge',
@@ -46,7 +50,7 @@ const retiredFlags = [
 ];
 
 /**
- * glibc returns free memory to the system, instead of keeping an arena per thread and large blocks among small ones.
+ * These settings make glibc use at most two arenas, map large blocks separately, and return free memory to the system.
  */
 export const allocatorEnvironment = {
   MALLOC_ARENA_MAX: '2',
@@ -67,12 +71,18 @@ export function runtimeEnvironment(profile: RuntimeProfile): Record<string, stri
   return { ...allocatorEnvironment, [profileVariable]: profile };
 }
 
-/** This process's Node.js options without the flags of its profile: the next version chooses its own. */
+/**
+ * Returns this process's Node.js options without the flags of its profile, because the next version chooses its own
+ * flags.
+ */
 export function optionsForRestart(): string[] {
   return isProfile(process.env[profileVariable]) ? otherOptions() : process.execArgv;
 }
 
-/** Re-executes a master, agent or load balancer whose flags are not those of its profile. Call it first. */
+/**
+ * Re-executes a master, agent or load balancer whose flags differ from those of its profile. Call it before anything
+ * else at startup.
+ */
 export function applyRuntimeFlags(command: string | undefined): void {
   const isFromEarlierRelease = process.execArgv.some((option) => nameOf(option) === '--heap-growing-percent');
   const profile = process.env[profileVariable] ?? (isFromEarlierRelease ? command : undefined);

@@ -22,5 +22,8 @@ export function makeThreadUrgent(): boolean {
   }
 }
 
-/** The call must be synchronous, so that it runs on this thread and not in the thread pool. */
+/**
+ * Returns the calling thread's ID. The read must be synchronous, so that it runs on this thread and not in the thread
+ * pool.
+ */
 const threadId = () => Number(basename(readlinkSync('/proc/thread-self')));

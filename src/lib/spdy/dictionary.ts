@@ -27,7 +27,7 @@ function lengthPrefixed(name: string): Buffer {
   return bytes;
 }
 
-/** 1,423 bytes. */
+/** The complete dictionary, 1,423 bytes long. */
 export const headerDictionary: Buffer = Buffer.concat([
   ...names.split(' ').map(lengthPrefixed),
   Buffer.from(tail, 'latin1'),

@@ -47,7 +47,10 @@ const headerBytes = 8;
 const finFlag = 1;
 const unidirectionalFlag = 2;
 const initialWindowSettingId = 7;
-/** Compressed headers are not larger than plain ones by more than a few bytes. */
+/**
+ * The maximum size of a control frame. The margin covers compressed headers that are slightly larger than the
+ * uncompressed ones.
+ */
 const maxControlBytes = maxHeaderBlockBytes + 1024;
 
 interface OpenDataFrame {

@@ -2,9 +2,9 @@
  * SPDY/3 header blocks: name/value lists, compressed as one zlib stream per direction and session, primed with the
  * dictionary and flushed (Z_SYNC_FLUSH) after every block.
  *
- * Instead of a streaming zlib object, which would make frame handling asynchronous, each block is (de)compressed on its
- * own with the last 32 KiB of what went before as its dictionary. Deflate cannot tell the difference: that window is
- * all the state it has between two sync flushes. Blocks are few (two per stream) and small.
+ * A streaming zlib object would make frame handling asynchronous. Each block is therefore compressed or decompressed
+ * separately, with the preceding 32 KiB of uncompressed data as its dictionary. This is equivalent, because that window
+ * is the only state that deflate keeps between two sync flushes. Blocks are few (two per stream) and small.
  *
  * Uncompressed form: count(4), then per header nameLength(4) name valueLength(4) value; several values of a name are
  * joined by NUL.

@@ -25,7 +25,7 @@ function collect(stream: Duplex): Buffer[] {
   return chunks;
 }
 
-/** Reads to the end without destroying the other direction, as `for await` would. */
+/** Reads to the end. Unlike `for await`, this does not destroy the writable side. */
 async function readAll(stream: Duplex): Promise<Buffer> {
   const chunks = collect(stream);
   await once(stream, 'end');

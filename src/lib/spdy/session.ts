@@ -71,7 +71,10 @@ export class SpdySession {
     return stream;
   }
 
-  /** Does not wait for the reply. The purpose is that writing to a dead peer makes the connection fail. */
+  /**
+   * Sends a ping without waiting for the reply. Writing to a dead peer makes the connection fail, which reveals the
+   * failure.
+   */
   ping(id: number): void {
     if (this.#connection.writable) this.#connection.write(this.#writer.ping(id));
   }
@@ -124,7 +127,7 @@ export class SpdySession {
         this.#streams.get(frame.streamId)?.receiveReset(frame.status);
         return undefined;
       case 'ping':
-        // IDs of our own parity are replies to our pings (section 2.6.5).
+        // Echoes only the peer's pings. IDs with this side's parity are replies to its own pings (section 2.6.5).
         if (frame.id % 2 !== this.#nextStreamId % 2) this.#sendControl(this.#writer.ping(frame.id));
         return undefined;
       case 'window-update':
@@ -162,7 +165,7 @@ export class SpdySession {
 
   #receiveData(frame: Extract<Frame, { type: 'data' }>): Promise<void> | undefined {
     const stream = this.#streams.get(frame.streamId);
-    // Data may still be in flight for a stream that this side has reset.
+    // Ignores data for an unknown stream, because data may still be in flight for a stream that this side has reset.
     if (!stream) return undefined;
     const room = frame.data.length > 0 ? stream.receive(frame.data) : undefined;
     if (frame.fin) stream.receiveEnd();

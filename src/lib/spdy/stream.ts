@@ -5,7 +5,7 @@
 import { Duplex } from 'node:stream';
 import { resetStatus } from './frames.ts';
 
-/** Small enough that streams of a session take turns on the connection. */
+/** The maximum data per frame, small enough that the streams of a session share the connection fairly. */
 const maxDataFrameBytes = 32 * 1024;
 
 /** The operations that a stream needs from its session. */

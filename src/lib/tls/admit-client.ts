@@ -82,7 +82,7 @@ export function admitClient(socket: TLSSocket, ca: Buffer | string, log: Refusal
   if (problem !== undefined) log.refused(address, problem);
   if (socket.alpnProtocol !== notesProtocol) return problem;
   void exchangeNotes(socket, { nowMs: Date.now(), problem }).then((note) => {
-    // Log the note only if the client is authenticated.
+    // Logs the problem that the client reports with this server's certificate only if the client is authenticated.
     if (note?.problem !== undefined && problem === undefined) log.wasRefused(address, note.problem);
   });
   return 'notes';

@@ -23,7 +23,7 @@ export interface Pair {
 const staleLockMs = 10_000;
 const keyBlock = /-----BEGIN [A-Z ]*PRIVATE KEY-----[\s\S]*?-----END [A-Z ]*PRIVATE KEY-----\n?/;
 
-/** On disk when the call returns; a reader sees the old content or the new one. */
+/** Replaces the file atomically. The content is on disk when the call returns. */
 export function writeDurably(path: string, content: string, mode: number): void {
   replaceFileSync(path, content, mode);
 }

@@ -25,7 +25,10 @@ export function reloadingClientCredentials(
   return credentials;
 }
 
-/** Private parts of grpc-js. The updates are the same objects until the files change. */
+/**
+ * Private members of grpc-js's credentials. `latestCaUpdate` and `latestIdentityUpdate` keep their identity until the
+ * files change.
+ */
 interface ProviderCredentials {
   readonly latestCaUpdate: unknown;
   readonly latestIdentityUpdate: unknown;
@@ -33,8 +36,8 @@ interface ProviderCredentials {
 }
 
 /**
- * grpc-js parses key and certificates into a new context several times per connection, which costs as much as the
- * handshake.
+ * Makes the credentials reuse one secure context until the files change. grpc-js otherwise parses the key and
+ * certificates several times per connection, which costs as much as the handshake.
  */
 function shareSecureContext(credentials: ProviderCredentials): void {
   const make = credentials.getLatestSecureContext.bind(credentials);

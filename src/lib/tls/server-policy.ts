@@ -12,7 +12,10 @@ export interface TlsPolicy {
   readonly cipherSuites?: readonly string[] | undefined;
 }
 
-/** For `tls.createServer`, and for `setSecureContext`, which resets whatever it is not given. */
+/**
+ * The options for `tls.createServer`. Also pass them to `setSecureContext`, which resets every option that it is not
+ * given.
+ */
 export interface ServerTlsOptions {
   readonly minVersion: 'TLSv1.2' | 'TLSv1.3';
   readonly ciphers?: string;
@@ -37,7 +40,9 @@ const suites: Readonly<Record<string, string>> = {
   TLS_ECDHE_ECDSA_WITH_AES_256_CBC_SHA: 'ECDHE-ECDSA-AES256-SHA',
   TLS_ECDHE_RSA_WITH_AES_256_CBC_SHA: 'ECDHE-RSA-AES256-SHA',
 };
-/** Always on, so that no policy can keep the members of a cluster from reaching each other. */
+/**
+ * The TLS 1.3 suites are always enabled, so that no policy can keep the members of a cluster from reaching each other.
+ */
 const tls13Suites = ['TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256', 'TLS_AES_128_GCM_SHA256'];
 const environmentKey = 'trimast.serverTls';
 
@@ -57,7 +62,10 @@ export const tlsPolicyField = {
   } satisfies FieldsOf<TlsPolicy>,
 } satisfies Field;
 
-/** Call it before the first listener or thread starts. `policy` has passed the checks of {@link tlsPolicyField}. */
+/**
+ * Sets the policy of this process. Call it before the first listener or thread starts. The caller must have validated
+ * `policy` against {@link tlsPolicyField}.
+ */
 export function useTlsPolicy(policy: TlsPolicy | undefined): void {
   const names = policy?.cipherSuites ?? Object.keys(strongSuites);
   const options: ServerTlsOptions = {

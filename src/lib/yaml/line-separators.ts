@@ -1,7 +1,7 @@
 /**
- * kubectl reads and writes YAML 1.1, where U+2028 and U+2029 end a line and yet stay in the value. The `yaml` package
- * takes them for ordinary characters. So it parses the text with line feeds in their place, and the scalars that
- * contained one are corrected here.
+ * kubectl reads and writes YAML 1.1, where U+2028 and U+2029 end a line but also stay in the value. The `yaml` package
+ * treats them as ordinary characters. It is therefore given the text with line feeds in their place, and the scalars
+ * that contained a separator are corrected afterwards.
  */
 import { type Document, parse, type Scalar, visit } from 'yaml';
 
@@ -9,7 +9,7 @@ const separators = /[\u2028\u2029]/g;
 const lineBreaks = /[\n\u2028\u2029]/g;
 
 export function withLineFeeds(text: string): string {
-  // kubectl does not indent a closing quote that follows a separator, which the package demands.
+  // Indents a closing quote that follows a separator. kubectl does not indent it, but the `yaml` package requires that.
   const indented = text.replace(/(?<=[\u2028\u2029])'(?=\r?\n|$)/g, (quote, at: number) => {
     return ' '.repeat(at - text.lastIndexOf('\n', at)) + quote;
   });
@@ -17,8 +17,9 @@ export function withLineFeeds(text: string): string {
 }
 
 /**
- * `parsed` is `withLineFeeds(original)`, perhaps with more indentation. Returns false for a folded scalar, which cannot
- * be corrected and which kubectl never writes.
+ * Puts the separators back into the scalars of `documents`. `parsed` is `withLineFeeds(original)`, perhaps with more
+ * indentation. Returns false if a folded scalar contains a separator; that cannot be corrected, and kubectl never
+ * writes it.
  */
 export function restoreSeparators(documents: readonly Document[], parsed: string, original: string): boolean {
   const restored = replaceLineFeeds(parsed, original);
@@ -38,7 +39,8 @@ export function restoreSeparators(documents: readonly Document[], parsed: string
 
 function correctedValue({ type, value }: Scalar<string>, source: string): string {
   if (type === 'BLOCK_LITERAL') return replaceLineFeeds(value, source.slice(source.search(lineBreaks) + 1));
-  // kubectl escapes the separators between double quotes. JSON does not, and there they are ordinary characters.
+  // Between double quotes, an unescaped separator is kept as an ordinary character, as in JSON. kubectl always escapes
+  // it there.
   if (type === 'QUOTE_DOUBLE') return parse(source, { schema: 'failsafe' });
   const text = type === 'QUOTE_SINGLE' ? source.slice(1, -1).replaceAll("''", "'") : source;
   return text.replace(/[ \t\r\n\u2028\u2029]+/g, (space) => {
@@ -48,7 +50,7 @@ function correctedValue({ type, value }: Scalar<string>, source: string): string
   });
 }
 
-/** The nth line feed of `text` becomes the nth line break of `model`. */
+/** Replaces the nth line feed of `text` with the nth line break of `model`. */
 function replaceLineFeeds(text: string, model: string): string {
   const breaks = model.matchAll(lineBreaks);
   return text.replace(/\n/g, () => breaks.next().value?.[0] ?? '\n');

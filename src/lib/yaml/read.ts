@@ -41,7 +41,8 @@ export interface YamlDocument {
  */
 export function readDocuments(text: string): YamlDocument[] {
   const documents: YamlDocument[] = [];
-  // A lone carriage return also ends a line, but the package recognizes it only before a line feed.
+  // Converts lone carriage returns to line feeds. They also end a line, but the `yaml` package recognizes a carriage
+  // return only before a line feed.
   const lines = text.replace(/\r(?!\n)/g, '\n');
   for (const document of parseWithSeparators(lines) ?? parse(lines).documents) {
     const error = document.errors[0];
@@ -52,7 +53,10 @@ export function readDocuments(text: string): YamlDocument[] {
   return documents;
 }
 
-/** Undefined if the text has no Unicode line separators, or is only valid where they are ordinary characters. */
+/**
+ * Parses the text with Unicode line separators as line breaks. Returns undefined if it has no separators, or if it can
+ * be read only with them as ordinary characters.
+ */
 function parseWithSeparators(text: string): Parsed | undefined {
   const lines = withLineFeeds(text);
   if (lines === text) return undefined;
@@ -198,7 +202,7 @@ const kinds: Readonly<Record<string, (value: unknown) => boolean>> = {
 
 /** @throws Error for a value that JSON cannot represent, or that does not match its tag */
 function readScalar({ value, type, tag }: Scalar): unknown {
-  // The package has already decoded a !!binary scalar.
+  // The `yaml` package has already decoded a !!binary scalar.
   if (value instanceof Uint8Array) return new TextDecoder().decode(value);
   const text = String(value ?? '');
   const kind = tag?.replace('tag:yaml.org,2002:', '');

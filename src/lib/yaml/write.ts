@@ -3,8 +3,8 @@ import { Document, isScalar, visit } from 'yaml';
 import { staysText } from './resolve-scalar.ts';
 
 /**
- * kubectl reads YAML 1.1, where U+0085, U+2028 and U+2029 are line breaks, and refuses the others. The `yaml` package
- * writes them all unescaped.
+ * Characters that must be escaped. kubectl reads YAML 1.1, where U+0085, U+2028 and U+2029 are line breaks, and it
+ * rejects the other characters listed here. The `yaml` package writes them all unescaped.
  */
 const needsEscape = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g;
 
@@ -22,12 +22,13 @@ export function writeYaml(value: unknown): string {
     lineWidth: 0,
     doubleQuotedMinMultiLineLength: Number.POSITIVE_INFINITY,
   });
-  // These characters now occur only between double quotes.
+  // Escaping in the output is safe, because every string with these characters was double-quoted above.
   return text.replace(needsEscape, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
 function needsQuotes(text: string): boolean {
   if (text.search(needsEscape) >= 0) return true;
-  // The two readers disagree about the indentation of a block that begins with white space.
+  // Quotes a multi-line string that begins with white space, because kubectl and the `yaml` package disagree about the
+  // indentation of such a block.
   return text.includes('\n') ? /^\s/.test(text) : !staysText(text);
 }

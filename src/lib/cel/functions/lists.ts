@@ -91,7 +91,7 @@ function contains(list: ListValue, part: ListValue): boolean {
   return [...part].every((item) => [...list].some((other) => equal(item, other)));
 }
 
-/** Each element of one list may be compared with each of the other. */
+/** The cost of a function that may compare each element of one list with each element of another, `passes` times. */
 function pairs(passes: number): CallCost {
   return {
     estimate([a, b]) {

@@ -51,8 +51,8 @@ function checkedInstant(nanos: bigint): Timestamp {
 }
 
 /**
- * Returns a negative number, zero or a positive number. Returns NaN if an operand is NaN, which makes every comparison
- * false.
+ * Returns a negative number if `a < b`, zero if they are equal, and a positive number if `a > b`. Returns NaN if an
+ * operand is NaN, which makes every comparison false.
  */
 export function compareValues(a: Value, b: Value): number {
   if (typeof a === 'string' && typeof b === 'string') return compareTexts(a, b);
@@ -164,8 +164,8 @@ function joinBytes(a: Uint8Array, b: Uint8Array): Uint8Array {
 }
 
 /**
- * Concatenates lists. For set and map lists it merges instead: `b` adds missing items and replaces those with the same
- * key.
+ * Concatenates lists. Set lists and map lists are merged instead: `b` adds missing items and replaces items with the
+ * same key.
  */
 function addLists(a: ListValue, b: ListValue): ListValue {
   if (a instanceof ArrayList && a.growing) {

@@ -118,8 +118,8 @@ const replaceCost = {
 };
 
 /**
- * Returns the size bounds of a `replace` result, assuming the most replacements where they lengthen or shorten the
- * string.
+ * Returns the size bounds of a `replace` result. The maximum assumes as many lengthening replacements as possible, and
+ * the minimum as many shortening ones.
  */
 function replacedSize(text: Range, part: Range, by: Range): Range {
   const longest =

@@ -22,7 +22,7 @@ function zoneFormat(zone: string): Intl.DateTimeFormat {
   return format;
 }
 
-/** Minutes east of UTC at that instant. */
+/** Returns the zone's offset at `epochMs`, in minutes east of UTC. */
 function offsetMinutes(epochMs: number, zone: string): number {
   const fixed = offsetPattern.exec(zone);
   if (fixed) return (fixed[1] === '-' ? -1 : 1) * (Number(fixed[2]) * 60 + Number(fixed[3]));
