@@ -41,7 +41,7 @@ describe('EventRecorder', () => {
     expect(client.all<Event>(resources.events, 'n')).toHaveLength(52);
   });
 
-  it('holds back the events of 10,000 pods until the burst is over, but writes a warning at once', async () => {
+  it('delays the normal events of 10,000 pods until the burst is over, but writes a warning at once', async () => {
     const clock = new ManualClock();
     const client = new FakeApiClient();
     const recorder = new EventRecorder({ client, component: 'test', logger: silentLogger, clock });
@@ -118,7 +118,7 @@ describe('EventRecorder', () => {
   });
 });
 
-it('EventRecorder writes an event that repeats without end only once a minute, with its full count', async () => {
+it('rate-limits the writes of a constantly repeating event, and later writes its full count', async () => {
   const clock = new ManualClock();
   const client = new FakeApiClient();
   const recorder = new EventRecorder({ client, component: 'test', logger: silentLogger, clock });

@@ -116,7 +116,7 @@ it.each([{ name: '' }, {}, { name: '.' }, { name: '..' }, { metadata: { name: 'k
   },
 );
 
-it("the package's informer rejects for a kind that is not served", async () => {
+it('an informer of trimast/client rejects with NotFound for a kind that is not served', async () => {
   const kubeconfig = join(http.pki.path, 'kubeconfig');
   const server = `https://127.0.0.1:${http.server.port}`;
   writeKubeconfig(kubeconfig, { server, clusterName: 'c', userName: 'admin', files: http.pki.files('admin') });

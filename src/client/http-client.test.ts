@@ -118,7 +118,7 @@ describe('HttpClient', () => {
     ]);
   });
 
-  it('gives list items their type and passes selectors and the continue token', async () => {
+  it('sets apiVersion and kind on list items, sends the selector, and returns the continue token', async () => {
     const metadata = { resourceVersion: '7', continue: 'next' };
     answer = json(200, { apiVersion: 'v1', kind: 'ConfigMapList', metadata, items: [{ metadata: { name: 'a' } }] });
     const list = await client.list<ConfigMap>(resources.configMaps, {

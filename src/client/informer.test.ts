@@ -61,7 +61,7 @@ describe('Informer', () => {
     expect(informer.byIndex('team', 'y')).toEqual([]);
   });
 
-  it('relists after a 410 and reports missed changes, with a recreated object as a delete and an add', async () => {
+  it('relists after a 410 and reports the missed changes; a recreated object is reported as a delete and an add', async () => {
     const client = new FakeApiClient();
     await client.create(resources.configMaps, configMap('kept'));
     await client.create(resources.configMaps, configMap('gone'));

@@ -67,7 +67,7 @@ const clientOf = ({ port }: Master) =>
 const key = { namespace: 'default', name: 'any' };
 const object = { apiVersion: 'v1', kind: 'ConfigMap', metadata: key };
 
-test('reads and watches leave an unresponsive master, but stay with an idle one that responds to probes', async () => {
+test('reads and watches give up on a frozen master, but keep waiting for a silent one that responds to probes', async () => {
   const [frozen, healthy] = [await master('frozen'), await master('healthy')];
   const client = clientOf(healthy);
   await client.follow([sliceOf(frozen), sliceOf(healthy)]);
@@ -118,7 +118,7 @@ test('requests rotate among the masters, and skip a master that is down', async 
   client.close();
 });
 
-test('masters that cannot be reached are left out', async () => {
+test("an unreachable master is left out of the list, and requests go to the kubeconfig's server", async () => {
   const [given, gone] = await Promise.all([master('given'), master('gone')]);
   stop(gone.server);
   const client = clientOf(given);

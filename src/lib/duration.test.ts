@@ -10,6 +10,6 @@ test.each(['', '-', '5', '.s', '1h 30m', '1h30', '1w', '1d'])('"%s" is invalid',
   expect(parseDurationMs(text)).toBeUndefined();
 });
 
-test('days are accepted on request', () => {
+test('the unit d is accepted with the option `days`', () => {
   expect(parseDurationMs('1d12h', { days: true })).toBe(36 * 3_600_000);
 });

@@ -109,7 +109,7 @@ describe('credential files', () => {
     await expect(client.create(kinds.configMaps, configMap('late'))).rejects.toMatchObject({ reason: 'Unauthorized' });
   });
 
-  it('a renewed certificate is used once its key has arrived too', async () => {
+  it('a renewed certificate is used only once its matching key is in place', async () => {
     const install = (user: string, extension: string) =>
       copyFileSync(join(http.pki.path, `${user}.${extension}`), join(http.pki.path, `own.${extension}`));
     for (const extension of ['crt', 'key']) install('eve', extension);
@@ -122,7 +122,7 @@ describe('credential files', () => {
     expect(await whoAmI(client)).toBe('n1');
   });
 
-  it("a pod's token is read again", async () => {
+  it("a pod's service account token is read again after it is rejected", async () => {
     const directory = dirname(write('pod/token', await tokenOf('old')));
     write('pod/namespace', namespace);
     copyFileSync(cluster['certificate-authority'], join(directory, 'ca.crt'));
@@ -165,7 +165,7 @@ describe('credential plugins', () => {
     [script('echo secret'), /output is not JSON$/],
     [script('echo {}'), 'not an ExecCredential'],
     [script('', { command: './missing', installHint: 'Ask your admin.' }), /\/missing: not found. Ask your admin.$/],
-  ])('a failure is an error, not an anonymous request: %j', async (user, message) => {
+  ])('a plugin failure is an error, not an anonymous request: %j', async (user, message) => {
     await expect(connect({ kubeconfig: kubeconfigOf(user) })).rejects.toThrow(message);
   });
 });
@@ -226,7 +226,7 @@ describe('calls', () => {
     expect(await client.get(kinds.configMaps, key)).toEqual(kept);
   });
 
-  it('apply needs no field manager', async () => {
+  it('server-side apply uses trimast-client as the default field manager', async () => {
     const object = configMap('applied');
     const { metadata } = await (await admin()).patch(kinds.configMaps, object.metadata, 'apply', {
       ...object,
@@ -235,7 +235,7 @@ describe('calls', () => {
     expect(metadata?.managedFields).toMatchObject([{ manager: 'trimast-client', operation: 'Apply' }]);
   });
 
-  it('an informer is rejected without the right to watch, and when it is cancelled', async () => {
+  it('informer() rejects if the user may not watch, if its signal aborts, or if the client closes', async () => {
     const lister = keep(await connect({ kubeconfig: kubeconfigOf({ token: await tokenOf('lister', ['list']) }) }));
     await expect(lister.informer(kinds.configMaps, { namespace })).rejects.toMatchObject({ reason: 'Forbidden' });
     const client = await admin();

@@ -56,7 +56,7 @@ describe('FakeApiClient', () => {
     expect(patched).toMatchObject({ spec: {}, status: { phase: 'Running' } });
   });
 
-  it('watches from a resourceVersion with a selector, turning a lost label into DELETED', async () => {
+  it('watches from a resourceVersion with a selector, and reports an object that stops matching as DELETED', async () => {
     const client = new FakeApiClient();
     const stop = new AbortController();
     await client.create(resources.configMaps, configMap('before', { app: 'x' }));

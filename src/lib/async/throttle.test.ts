@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { ManualClock } from '../clock.ts';
 import { Throttle } from './throttle.ts';
 
-test('the first caller proceeds at once, close followers are batched, and a caller after a pause proceeds at once', async () => {
+test('the first caller proceeds at once, callers within the interval wait for its end, and a caller after a pause proceeds at once', async () => {
   const clock = new ManualClock();
   const pace = new Throttle(clock, 100);
   const beganMs = clock.monotonicMs();

@@ -8,7 +8,7 @@ it.each([
   { waitedMs: 1_000, cpuShare: 0.5, elapsedMs: 99 },
   { waitedMs: 1_000, cpuShare: 0.01, elapsedMs: 250 },
 ])(
-  'lasts $elapsedMs ms after a wait of $waitedMs ms, with $cpuShare of a core',
+  'a budget lasts $elapsedMs ms after a wait of $waitedMs ms, if the thread gets $cpuShare of a core',
   ({ waitedMs, cpuShare, elapsedMs }) => {
     let nowMs = 0;
     vi.spyOn(performance, 'now').mockImplementation(() => nowMs);

@@ -45,7 +45,7 @@ test('a slice lasts as long as other work occupied the thread, within limits', a
   expect([await sliceAfter(0), await sliceAfter(20), await sliceAfter(1_000)]).toEqual([4, 20, 50]);
 });
 
-test('loops share one slice per turn, and all make progress', async () => {
+test('concurrent loops share one time slice per event loop turn, and all make progress', async () => {
   const time = await ownTime();
   let turn = 0;
   let isCounting = true;

@@ -24,7 +24,7 @@ async function run(...names: string[]): Promise<string[][]> {
 
 const many = (flow: string, count: number) => Array.from({ length: count }, (_, index) => `${flow}-${index}`);
 
-it('admits a few callers without waiting in every turn', async () => {
+it('admits a few callers in every event loop turn without making them wait', async () => {
   const queue = new TurnQueue();
   for (let turn = 0; turn < 5; turn++) {
     expect(many('a', 20).map(() => queue.enter('a'))).toEqual(Array(20).fill(undefined));
@@ -32,13 +32,13 @@ it('admits a few callers without waiting in every turn', async () => {
   }
 });
 
-it('counts a caller by its cost', () => {
+it('makes the next caller wait after a caller with a high cost', () => {
   const queue = new TurnQueue();
   expect(queue.enter('a', 500)).toBeUndefined();
   expect(queue.enter('a')).toBeInstanceOf(Promise);
 });
 
-it('spreads a burst over turns by the time that it takes, in order', async () => {
+it('spreads a burst of callers over several event loop turns by their running time, and keeps their order', async () => {
   const turns = await run(...many('a', 1_000));
   expect(turns.flat()).toEqual(many('a', 1_000));
   expect(turns.slice(0, 4).map(({ length }) => length)).toEqual([32 + 32, 10, 10, 10]);
@@ -49,7 +49,7 @@ it('does not keep a flow waiting behind the backlog of another', async () => {
   expect(first).toContain('user-0');
 });
 
-it('does not make a flow wait for callers that have given up', async () => {
+it('does not make a flow wait for its aborted callers', async () => {
   const queue = new TurnQueue();
   const order: string[] = [];
   void queue.enter('first', 1_000);

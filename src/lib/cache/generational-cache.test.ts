@@ -13,7 +13,7 @@ test('keeps recently read entries, evicts others, and stays within the budget', 
   expect(kept).toContain('100');
 });
 
-test('a value that is set again counts once', () => {
+test('a key that is set repeatedly counts only once against the budget', () => {
   const cache = new GenerationalCache<string, number>(10);
   cache.set('first', 1, 1);
   for (let times = 0; times < 100; times++) cache.set('same', times, 4);

@@ -173,7 +173,7 @@ describe('object literals', () => {
   const build = (expression: string, any: unknown = null) => compile(expression, building).evaluate({ any });
   const problem = (expression: string) => () => compile(expression, building);
 
-  it('use JSON field names and behave like other values', () => {
+  it('evaluate to objects with JSON field names, and work in expressions like other values', () => {
     expect(build('Spec{name: "x", a__dash__b: "y", tags: any, ?on: optional.none()}', ['t'])).toEqual({
       name: 'x',
       'a-b': 'y',
@@ -248,7 +248,7 @@ describe('costs', () => {
     );
   });
 
-  it('matches a pattern that would cause catastrophic backtracking', () => {
+  it('a pattern that would cause catastrophic backtracking is evaluated normally', () => {
     expect(evaluate('any.matches("^(a+)+$")', { any: `${'a'.repeat(200)}!` })).toBe(false);
   });
 

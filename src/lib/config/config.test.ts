@@ -95,7 +95,7 @@ test('names the field of a missing file, and reports several problems at once', 
   expect(() => read('{"name": "x", "caFile": "no.crt", "labels": 1}')).toThrow(message);
 });
 
-test('paths are relative to the file', () => {
+test('resolves relative paths against the directory of the configuration file, and leaves a URL unchanged', () => {
   const { config } = read('{"name": "x", "caFile": "ca.crt", "to": "s3://b/p", "runtime": {"kind": "hollow"}}');
   expect(config).toMatchObject({ caFile: join(folder, 'ca.crt'), to: 's3://b/p' });
 });

@@ -62,7 +62,7 @@ describe.each<[string, (path: string) => unknown]>([
     expect([read(), fs.readdirSync(dir)]).toEqual(['old', ['file']]);
   });
 
-  test('reports an I/O error of the directory, but accepts a file system that cannot sync one', async () => {
+  test('reports an I/O error from syncing the directory, but accepts a file system that cannot sync directories', async () => {
     disk.failure = { path: /durable-\w+$/, code: 'EIO' };
     await expect(write()).rejects.toThrow('EIO');
     disk.failure = { path: /durable-\w+$/, code: 'EINVAL' };
@@ -90,7 +90,7 @@ test('removeDurablySync syncs the parent, and accepts a missing path', () => {
   expect([fs.readdirSync(dir), synced()]).toEqual([[], ['.']]);
 });
 
-test('a new CA is on disk, with the certificate last, since that marks it as complete', async () => {
+test('a new CA is synced to disk with its certificate last, because the certificate marks the CA as complete', async () => {
   await new PkiDirectory(join(dir, 'pki')).init('test');
   const files = ['service-account.key', 'ca.key', 'ca.crt'];
   expect(synced()).toEqual(['.', ...files.flatMap((name) => [`pki/${name}.tmp`, 'pki'])]);

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 
 const sources = join(import.meta.dirname, '../..');
 
-test('node-http does not load undici, an import of node:http does', () => {
+test('importing node-http.ts does not load undici, whereas importing node:http does', () => {
   const undiciAfter = (specifier: string) =>
     execFileSync(process.execPath, [
       '--input-type=module',

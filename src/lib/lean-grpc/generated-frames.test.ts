@@ -147,7 +147,7 @@ const conversation = fc
     return all;
   });
 
-test('any frames get well-formed responses, however they are split, and leave no memory accounted', {
+test('any sequence of frames gets well-formed responses however it is split, and all accounted memory is released', {
   timeout: 60_000 + 10 * numRuns,
 }, () => {
   const outcomes = new Set<string>();
@@ -188,7 +188,7 @@ test('rejects a call that arrives during a drain, and completes running calls', 
   expect(sent().filter(({ type }) => type === frameType.reset)).toMatchObject([{ id: 3, payload: uint32(7) }]);
 });
 
-test('the bodies of plain HTTP requests count towards the limit over all connections', () => {
+test('the bodies of plain HTTP requests count towards the memory limit shared by all connections', () => {
   const { connection, state } = connect();
   connection.receive(frame(frameType.headers, flag.endHeaders, 1, head('/http')));
   connection.receive(frame(frameType.data, 0, 1, Buffer.alloc(600)));

@@ -4,7 +4,7 @@ import { type Header, HpackDecoder, HpackError, ResponseHeaders } from './hpack.
 const hex = (text: string) => Buffer.from(text.replaceAll(' ', ''), 'hex');
 const decoder = () => new HpackDecoder<readonly Header[]>((headers) => headers);
 
-test('requests with Huffman code and a growing table (RFC 7541, C.4)', () => {
+test('decodes requests that use Huffman coding and a growing dynamic table (RFC 7541, C.4)', () => {
   const one = decoder();
   expect(one.decode(hex('8286 8441 8cf1 e3c2 e5f2 3a6b a0ab 90f4 ff'))).toEqual([
     [':method', 'GET'],
@@ -67,7 +67,7 @@ test('response headers and OK trailers become table references after their first
   expect([head.length, trailers.length]).toEqual([2, 1]);
 });
 
-test('a client without a table gets literals', () => {
+test('a client without a dynamic table gets literal headers', () => {
   const client = decoder();
   const headers = new ResponseHeaders();
   client.decode(headers.head());

@@ -172,7 +172,7 @@ describe('with a grpc-js client', () => {
 });
 
 describe('back-pressure', () => {
-  test('a client that does not read pauses a handler that checks the result of send', async () => {
+  test('a handler that checks the result of send is paused while its client does not read', async () => {
     let sent = 0;
     methods.set('/test.Test/Count', {
       kind: 'server-stream',
@@ -247,7 +247,7 @@ describe('back-pressure', () => {
     expect([begun, new Set(sizes)]).toEqual([100, new Set([answer.length + 5])]);
   });
 
-  test('a handler that pauses holds back its client', async () => {
+  test('flow control stops a client from sending while its handler is paused', async () => {
     let seen = 0;
     let paused: Call | undefined;
     methods.set('/test.Test/EchoStream', {
@@ -306,7 +306,7 @@ describe('bad input', () => {
     expect(frameTypes(Buffer.concat(chunks))).toContain(7);
   });
 
-  test('a flood of pings is cut off', async () => {
+  test('closes the connection with GOAWAY after a flood of pings', async () => {
     const socket = connectTcp(port, '127.0.0.1');
     const ping = hex('000008060000000000 0000000000000000');
     const start = [Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'), hex('000000040000000000')];

@@ -16,7 +16,7 @@ function fields<T>(bytes: Uint8Array, wanted: number, read: (reader: BinaryReade
 
 const messages = (bytes: Uint8Array, number: number) => fields(bytes, number, (reader) => reader.bytes());
 
-test('a native histogram has both kinds of buckets, and a metric without series is left out', () => {
+test('a native histogram is encoded with both classic and native buckets, and a metric without series is left out', () => {
   const registry = new MetricsRegistry();
   registry.counter({ name: 'a_total', help: '' });
   const seconds = registry.histogram({ name: 'b', help: '', labels: ['verb'], buckets: [1], isNative: true });

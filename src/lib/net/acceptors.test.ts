@@ -30,7 +30,7 @@ it('accepts many waiting connections in one turn of the event loop', async () =>
   if (process.platform === 'linux') expect(mostPerTurn).toBeGreaterThan(4);
 });
 
-it('fails on a port that another such server is using', async () => {
+it('fails with EADDRINUSE on a port where another server with several acceptors listens', async () => {
   const port = await freePort();
   await listen(port);
   await expect(listen(port)).rejects.toMatchObject({ code: 'EADDRINUSE' });

@@ -81,7 +81,7 @@ describe('server trust', () => {
     expect(seen).toEqual(['127.0.0.1 josé 张三', '127.0.0.1 josé 张三']);
   });
 
-  test('rejects an unknown CA, and accepts it as extraCa', async () => {
+  test('rejects a server signed by an unknown CA, and accepts it once that CA is given as extraCa', async () => {
     await expect(ask({ ca: (await createCa('other')).certificatePem })).rejects.toThrow('certificate');
     await expect(ask({})).rejects.toThrow('certificate');
     expect(await ask({ extraCa: intermediate.certificatePem })).toBe('hello');

@@ -16,11 +16,14 @@ function settingsOf([command, ...args]: readonly string[], environment = {}): (s
   return settings.filter((setting) => !setting?.startsWith('--disable-warning'));
 }
 
-test.each(['master', 'agent', 'lb'] as const)('the launcher starts a %s with the flags of the list', (kind) => {
-  expect(settingsOf([launcher, kind])).toEqual(['2', ...runtimeFlags(kind)]);
-});
+test.each(['master', 'agent', 'lb'] as const)(
+  'the launcher starts %s with the flags of its runtime profile',
+  (kind) => {
+    expect(settingsOf([launcher, kind])).toEqual(['2', ...runtimeFlags(kind)]);
+  },
+);
 
-test('the flags can be switched off', () => {
+test('TRIMAST_RUNTIME_PROFILE=none disables the flags and the allocator settings', () => {
   expect(settingsOf([launcher, 'master'], { TRIMAST_RUNTIME_PROFILE: 'none' })).toEqual([null]);
 });
 

@@ -142,7 +142,7 @@ describe('session', () => {
     expect(String(await readAll(stream))).toBe('answer after the other side ended');
   });
 
-  test('a stream destroyed by one side is an error on the other, and the session lives on', async () => {
+  test('a stream destroyed by one side fails on the other side, and the session stays usable', async () => {
     const { client, accepted, sockets } = sessions();
     const stream = client.openStream({ streamtype: 'data' });
     await once(sockets[0], 'accepted');
@@ -171,7 +171,7 @@ describe('session', () => {
     expect(new FrameReader().push(chunk)).toEqual([{ type: 'rst-stream', streamId: 1, status: 3 }]);
   });
 
-  test('a peer that ignores windows is held back at the stream buffer limit and resumed by reading', async () => {
+  test('a peer that ignores flow control is paused at the stream buffer limit, and resumes when the stream is read', async () => {
     const { client, accepted, sockets } = sessions();
     const stream = client.openStream({ streamtype: 'data' });
     await once(sockets[0], 'accepted');
@@ -184,7 +184,7 @@ describe('session', () => {
     expect((await readAll(peer)).length).toBe(totalBytes);
   });
 
-  test('a connection that breaks while a full stream holds it back ends the session', async () => {
+  test('the session closes if its connection breaks while a full stream buffer pauses reading', async () => {
     const { client, server, accepted, sockets } = sessions();
     const stream = client.openStream({ streamtype: 'data' });
     stream.on('error', () => undefined);

@@ -29,7 +29,7 @@ test.each<[TlsPolicy | undefined, string[]]>([
   [{ minVersion: '1.3' }, ['tls13']],
   [{ cipherSuites: ['TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256'] }, ['gcm', 'tls13']],
   [{ cipherSuites: ['TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256'] }, ['tls13']],
-])('the policy %j admits %j', async (policy, expected) => {
+])('a server with the TLS policy %j accepts the clients %j', async (policy, expected) => {
   useTlsPolicy(policy);
   const { caFile, certFile, keyFile } = pki.files('server');
   const server = createServer({ cert: readFileSync(certFile), key: readFileSync(keyFile), ...serverTls() });

@@ -57,7 +57,7 @@ test('merge keys: later keys win, the first of a list wins, and a quoted << is a
   expect(readYaml(text)).toMatchObject({ c: { x: 1, w: 1, z: 3 }, d: { '<<': 4 } });
 });
 
-test('several documents: empty ones are left out', () => {
+test('reads several documents and leaves out the empty ones', () => {
   expect(readDocuments('---\n# nothing\n---\na: 1\n---\n\n---\nb: 2\n').map(({ value }) => value)).toEqual([
     { a: 1 },
     { b: 2 },
@@ -97,7 +97,7 @@ test.each([
   ['a:\n \u3000b: 1\n  c: 2', 'line 2 has a character that looks like a space but is not one (U+3000)'],
   ['```yaml\na: 1\n```', 'line 1 is a Markdown code fence'],
   ['a: [\u00a0', 'at line 1'],
-])('%j is refused with the cause', (text, message) => {
+])('the text %j is rejected with an error that names the cause', (text, message) => {
   expect(() => readYaml(text)).toThrow(message);
 });
 
