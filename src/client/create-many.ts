@@ -153,7 +153,7 @@ class Creating {
     const isTold = status !== undefined || this.#stream.rstCode === constants.NGHTTP2_REFUSED_STREAM;
     const reason = new ApiError(
       'ServiceUnavailable',
-      `the stream of creates ended early: ${this.#error?.message ?? `status ${status}`}`,
+      `the bulk create stream closed early: ${this.#error?.message ?? `status ${status}`}`,
       undefined,
       { cause: this.#error },
     );

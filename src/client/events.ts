@@ -141,7 +141,10 @@ export class EventRecorder {
       const dropped = ++this.#dropped;
       // Logs only at powers of two, so that logging does not add to the overload.
       if ((dropped & (dropped - 1)) === 0)
-        this.#options.logger.warn({ reason, object: metadata?.name, dropped }, 'too many events waiting: dropped one');
+        this.#options.logger.warn(
+          { reason, object: metadata?.name, dropped },
+          'dropped an event because too many events are waiting to be written',
+        );
       return;
     }
     this.#pending[pace]++;

@@ -44,7 +44,7 @@ async function* linesOf(stream: AsyncIterable<Buffer>): AsyncIterable<string> {
     if (!text.includes('\n')) {
       rest += text;
       if (rest.length > maxLineLength)
-        throw new ApiError('InternalError', `a watch event is longer than ${maxLineLength}`);
+        throw new ApiError('InternalError', `a watch event is longer than ${maxLineLength} characters`);
       continue;
     }
     const lines = (rest + text).split('\n');

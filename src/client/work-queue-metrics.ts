@@ -20,7 +20,7 @@ const waits = metrics.histogram({
 });
 const work = metrics.histogram({
   name: 'workqueue_work_duration_seconds',
-  help: 'Time of one reconciliation.',
+  help: 'Duration of one reconciliation, in seconds.',
   labels,
   buckets: secondsBuckets,
 });

@@ -307,7 +307,7 @@ class Search {
       `not linearizable: ${keys.map((key) => JSON.stringify(key)).join(', ')}`,
       `the longest possible order has ${order.length} operations${order.length > 10 ? ', of which the last 10' : ''}:`,
       ...shown,
-      'after which none of these can come:',
+      'none of these operations can follow that order:',
       ...stuck.map((operation) => `  ${describe(operation)}`),
     ].join('\n');
     return { result: 'violation', keys, order, stuck, story };

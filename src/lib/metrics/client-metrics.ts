@@ -3,12 +3,12 @@ import { metrics } from './registry.ts';
 
 const requests = metrics.counter({
   name: 'rest_client_requests_total',
-  help: 'Calls of the API by code, method and host.',
+  help: 'API requests sent, by status code, method and host.',
   labels: ['code', 'method', 'host'],
 });
 const durations = metrics.histogram({
   name: 'rest_client_request_duration_seconds',
-  help: 'Time of a call of the API.',
+  help: 'Duration of API requests sent, in seconds.',
   labels: ['verb', 'host'],
   buckets: [0.005, 0.025, 0.1, 0.25, 0.5, 1, 2, 4, 8, 15, 30, 60],
 });

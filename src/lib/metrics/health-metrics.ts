@@ -11,7 +11,7 @@ export class HealthMetrics {
   readonly #registry = new MetricsRegistry();
   readonly #now = this.#registry.gauge({
     name: 'kubernetes_healthcheck',
-    help: 'Whether a check is passed.',
+    help: 'Whether the health check passes (1) or fails (0).',
     labels: ['name', 'type'],
   });
   readonly #counts = this.#registry.counter({

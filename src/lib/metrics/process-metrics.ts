@@ -9,7 +9,7 @@ export function addProcessMetrics(registry: MetricsRegistry): void {
   const counter = (name: string, help: string, read: () => number) =>
     registry.sampled({ name, help, type: 'counter' }, () => single(read()));
   const startedSeconds = (performance.timeOrigin ?? Date.now()) / 1000;
-  counter('process_cpu_seconds_total', 'CPU time of user and system, in seconds.', () => {
+  counter('process_cpu_seconds_total', 'User and system CPU time, in seconds.', () => {
     const { user, system } = process.cpuUsage();
     return (user + system) / 1e6;
   });

@@ -20,7 +20,9 @@ export function proxyOf(url: URL, env: NodeJS.ProcessEnv): URL | undefined {
   if (isOwnMachine(host) || isExcepted(host, port, env.NO_PROXY || env.no_proxy || '')) return undefined;
   const proxy = new URL(/^[a-z0-9+.-]+:\/\//i.test(value) ? value : `http://${value}`);
   if (proxy.protocol !== 'http:' && proxy.protocol !== 'https:')
-    throw new Error(`${name} names a proxy of the kind "${proxy.protocol.slice(0, -1)}"; http and https are supported`);
+    throw new Error(
+      `${name} uses the unsupported proxy scheme "${proxy.protocol.slice(0, -1)}"; http and https are supported`,
+    );
   return proxy;
 }
 

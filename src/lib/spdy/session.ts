@@ -148,7 +148,9 @@ export class SpdySession {
     const { streamId } = frame;
     const peerParity = this.#options.role === 'server' ? 1 : 0;
     if (streamId % 2 !== peerParity || streamId <= this.#lastPeerStreamId) {
-      throw new Error(`SPDY stream id ${streamId}: not a new id of the peer (last was ${this.#lastPeerStreamId})`);
+      throw new Error(
+        `the SPDY peer opened a stream with the invalid id ${streamId} (its last id was ${this.#lastPeerStreamId})`,
+      );
     }
     this.#lastPeerStreamId = streamId;
     if (!this.#options.onStream || this.#streams.size >= maxStreamsPerSession) {
@@ -209,7 +211,9 @@ export class SpdySession {
   #sendControl(frame: Buffer): void {
     if (!this.#connection.writable || this.#connection.write(frame)) return;
     if (++this.#unsentControlFrames > maxUnsentControlFrames)
-      this.#connection.destroy(new Error(`SPDY peer does not read: ${maxUnsentControlFrames} control frames wait`));
+      this.#connection.destroy(
+        new Error(`the SPDY peer is not reading: more than ${maxUnsentControlFrames} control frames are unsent`),
+      );
   }
 
   #releaseDrainWaiters(): void {

@@ -123,7 +123,7 @@ export class ReloadingCertificates implements grpc.experimental.CertificateProvi
       this.#pems = read(this.#files);
     } catch (error) {
       this.#onProblem(
-        `certificates have changed and cannot be used, the last good ones stay: ${(error as Error).message}`,
+        `certificates have changed and cannot be used, so the previous ones stay in use: ${(error as Error).message}`,
       );
       return;
     }
