@@ -2,7 +2,10 @@ import { defineConfig } from 'vitest/config';
 import { e2ePattern, longSuffix, unitPattern } from './tools/test/files.ts';
 import { PathSequencer } from './tools/test/sequencer.ts';
 
-/** Unit tests lie beside the code; end-to-end tests (real processes, root) have a project of their own. */
+/**
+ * Unit tests are stored next to the code. End-to-end tests, which need real processes and root, are a separate vitest
+ * project.
+ */
 export default defineConfig({
   test: {
     sequence: { sequencer: PathSequencer },
@@ -12,12 +15,13 @@ export default defineConfig({
           name: 'unit',
           include: [unitPattern],
           setupFiles: ['tools/test/fixed-seed.ts'],
-          // Far more than anything takes: what hangs is found, and a disk that stalls for seconds fails nobody.
+          // The timeouts are far longer than any test needs. They still catch a hang, but a disk that stalls for
+          // seconds fails no test.
           testTimeout: 120_000,
           hookTimeout: 120_000,
           expect: { poll: { timeout: 60_000, interval: 10 } },
-          // Not threads: a program that one test starts would for a moment hold the ports and files that another has
-          // closed.
+          // Uses processes instead of threads. With threads, a program that one test spawns would briefly inherit
+          // sockets and files that another test has just closed.
           pool: 'forks',
           maxWorkers: 2,
         },

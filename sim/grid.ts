@@ -3,8 +3,8 @@ import { failoverLimitMs, fsyncsMs, type Lasting, roundTripsMs } from './lasting
 import { SimulationThread } from './runner.ts';
 
 /**
- * Runs `seeds` kills, `seeds` freezes and one steady run for each cell. Prints one line per cell, and returns the
- * failures.
+ * For each combination of latencies, runs `seeds` leader kills, `seeds` leader freezes and one long steady run. Prints
+ * one line per combination, and returns the failures.
  */
 export async function runGrid(seeds: number, steadyMs: number, print: (line: string) => void): Promise<string[]> {
   const thread = new SimulationThread();

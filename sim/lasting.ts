@@ -41,7 +41,7 @@ export function drawLasting(seed: number): Lasting | undefined {
   const prng = new Prng(seed ^ 0x1a57);
   return {
     replicas: prng.pick([1, 3, 3, 3, 3, 5]),
-    // Beyond one second every write looks like a stall.
+    // Includes 1.5 seconds, because a disk write that takes longer than one second can count as a stall.
     fsyncMs: prng.pick([...fsyncsMs, 1_500]),
     roundTripMs: prng.pick(roundTripsMs),
     strike: prng.pick(strikes),
@@ -55,7 +55,7 @@ export function failoverLimitMs({ fsyncMs, roundTripMs }: Pick<Lasting, 'fsyncMs
   return 1_000 + 10 * (fsyncMs + roundTripMs);
 }
 
-/** Production settings, and no other faults. */
+/** Returns the scenario with production settings and without any other faults. */
 export function lastingScenario(drawn: Scenario, { replicas }: Lasting): Scenario {
   return {
     ...drawn,
@@ -152,7 +152,7 @@ export class LastingRun {
     const hasProblem = ({ life }: Member) => life?.node.health().problem !== undefined;
     if (world.runFor(this.#lasting.steadyMs + world.prng.integer(0, 1_000), () => world.members.some(hasProblem)))
       world.violation('readiness', 'a member that is merely slow reports a problem');
-    // A leader may hand over to a member with a faster disk.
+    // Allows elections with mixed disks, because the leader may transfer leadership to a member with a faster disk.
     if (world.consensus.elections !== elections && this.#lasting.disks !== 'mixed')
       world.violation('stable leader', 'there was an election although nothing failed');
   }
@@ -165,7 +165,7 @@ export class LastingRun {
     return world.events.nowMs - startMs;
   }
 
-  /** Writes do not wait for each other, so slow disks are always busy. */
+  /** Sends writes through the member without waiting for earlier ones, so that slow disks are always busy. */
   #keepWriting(member: Member): void {
     const world = this.#world;
     if (!world.faults) return;

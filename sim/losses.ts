@@ -24,7 +24,10 @@ export interface Losses {
 
 export const noLosses: Losses = { diskEveryMs: 0, anewEveryMs: 0, copyEveryMs: 0, forgetEveryMs: 0 };
 
-/** Uses separate generators, so that the draw does not affect seeds without losses. */
+/**
+ * Draws the seed's data loss faults. It uses separate random generators, so that the draw does not affect seeds without
+ * data loss.
+ */
 export function drawLosses(seed: number): Losses {
   const forgetting = new Prng((seed ^ 0xf0_49_e7) >>> 0);
   const forgetEveryMs = forgetting.chance(0.15) ? forgetting.pick([60, 200]) : 0;
@@ -53,7 +56,7 @@ export class Loser {
     this.#repeat(setsBack ? 250 : 0, 5, () => this.#setBack());
     this.#repeat(forgetEveryMs, 10, () => this.#forget());
     this.#repeat(diskEveryMs, 3, () => this.#loseDisks());
-    // Runs only once, because no member serves requests during this fault.
+    // Recreates a majority of the machines only once per run, because no member serves requests during this fault.
     this.#repeat(anewEveryMs, 1, () => this.#makeAnew());
     this.#repeat(copyEveryMs, 3, () => this.#copy());
   }

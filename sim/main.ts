@@ -37,7 +37,7 @@ const options = {
   threads: { type: 'string' },
   help: { type: 'boolean', short: 'h' },
 } as const;
-/** The self-test's mutant fails in almost every seed. */
+/** The number of seeds for the self-test. Few are needed, because its mutant fails in almost every seed. */
 const selfTestSeeds = 5;
 /** The number of failed seeds whose trace is printed. */
 const maxStories = 3;
@@ -105,7 +105,7 @@ async function runMany(first: number, count: number, failFast: boolean, blind: b
   return (await selfTest(blind)) && failed.length === 0 ? 0 : 1;
 }
 
-/** A run is valid only if the same checks detect a known bug. */
+/** Returns whether the checks detect a known bug. If they do not, the run is invalid. */
 async function selfTest(blind: boolean): Promise<boolean> {
   const known = mutants.find(({ name }) => name === 'entries-not-synced')!;
   const { foundAfter, tried } = await hunt(known, selfTestSeeds, { blind });

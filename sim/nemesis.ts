@@ -60,7 +60,8 @@ export class Nemesis {
   }
 
   /**
-   * Called when a leader has truncated the member's log. A crash then tests that the tail mark on disk was lowered too.
+   * Called when a leader has truncated the member's log. May crash the member, to test that the log's end position
+   * recorded on disk was lowered too.
    */
   cut(member: Member): void {
     if (!this.active) return;
@@ -87,7 +88,7 @@ export class Nemesis {
     if (crashAfterElection > 0 && prng.chance(crashAfterElection))
       events.at(prng.integer(0, 40), () => this.crash(member, 'right after its election'));
     if (cutNewLeader > 0 && prng.chance(cutNewLeader)) this.#cutFromMany(member);
-    // Right after an election the leader may not know what is committed.
+    // Probes the new leader for stale reads, because right after an election it may not know the commit index.
     if (prng.chance(0.3)) this.#world.prober.probe(member, 40, 6);
   }
 
@@ -107,8 +108,8 @@ export class Nemesis {
   }
 
   /**
-   * Called when the leader has appended a configuration without itself. From then on, only its own log may be able to
-   * win an election.
+   * Called when the leader has appended a configuration without itself. May isolate and crash it, because at that
+   * moment it may be the only member whose log can win an election.
    */
   leaving(leader: Member): void {
     if (!this.active) return;
@@ -134,7 +135,7 @@ export class Nemesis {
     this.crashes++;
     member.crash();
     this.#tellGone(member, 0.8);
-    // Disk damage requires a fixed membership, so that the same quorum can compensate for it.
+    // Damages the disk only if the membership is fixed, so that the damaged disks remain a minority.
     if (scenario.nemeses.diskDamage && scenario.nemeses.membershipEveryMs === 0) this.#damage(member);
     events.at(prng.integer(1, scenario.nemeses.downMs), () => {
       if (!member.running && !member.retired && this.active) member.start();
@@ -226,7 +227,8 @@ export class Nemesis {
       if (way !== 'out') network.cut(id, leader.id);
     }
     this.#world.note(() => `NEMESIS cuts leader ${leader.id} off (${way})`);
-    // By this time another member may be leader without the old leader knowing.
+    // Probes the isolated leader for stale reads. After this delay, another member may be leader without the old leader
+    // knowing.
     events.at(150, () => this.#world.prober.probe(leader, 350, 12));
     events.at(prng.integer(50, 900), () => {
       if (this.active) network.healLinks();

@@ -10,20 +10,20 @@ export interface Scenario {
   readonly faultsMs: number;
   readonly network: NetworkFaults;
   /**
-   * Messages go through the production codec and protobuf, byte by byte. Commands count as compressed ones, so they are
-   * applied in portions.
+   * Whether messages are encoded and decoded by the production codec. Commands are then also treated as large
+   * compressed ones, so that they are applied in portions.
    */
   readonly framed: boolean;
   readonly limits: { readonly maxMessageBytes: number; readonly maxInflightMessages: number };
   readonly snapshotEveryEntries: number;
   readonly keptEntries: number;
-  /** The store keeps values that exceed its memory budget in a file. With this option, that is nearly all values. */
+  /** Whether the store keeps nearly all values in a file, as it does with values that exceed its memory budget. */
   readonly valuesOnDisk: boolean;
   readonly clients: number;
   readonly keys: number;
   /**
-   * Some transactions write two keys. Such keys must be checked together, which makes a long history expensive to
-   * check.
+   * Whether some transactions write two keys. Such keys must be checked together, which makes a long history expensive
+   * to check.
    */
   readonly pairs: boolean;
   readonly thinkMs: number;
@@ -31,11 +31,11 @@ export interface Scenario {
   readonly watchers: number;
   /** The number of clients that hold leases. If there are any, the run is long enough for leases to expire. */
   readonly leaseHolders: number;
-  /** Monotonic clocks run at rates between 1 / this and this. */
+  /** Monotonic clocks run at rates between `1 / clockSkew` and `clockSkew`. */
   readonly clockSkew: number;
   readonly diskDelayMs: number;
   readonly borderDelayMs: number;
-  /** The API thread's event loop has other work between its turns. */
+  /** Whether the API thread's immediates are randomly delayed, as if its event loop had other work. */
   readonly busyApi: boolean;
   /** How long a learner must have been caught up before it is promoted. */
   readonly autopilotStableMs: number;
@@ -56,7 +56,7 @@ export interface Nemeses {
   readonly crashAfterCut: number;
   /** Crashes a member whose proposals were refused. The refusal is delivered again after its restart. */
   readonly crashAfterRefusal: number;
-  /** A new leader can reach only a part of the others for a while (the beginning of figure 8 of the Raft paper). */
+  /** Partitions a new leader from most other members for a while (the beginning of figure 8 of the Raft paper). */
   readonly cutNewLeader: number;
   readonly partitionEveryMs: number;
   readonly isolateLeaderEveryMs: number;
@@ -71,8 +71,8 @@ export interface Nemeses {
   /** Crashes a leader that has appended its own removal but has not replicated it yet. */
   readonly crashLeaving: number;
   /**
-   * Members are notified that a peer's process has died: when it is true, and equally often when it is false. 0
-   * disables all notifications, as if every host failed silently.
+   * The mean time between false notifications that a peer's process has died. 0 also disables the true notifications
+   * after a crash, as if every host failed silently.
    */
   readonly falseRumourEveryMs: number;
   readonly diskDamage: boolean;
@@ -108,14 +108,15 @@ export const quietNemeses: Nemeses = {
 export function drawScenario(prng: Prng): Scenario {
   const some = (probability: number, choices: readonly number[]) => (prng.chance(probability) ? prng.pick(choices) : 0);
   const leaseHolders = some(0.1, [3, 6]);
-  // A new leader resets the TTL of every lease, so no lease expires while leaders change constantly.
+  // Disables most faults in some runs with leases. A new leader resets the TTL of every lease, so no lease expires
+  // while leaders change constantly.
   const steady = leaseHolders > 0 && prng.chance(0.6);
   const strike = (probability: number, choices: readonly number[]) => (steady ? 0 : some(probability, choices));
   const diskDamage = prng.chance(0.3);
   const leaveBehindEveryMs = strike(0.2, [300, 600]);
   const membershipEveryMs = strike(0.35, [100, 300]);
-  // Two members are the smallest cluster that can deadlock, and the most likely to, because a leaving member is half of
-  // the quorum.
+  // Favors two members when the membership changes. Such a cluster is the most likely to deadlock, because a leaving
+  // member is half of the quorum.
   const sizes = membershipEveryMs > 0 ? [2, 2, 2] : [1, 2];
   const replicas = prng.pick([...sizes, 3, 3, 3, 3, 3, 3, 3, 4, 5, 5, prng.pick([5, 7])]);
   return {
@@ -138,7 +139,7 @@ export function drawScenario(prng: Prng): Scenario {
     snapshotEveryEntries: prng.pick(leaveBehindEveryMs > 0 ? [5, 15] : [5, 15, 40, 1_000]),
     keptEntries: prng.pick(leaveBehindEveryMs > 0 ? [0, 3] : [0, 3, 10, 100]),
     valuesOnDisk: prng.chance(0.15),
-    // Lease runs last seconds, so they use few clients. Other seeds cover ordinary traffic.
+    // Runs with leases are long, so they use few clients. Other seeds cover ordinary traffic.
     clients: prng.pick(leaseHolders > 0 ? [1, 2] : [2, 3, 5]),
     keys: prng.pick([1, 3, 6]),
     pairs: prng.chance(0.2),

@@ -30,7 +30,7 @@ import { drawScenario, quietNemeses, type Scenario } from './scenario.ts';
 const settleMs = 60;
 const lossesMs = 1_200;
 const livenessMs = 12_000;
-/** Twenty times what the busiest runs need. */
+/** The event limit for detecting a busy loop: twenty times the number of events in the busiest normal runs. */
 const maxEvents = 400_000;
 const steadyEventsPerMs = 10;
 /** The maximum number of states for the linearizability search. A history that needs more counts as undecided. */
@@ -62,7 +62,7 @@ export interface RunResult {
   readonly story: readonly string[];
 }
 
-/** The outcomes of the proposals from one process start, by sequence number. */
+/** The outcomes of one process's proposals, by sequence number. */
 interface ProposalOutcomes {
   /** The proposals that were reported as definitely not in the log. */
   readonly refused: Set<number>;
@@ -94,7 +94,7 @@ export class World implements Judge {
   #origins = 0;
   #epochs = 1;
   #begun: { readonly by: number; readonly epoch: number } | undefined;
-  /** Keyed by origin. */
+  /** The proposal outcomes, by the origin ID of the proposing process. */
   readonly #proposals = new Map<number, ProposalOutcomes>();
   faults = true;
   /** The highest revision that was acknowledged to any client. */
@@ -292,12 +292,13 @@ export class World implements Judge {
     if (this.losses.recovers) for (const member of this.members) lookForEpochs(this, member);
     this.#compactNowAndThen();
     if (this.#lasting) this.#outageMs = new LastingRun(this, this.#lasting).run();
-    // Recovery from an empty disk needs extra time.
+    // Seeds with data loss run longer, because recovery from an empty disk needs extra time.
     else this.runFor(scenario.faultsMs + (this.losses === noLosses ? 0 : lossesMs));
     this.#heal();
     this.runFor(settleMs);
     for (const client of this.#clients) client.active = false;
-    // A member that knows of a newer epoch no longer takes part in this one, so progress cannot be required.
+    // Checks progress only if no member knows of a newer epoch, because such a member no longer takes part in the old
+    // epoch.
     if (this.members.every(({ epoch }) => epoch.epoch === 1) && !this.#begun) {
       this.#liveness();
       this.#converged();

@@ -24,7 +24,7 @@ export function overlongCommentLines(source: string): number[] {
   return numbers;
 }
 
-/** A single word, such as a long URL, cannot be wrapped. */
+/** Whether the comment can be wrapped. A directive or a single word, such as a long URL, cannot. */
 function isBreakable(comment: string): boolean {
   const content = comment.replace(/^(\/\/+|\{?\/\*+|\*)\s*/, '').replace(/\s*\*\/\}?$/, '');
   return !directive.test(content) && /\s/.test(content);

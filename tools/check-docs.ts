@@ -8,7 +8,7 @@ import { dirname, join, resolve } from 'node:path';
 const sources = '{bench,docs,e2e,examples,fuzz,proto,sim,src,tools,web}/**/*.{md,ts,tsx,mjs,proto,py,yaml,service}';
 const link = /\]\((?![a-z]+:)([^)\s]+)\)/g;
 const sourcePath = /`((?:bench|e2e|examples|fuzz|proto|sim|src|tools|web)\/[\w./-]+)`/g;
-/** Does not match inside a URL. */
+/** Matches the path of a manual page, but not inside a URL. */
 const manualPage = /(?<!\w\/?)(docs\/[\w/-]+\.md(?:#[\w-]+)?)/g;
 
 const withoutCode = (markdown: string) => markdown.replace(/^```.*?^```/gms, '');

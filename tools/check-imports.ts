@@ -12,7 +12,10 @@ const importPattern =
 /** The first words of a module that only preserves a released import path. Our own code must import the real module. */
 const forwardingMark = '/** @deprecated A released import path.';
 
-/** Within `src/cli`, the local cluster and the installer share only `host/`. */
+/**
+ * Pairs of directories where the first must not import from the second. Within `src/cli`, the local cluster and the
+ * installer share only `host/`.
+ */
 const separate: readonly (readonly [from: string, to: string])[] = [
   ['src/cli/install', 'src/cli/local-cluster'],
   ['src/cli/local-cluster', 'src/cli/install'],

@@ -22,7 +22,7 @@ const checks: [name: string, command: string, args: string[]][] = [
 
 /** The protobuf contracts of these commits must keep working. */
 const releases = ['faf274d', '8b724f9', '21eb6bf'];
-/** Some exports of the first release are missing, so only the later ones are checked for them. */
+/** Exports are checked only for the later releases, because some exports of the first release no longer exist. */
 const releasesWithExports = releases.slice(1);
 const cache = join(root, 'node_modules/.cache');
 mkdirSync(cache, { recursive: true });

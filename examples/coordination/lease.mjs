@@ -46,8 +46,8 @@ export function ask(client, name, request, signal) {
 }
 
 /**
- * Returns the revision at which a lock or election key was created. Each holder's revision is higher than its
- * predecessor's.
+ * Returns the revision at which a lock or election key was created. Each holder of the lock or leadership has a higher
+ * revision than the previous holder.
  */
 export async function fencingRevision({ kv }, key, lost) {
   const { kvs } = await ask(kv, 'Range', { key }, lost);
@@ -55,14 +55,18 @@ export async function fencingRevision({ kv }, key, lost) {
   return BigInt(kvs[0].createRevision);
 }
 
-/** Runs `work(lease, lost)`. The keys on the lease are deleted when it returns, or when this program dies. */
+/**
+ * Runs `work(lease, lost)` with a lease that is kept alive. The lease's keys are deleted when `work` ends, or when the
+ * lease expires after this program dies.
+ */
 export async function withLease({ leases }, work) {
   const lost = new AbortController();
   const lose = () => lost.abort(new Error('the lease could not be renewed'));
   let expiry;
   let safeUntilMs = 0;
   let isOver = false;
-  // Counted from when the request was sent, because the server counts from a later moment.
+  // Postpones the abort of `lost`. The TTL is counted from when the request was sent, which is safe because the server
+  // starts counting later.
   const extend = (sentMs, seconds) => {
     if (isOver) return;
     safeUntilMs = Math.max(safeUntilMs, sentMs + seconds * 1_000 - marginMs);
@@ -86,7 +90,7 @@ export async function withLease({ leases }, work) {
     isOver = true;
     clearInterval(renewals);
     clearTimeout(expiry);
-    // If the revocation fails, the lease still expires.
+    // Ignores a failed revocation, because the lease expires anyway.
     await ask(leases, 'LeaseRevoke', { ID }, AbortSignal.timeout(marginMs)).catch(() => undefined);
   }
 }

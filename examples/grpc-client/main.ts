@@ -92,7 +92,11 @@ async function create(client: GrpcClient<typeof ResourceService>, deadline: numb
   }
 }
 
-/** Prints each new state. @throws Error when it is deleted or the watch ends before it is available. */
+/**
+ * Prints each new state of the Deployment until it is available.
+ *
+ * @throws Error if the Deployment is deleted or the watch ends first
+ */
 async function watchUntilAvailable(
   client: GrpcClient<typeof ResourceService>,
   from: Deployment,

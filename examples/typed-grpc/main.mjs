@@ -23,7 +23,8 @@ const made = await new Promise((resolve, reject) =>
 );
 const selection = { namespace: 'default', labelSelector: `app=${deployment.metadata.name}` };
 let { resourceVersion } = made.metadata;
-// An unchanged Deployment is available already, and no event will follow.
+// Watches until all replicas are available. The loop is skipped if they already are, because an unchanged Deployment
+// produces no event.
 for (let available = made.status?.availableReplicas; available !== deployment.spec.replicas; ) {
   try {
     for await (const { type, object } of deployments.WatchDeployments({ ...selection, resourceVersion })) {

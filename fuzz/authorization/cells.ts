@@ -1,4 +1,7 @@
-/** Enumerates the cells of the authorization table, in the same order for recording and for comparison. Pure. */
+/**
+ * Enumerates the cells of the authorization table: one cell per verb and resource or URL to check. The order is the
+ * same for recording and for comparison. Pure.
+ */
 
 export type TableResource = readonly [group: string, resourceAndSubresource: string];
 export type PolicyKind = 'clusterroles' | 'clusterrolebindings' | 'roles' | 'rolebindings';

@@ -148,19 +148,23 @@ it('access reviews return the same status and reason as kube-apiserver', async (
 });
 
 /**
- * Compares two review results. If several bindings allow a request, kube-apiserver names a random one, so any binding
- * matches.
+ * Compares two review results. If several bindings allow a request, kube-apiserver names a random one, so the binding's
+ * name is not compared.
  */
 function isSame(ours: Explicit['status'] | undefined, real: Explicit['status']): boolean {
   const text = JSON.stringify(ours);
-  // Trimast does not put the authorizer's name before a reason (docs/reference/differences.md).
+  // Strips the authorizer's name from kube-apiserver's reason, because Trimast omits it
+  // (docs/reference/differences.md).
   if (text === JSON.stringify({ ...real, reason: real.reason?.replace(/^(rbac|node): /gm, '') })) return true;
   const allowed = 'RBAC: allowed by ';
   const both = ours?.reason?.startsWith(allowed) && real.reason?.startsWith(allowed);
   return both === true && ours?.allowed === real.allowed;
 }
 
-/** A deliberate difference: a node may get a pod that does not exist, because its agent waits for that 404. */
+/**
+ * A deliberate difference: Trimast authorizes a node to get a pod that does not exist, because the node's agent waits
+ * for the 404.
+ */
 function isDeliberate({ resource, name, verb }: Explicit['ask']): boolean {
   return resource === 'pods' && name === 'nobody' && verb === 'get';
 }

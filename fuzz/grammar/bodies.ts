@@ -40,7 +40,7 @@ function json(prng: Prng, object: Json): AnyBody {
   return { contentType: 'application/json', body: brokenText(prng, text(object)) };
 }
 
-/** Serializes as JSON, which escapes lone surrogates. They could not be sent as UTF-8. */
+/** Serializes as JSON. Lone surrogates are escaped, because they could not be sent as UTF-8. */
 export function text(value: unknown): string {
   return JSON.stringify(value) ?? 'null';
 }

@@ -113,7 +113,7 @@ function anySchema(prng: Prng, depth: number): Json {
   return schema;
 }
 
-/** A schema on which most of {@link rules} can be checked. */
+/** Generates an ordinary schema with the fields that most of {@link rules} read. */
 function ordinarySchema(prng: Prng): Json {
   const spec: Json = {
     type: 'object',

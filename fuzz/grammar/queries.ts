@@ -111,7 +111,10 @@ function continueToken(world: World): string {
   return prng.chance(0.8) ? Buffer.from(made).toString('base64url') : anyString(prng);
 }
 
-/** The number of leading entries in {@link accepts} that every kind supports. Custom kinds may lack protobuf. */
+/**
+ * The number of leading entries in {@link accepts} that are picked most often, because the server usually supports
+ * them.
+ */
 const soundAccepts = 10;
 
 const accepts = [

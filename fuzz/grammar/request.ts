@@ -162,7 +162,7 @@ function remove(world: World, known: KnownObject | undefined, definition: Resour
     : undefined;
   const sent = body ? { ...typed(body.contentType), body: body.body } : {};
   const collection = prng.chance(0.25);
-  // Namespaces and RBAC objects are deleted only one at a time, because the session needs them to continue.
+  // Never deletes a whole collection of namespaces or RBAC objects, because the fuzz session needs them to continue.
   const whole =
     collection &&
     !['namespaces', 'clusterroles', 'clusterrolebindings', 'roles', 'rolebindings'].includes(own.resource);
@@ -226,7 +226,7 @@ const virtualPaths = [
   '/api/v1/namespaces/default/pods/a/eviction',
 ] as const;
 
-/** Generates a request whose body is not stored, such as a review, token request, binding or eviction. */
+/** Generates a request whose body is not stored as an object: a review, token request, binding or eviction. */
 function virtual(world: World): Planned {
   const { prng } = world;
   const path = prng.pick(virtualPaths);

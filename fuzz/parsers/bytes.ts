@@ -3,7 +3,10 @@ import { Duplex } from 'node:stream';
 import { setImmediate as turn } from 'node:timers/promises';
 import type { Prng } from '../../src/lib/prng.ts';
 
-/** The bytes that a non-reading peer sends, and the most response bytes that may be queued for it. */
+/**
+ * The number of bytes that a non-reading peer sends, and the maximum number of response bytes that may be queued for
+ * that peer.
+ */
 export const floodBytes = 8 * 2 ** 20;
 export const maxUnsentBytes = 2 * 2 ** 20;
 

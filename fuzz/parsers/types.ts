@@ -15,7 +15,7 @@ export interface Job {
   readonly durationMs: number;
   /** The limit of the JavaScript heap. The whole process may use twice as much. */
   readonly maxMemoryMib: number;
-  /** The most that memory in use after garbage collection may grow, compared with after the first case. */
+  /** The limit on memory growth since the first case, measured after garbage collection. */
   readonly maxGrowthMib: number;
   /** A case that takes longer counts as a hang. */
   readonly hangMs: number;

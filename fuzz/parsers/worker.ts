@@ -14,7 +14,7 @@ const collectGarbage = globalThis.gc!;
 
 async function retainedMib(): Promise<number> {
   await turn();
-  // The second collection waits until the first has freed its buffers.
+  // Collects twice, because the second collection waits until the first has freed its buffers.
   collectGarbage();
   collectGarbage();
   const { heapUsed, arrayBuffers } = process.memoryUsage();

@@ -34,7 +34,7 @@ export interface ObjectOptions {
   /** The probability that an optional field is set. */
   readonly likely: number;
   /**
-   * Sets every field that a Go struct always has to a non-empty value, so that defaulting does not affect the
+   * Gives a non-empty value to every field that Go always serializes, so that defaulting does not affect the
    * comparison.
    */
   readonly complete?: boolean;
@@ -80,10 +80,10 @@ export function fittingValue(prng: Prng, schema: Schema, options: ObjectOptions,
     }
   }
   for (const [name, property] of Object.entries(own.properties ?? {})) {
-    // Protobuf drops these fields from an embedded object.
+    // Skips `apiVersion` and `kind`, because protobuf drops them from an embedded object.
     if (own['x-kubernetes-group-version-kind'] && (name === 'apiVersion' || name === 'kind')) continue;
     const always = options.complete && (isAlwaysThere(property) || nullWhenAbsent.has(name));
-    // These fields are nested so deeply that their contents would exceed `maxDepth`.
+    // Skips these fields, because they are nested so deeply that their contents would exceed `maxDepth`.
     if (options.complete && (name === 'ephemeral' || name === 'projected')) continue;
     if (depth > 0 && !always && !own.required?.includes(name) && !prng.chance(options.likely)) continue;
     let value = fittingValue(prng, property, options, depth + 1);
@@ -95,7 +95,7 @@ export function fittingValue(prng: Prng, schema: Schema, options: ObjectOptions,
   return Object.keys(result).length > 0 || depth === 0 ? result : undefined;
 }
 
-/** Fields that Go writes as null. */
+/** Fields that Go serializes as null when they are unset. */
 const nullWhenAbsent: ReadonlySet<string> = new Set(['apiGroup', 'names']);
 
 /** Whether Go always serializes the field, even if it was not set: structs, times and int-or-string values. */

@@ -1,7 +1,7 @@
 /**
- * Checks Raft's safety properties (Raft dissertation, figure 3.2) on the members' logs after every turn of a Raft
- * thread. The checker keeps the history of the whole run, across crashes. All checks are incremental and examine only
- * new state.
+ * Checks Raft's safety properties (Raft dissertation, figure 3.2) on the members' logs after every event loop turn of a
+ * Raft thread. The checker keeps the history of the whole run, across crashes. All checks are incremental and examine
+ * only new state.
  */
 import { decodeConfiguration } from '../../src/raft/core/configuration.ts';
 import type { Raft } from '../../src/raft/core/raft.ts';
@@ -63,7 +63,7 @@ export class ConsensusChecker {
   /** Called when a leader has appended a configuration. */
   onConfiguration: (id: number, configuration: Configuration) => void = () => undefined;
   onCommitted: (id: number, entry: Entry) => void = () => undefined;
-  /** Called when a leader has truncated a member's log. */
+  /** Called when a member's log was truncated because it conflicted with the leader's. */
   onCut: (id: number) => void = () => undefined;
 
   constructor(initial: Configuration, judge: Judge) {
@@ -136,7 +136,7 @@ export class ConsensusChecker {
     this.#seen.delete(id);
   }
 
-  /** Checks the member after a turn of its Raft thread. */
+  /** Checks the member after an event loop turn of its Raft thread. */
   observe(id: number, core: Raft): void {
     let seen = this.#seen.get(id);
     if (!seen) {
@@ -187,7 +187,8 @@ export class ConsensusChecker {
         'promises after disk',
         `member ${id} acknowledged entry ${index}, on its disk are entries up to ${durable.lastIndex}`,
       );
-    // A response from an older term is harmless, because the peer that advanced this member's term has a quorum without
+    // Compares the acknowledged entry with the leader's only if both members are still in the response's term. A
+    // response from an older term is harmless, because the peer that advanced this member's term has a quorum without
     // it.
     const matters = leader?.role === 'leader' && leader.term === term && durable.term === term && index > 0;
     const meant = matters ? leader.log.term(index) : undefined;
@@ -290,8 +291,8 @@ export class ConsensusChecker {
   }
 
   /**
-   * Checks section 4.3: changes happen one at a time, and voters change only through a joint configuration that is
-   * committed before it is left.
+   * Checks section 4.3 of the Raft dissertation: membership changes happen one at a time, and voters change only
+   * through a joint configuration that is committed before it is left.
    */
   #configurationChange(id: number, core: Raft, entry: Entry, previousTerm: number): void {
     const before = this.#places.get(place(entry.index - 1, previousTerm))?.configuration;
@@ -319,7 +320,8 @@ export class ConsensusChecker {
 
   /** Checks that a snapshot carries the configuration as of its index, regardless of later log entries. */
   #snapshotConfiguration(id: number, { index, term, configuration }: SnapshotMeta): void {
-    // An empty log has the configuration that the member was started with.
+    // Skips index 0, where the member has the configuration that it was started with, and entries that the checker has
+    // never seen.
     if (index === 0 || !this.#places.has(place(index, term))) return;
     if (!configuration)
       this.#judge.violation('configuration of the snapshot', `member ${id} has a snapshot at ${index} without one`);
@@ -355,7 +357,8 @@ export class ConsensusChecker {
         `member ${id} leads term ${term} with durable votes of ${[...(votes ?? [])].filter(([, to]) => to === id).map(([from]) => from)} only`,
       );
     for (let index = core.log.firstIndex(); index < this.#committed.length; index++)
-      // A late winner of an old term need not have entries that later terms committed.
+      // Requires only the entries committed in earlier terms. A late winner of an old term need not have entries that
+      // later terms committed.
       if (this.#committedIn[index]! < term && core.log.term(index) !== this.#committed[index]!.term)
         this.#judge.violation(
           'leader completeness',
@@ -392,7 +395,8 @@ export class ConsensusChecker {
       this.#committedIn.push(core.term);
       this.onCommitted(id, found.entry);
     }
-    // In the turn in which it became leader, the member may first have learned its predecessor's commit index.
+    // Skips the majority check if the member has only just become leader and its commit index is at an older term's
+    // entry. It may have learned that index from the previous leader.
     const heard = seen.ledTerm !== core.term && core.log.term(committed) !== core.term;
     if (core.role === 'leader' && !heard) this.#commitByMajority(id, core, before);
     seen.committed = committed;
@@ -406,7 +410,8 @@ export class ConsensusChecker {
         'commit rule',
         `member ${id}, leader of term ${core.term}, committed up to entry ${committed} of term ${term} by counting`,
       );
-    // A turn may commit a joint configuration, leave it, and commit more under the next one.
+    // Accepts a quorum of the configuration from before or after this event loop turn, because one turn may commit a
+    // joint configuration, leave it, and commit more entries under the next one.
     const last = core.log.lastIndex();
     const joint = this.#places.get(place(before.index, before.term))?.configuration;
     const holds = (index: number, of: number) => (member: number) =>

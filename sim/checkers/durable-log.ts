@@ -17,7 +17,10 @@ export class DurableLog {
   /** Batches that were submitted to the storage but are not known to be durable. */
   readonly #pending = new Set<LogWrite>();
   #wasPending = false;
-  /** A nemesis damaged or replaced the disk, so the next reload accepts its content unchecked. */
+  /**
+   * Whether an injected fault damaged or replaced the disk. If so, the next reload accepts the disk's content
+   * unchecked.
+   */
   forgiven = false;
 
   constructor(id: number, judge: Judge) {

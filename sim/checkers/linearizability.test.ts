@@ -102,7 +102,7 @@ test('a transaction over two keys is atomic', () => {
   expect(verdict(before, move, both(4, 5, '1', undefined), both(6, 7, undefined, '1'))).toBe('ok');
   expect(verdict(before, move, both(4, 5, undefined, undefined))).toBe('violation');
   expect(verdict(before, move, both(4, 5, '1', '1'))).toBe('violation');
-  // The same holds for a transaction with an unknown outcome: its second key shows that it ran.
+  // A transaction with an unknown outcome is also atomic: a read of its second key shows that it ran.
   const unknown = operation(3, undefined, moveInput);
   expect(verdict(before, unknown, get(4, 5, '1', 'b'), get(6, 7, undefined, 'a'))).toBe('ok');
   expect(verdict(before, unknown, get(4, 5, '1', 'b'), get(6, 7, '1', 'a'))).toBe('violation');

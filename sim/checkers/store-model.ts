@@ -199,8 +199,7 @@ export class StoreModel {
   #transaction(id: number, index: number, transaction: Transaction, result: ApplyResult): void {
     const before = this.revision;
     if (result.type === 'error') {
-      // The model does not predict errors. An error must be caused by the command or the state, and must change
-      // nothing.
+      // The model does not predict errors: it accepts any error except `fenced`, and expects the state to be unchanged.
       if (result.error.code === 'fenced')
         this.#judge.violation('fencing', `entry ${index} was refused without a fence`);
       return;

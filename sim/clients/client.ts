@@ -97,7 +97,8 @@ export class Client {
       async ({ store, node }) => {
         const { isLeader, term } = node.leadership();
         const fenceTerm = fenced && isLeader ? term : undefined;
-        // A write without its own timeout is batched into one entry with the other writes of its turn.
+        // A write without its own timeout is batched into one log entry with the other writes of the same event loop
+        // turn.
         return store.transact(sent, shared ? { fenceTerm } : { timeoutMs: world.scenario.timeoutMs, fenceTerm });
       },
       (answer) => this.#written(input, transaction, callMs, floor, nested ? unnested(answer) : answer),

@@ -9,12 +9,18 @@ import { call } from './connection.ts';
 
 interface Known {
   readonly ttlMs: number;
-  /** The earliest permitted expiry: the TTL on the cluster's fastest clock, from the start of the acknowledged call. */
+  /**
+   * The earliest permitted expiry: the start of the last acknowledged call plus the TTL, as measured by the cluster's
+   * fastest clock.
+   */
   aliveUntilMs: number;
   revokedAtMs: number | undefined;
 }
 
-/** Checks that no lease expires earlier than its TTL after the last acknowledged renewal, in real time. */
+/**
+ * Checks that no lease expires earlier than its TTL after the last acknowledged renewal, in the simulation's global
+ * time.
+ */
 export class LeaseBook {
   readonly #judge: Judge;
   readonly #fastestRate: number;

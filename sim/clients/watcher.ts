@@ -94,7 +94,8 @@ export class Watcher {
           },
         );
         this.#open = { watch, member, life };
-        // Some watches are canceled immediately. The others move to another member after a while.
+        // Cancels some watches immediately, and the others after a while. The watcher then reconnects to a random
+        // member.
         if (this.#world.faults && prng.chance(0.15)) {
           watch.cancel();
           again(prng.integer(1, 20));
@@ -114,7 +115,7 @@ export class Watcher {
         again(5);
       }
     };
-    // Requests a compaction first, which may complete just after the watch has started.
+    // May request a compaction first, which can complete just after the watch has started.
     const compacts = this.nextRevision <= life.store.revision && this.#world.watchesThePast(member);
     life.api.at(compacts ? prng.integer(0, 12) : 0, open);
   }

@@ -48,7 +48,10 @@ export async function runCloud(seed: number): Promise<CloudRun> {
     if (cloud.exists(name)) findings.push(`Node ${name} is removed, and its machine exists`);
   };
 
-  /** Starts a leader. Once it is aborted, its patches and deletes are rejected. */
+  /**
+   * Starts the cloud controllers as a new leader. After the returned controller is aborted, that leader's patches and
+   * deletes are rejected.
+   */
   const lead = (): AbortController => {
     const end = new AbortController();
     const { signal } = end;
@@ -136,7 +139,7 @@ export async function runCloud(seed: number): Promise<CloudRun> {
     leader = lead();
   }
   cloud.calm();
-  // At least one node must be ready, or the controller treats no machine as deleted.
+  // Adds a ready node, because the controller treats no machine as deleted while no node is ready.
   join();
   for (let leftMs = settleMs; leftMs > 0 && differences().length > 0; leftMs -= 5 * stepMs) await pass(5 * stepMs);
   findings.push(...differences());

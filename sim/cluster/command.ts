@@ -1,4 +1,4 @@
-/** `trimast sim --cluster`. Each function returns the exit code. */
+/** Implements `trimast sim --cluster`. Each exported function returns the exit code. */
 import type { Mutant } from './mutants/mutant.ts';
 import { ClusterThread, inThreads } from './runner.ts';
 import type { RunResult } from './world.ts';

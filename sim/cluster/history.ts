@@ -1,5 +1,6 @@
 /**
- * The truth that invariants judge: every committed write, once and in order, from the replica that applies it first.
+ * The history that the invariants check: every committed write, once and in order, taken from the first replica that
+ * applies it.
  */
 import { createHash } from 'node:crypto';
 import type { Node, Pod } from '../../src/api/generated/types/core-v1.ts';
@@ -30,7 +31,7 @@ export class History {
     this.#fail = fail;
   }
 
-  /** Of all writes so far. */
+  /** A hash of all writes so far. */
   get digest(): string {
     return this.#digest.copy().digest('hex').slice(0, 16);
   }
@@ -60,7 +61,7 @@ export class History {
     return this.#byUid.get(uid) as T | undefined;
   }
 
-  /** Listeners see the state after the change. */
+  /** Calls `listener` for every change, after the history has been updated with that change. */
   onChange(listener: (change: Change) => void): void {
     this.#listeners.push(listener);
   }

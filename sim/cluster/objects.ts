@@ -1,4 +1,7 @@
-/** Facts about API objects. They are written anew here, so that a mistake in the product cannot hide itself. */
+/**
+ * Helpers that inspect API objects. They deliberately do not reuse the product's helpers, so that a bug there cannot
+ * also affect the checks.
+ */
 import type { Node, Pod } from '../../src/api/generated/types/core-v1.ts';
 import type { TypedObject } from '../../src/api/types.ts';
 import type { Change } from './history.ts';
@@ -29,17 +32,17 @@ export const isOwnedBy = (object: TypedObject, owner: TypedObject): boolean =>
   object.metadata?.ownerReferences?.some(({ uid }) => uid === uidOf(owner)) === true &&
   (owner.metadata?.namespace ?? object.metadata.namespace) === object.metadata.namespace;
 
-/** Whether this write marks the object for deletion, or removes it without a mark. */
+/** Whether this write sets the object's `deletionTimestamp`, or removes an object that had none. */
 export const startsDeletion = ({ before, after }: Change): boolean =>
   before !== undefined && !isDeleting(before) && (after === undefined || isDeleting(after));
 
-/** `namespace/name` of each claim that the pod mounts. */
+/** Returns the `namespace/name` of each claim that the pod mounts. */
 export const claimsOf = ({ metadata, spec }: Pod): string[] =>
   (spec?.volumes ?? []).flatMap(({ persistentVolumeClaim: claim }) =>
     claim ? [`${metadata?.namespace}/${claim.claimName}`] : [],
   );
 
-/** The whole CPUs that the pod requests. */
+/** Returns the number of CPUs that the pod's first container requests. */
 export const cpusOf = ({ spec }: Pod): number => Number(spec?.containers[0]?.resources?.requests?.cpu ?? 0);
 
 export const freeCpus = (node: Node, pods: readonly Pod[]): number =>

@@ -1,4 +1,7 @@
-/** What the history of the store does not show: who asked for a deletion, and who does not know what they wrote. */
+/**
+ * Records what the store's history does not show: which actor requested each deletion, and which writes had an unknown
+ * outcome.
+ */
 import { ApiError } from '../../src/api/status.ts';
 import type { GroupVersionResource } from '../../src/api/types.ts';
 import { objectKey } from '../../src/apiserver/keys.ts';
@@ -12,7 +15,7 @@ const isDefinite = (error: unknown) => error instanceof ApiError && error.code <
 
 export class Requests {
   readonly #events: EventQueue;
-  /** By key in the store. */
+  /** The deletion requests that are pending or had an unknown outcome, by store key. */
   readonly #deletions = new Map<string, Set<{ readonly actor: string; readonly sentMs: number }>>();
   readonly #uncertainSinceMs = new Map<string, number>();
 
@@ -32,13 +35,13 @@ export class Requests {
     open.delete(request);
   }
 
-  /** Everybody whose request may be the one that deletes this key now. */
+  /** Returns the actors whose recent requests could have caused a deletion of this key. */
   deleters(storeKey: string): string[] {
     const recent = [...(this.#deletions.get(storeKey) ?? [])].filter(({ sentMs }) => this.#isRecent(sentMs));
     return [...new Set(recent.map(({ actor }) => actor))];
   }
 
-  /** `subject` is what {@link isUncertain} is asked about. */
+  /** Observes a write. If its outcome is unknown, {@link isUncertain} returns true for `subject` for a while. */
   write<T>(subject: string, sent: Promise<T>): Promise<T> {
     return sent.catch((error: unknown) => {
       this.failed(subject, error);

@@ -1,4 +1,4 @@
-/** Runs seeds and hunts mutants in worker threads. */
+/** Runs seeds and tests mutants in worker threads. */
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { type Mutant, patchOf } from './mutants/mutant.ts';
@@ -8,9 +8,9 @@ import type { RunResult } from './world.ts';
 export class ClusterThread {
   readonly #worker: Worker;
 
-  /** Tasks can switch on any of `mutants`. */
+  /** Loads the product with the patches of all `mutants`, so that a task can enable any one of them. */
   constructor(mutants: readonly Mutant[] = []) {
-    // A run allocates much that dies young.
+    // Enlarges the young generation, because a run allocates many short-lived objects.
     const resourceLimits = { maxYoungGenerationSizeMb: 192 };
     const workerData = mutants.map(patchOf);
     this.#worker = new Worker(new URL('./worker.ts', import.meta.url), { workerData, resourceLimits });
@@ -23,8 +23,9 @@ export class ClusterThread {
   }
 
   /**
-   * The first of `seeds` that fails with the mutant and passes without it.
-   * @throws Error if the mutant breaks the program instead of making a mistake
+   * Returns the result of the first seed that fails with the mutant and passes without it.
+   *
+   * @throws Error if the mutant crashes the program instead of violating an invariant
    */
   async hunt({ name }: Mutant, seeds: readonly number[]): Promise<RunResult | undefined> {
     for (const seed of seeds) {

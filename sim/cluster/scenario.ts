@@ -1,6 +1,6 @@
 /**
- * What a seed is about. Each seed turns on a random subset of faults, workloads and user actions (swarm testing),
- * because with everything on at once they hide each other's effects.
+ * The parameters of one seed. Each seed enables a random subset of faults, workloads and user actions (swarm testing),
+ * because they would mask each other's effects if all were enabled at once.
  */
 import type { Prng } from '../../src/lib/prng.ts';
 import { faults } from './faults/index.ts';
@@ -11,13 +11,16 @@ export interface Scenario {
   readonly nodes: number;
   /** How long faults and users are active. */
   readonly stormMs: number;
-  /** How long the converged cluster must write nothing. */
+  /** How long the converged cluster must make no writes other than routine ones, such as heartbeats. */
   readonly restMs: number;
   readonly faults: readonly string[];
   readonly faultEveryMs: number;
-  /** The chance that a fault strikes just as a user acts. */
+  /** The probability that a fault is injected just as a user acts. */
   readonly coincidence: number;
-  /** The chance that the leader learns late of a user's action, or of the objects that depend on it. */
+  /**
+   * The probability that a user's write delays the leader's cache of that resource, or its caches of the dependent
+   * resources.
+   */
   readonly lateChance: number;
   readonly workloads: readonly string[];
   readonly actions: readonly string[];

@@ -1,9 +1,9 @@
-/** One readable line for each committed write. */
+/** Formats committed writes as readable trace lines. */
 import type { TypedObject } from '../../src/api/types.ts';
 import type { Change } from './history.ts';
 import { describe, readinessOf, startsDeletion } from './objects.ts';
 
-/** Too many, or of no use for understanding a failure. */
+/** Resources that the trace omits, because their writes are too frequent or do not help to explain a failure. */
 const unreported = /^(leases|events|clusterrole|role|serviceaccounts|controllerrevisions|endpoint)/;
 
 interface Parts {
@@ -33,7 +33,7 @@ function factsOf(object: TypedObject | undefined): Record<string, unknown> {
   };
 }
 
-/** Undefined for a write that changes nothing of interest. */
+/** Returns the trace line for a write, or undefined if its resource is omitted or no traced field changed. */
 export function traceLine(change: Change, deleters: readonly string[]): string | undefined {
   const { resource, revision, before, after } = change;
   if (unreported.test(resource)) return undefined;

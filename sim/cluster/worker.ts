@@ -21,7 +21,10 @@ installClusterHooks(workerData as readonly Patch[]);
 const { World } = await import('./world.ts');
 flushCompileCache();
 
-/** It would end a real process. Node.js reports it only after the run. */
+/**
+ * The first unhandled rejection of the current run. It fails the run, because it would terminate a real process.
+ * Node.js reports it only after the run.
+ */
 let rejection: string | undefined;
 process.on('unhandledRejection', (reason) => {
   rejection ??= `unhandled rejection: ${(reason as Error)?.stack ?? String(reason)}`;

@@ -1,4 +1,7 @@
-/** One run: the cluster starts, endures faults and users, heals, and must then converge and come to rest. */
+/**
+ * One simulation run: the cluster starts, goes through faults and user actions, and must then converge and stop
+ * writing.
+ */
 import { AssertionError } from '../../src/lib/assert.ts';
 import type { Logger } from '../../src/lib/logger.ts';
 import { Prng } from '../../src/lib/prng.ts';
@@ -27,23 +30,25 @@ import { drawScenario, type Scenario } from './scenario.ts';
 import { traceLine } from './trace.ts';
 import { Users } from './users/users.ts';
 
-/** Longer than every backoff and safety timer that a fault can start. */
+/** The time allowed for convergence. It is longer than every backoff and safety timer that a fault can start. */
 const convergenceMs = 420_000;
 const startupMs = 60_000;
-/** Ten times what the busiest second needs. */
+/**
+ * The limit for detecting a busy loop: ten times the number of events in the busiest simulated second of a normal run.
+ */
 const maxEventsPerSecond = 200_000;
 
 export interface RunOptions {
-  /** Keeps the trace. It changes nothing in the run. */
+  /** Whether to record the trace. Tracing does not affect the run. */
   readonly trace?: boolean | undefined;
-  /** In place of what the seed draws. */
+  /** Overrides the duration of the fault phase that the seed would choose. */
   readonly stormMs?: number | undefined;
 }
 
 export interface RunResult {
   readonly seed: number;
   readonly failure: string | undefined;
-  /** Of every committed write. Equal digests mean equal runs. */
+  /** A hash of all committed writes. Equal digests mean equal runs. */
   readonly digest: string;
   readonly counts: Readonly<
     Record<'simulatedS' | 'writes' | 'elections' | 'faults' | 'requests' | 'podStarts', number>
@@ -113,13 +118,16 @@ export class World {
     this.note(() => `${master.name} leads term ${term}`);
   }
 
-  /** `line` is called only if the trace is kept. */
+  /** Adds a line to the trace. `line` is called only if tracing is on and the run has not failed. */
   note(line: () => string | undefined): void {
     const text = this.#trace && this.#failure === undefined ? line() : undefined;
     if (text !== undefined) this.#trace?.push(`${(this.events.nowMs / 1_000).toFixed(3).padStart(8)} ${text}`);
   }
 
-  /** Ends the run after the current event. It does not throw, because the product would catch that. */
+  /**
+   * Records a violation, which ends the run after the current event. It does not throw, because product code would
+   * catch the exception.
+   */
   violation(rule: string, detail: string): void {
     this.fail(new Violation(rule, detail));
   }
@@ -130,7 +138,10 @@ export class World {
     else this.#failure ??= `error: ${(error as Error)?.stack ?? String(error)}`;
   }
 
-  /** Must be called from a plain turn of the event loop, where promises can be drained. */
+  /**
+   * Runs the simulation. Must be called directly from the event loop, because microtasks cannot be drained inside a
+   * promise callback.
+   */
   run(): RunResult {
     const { events, history, prng } = this;
     withSimulatedGlobals(
@@ -173,7 +184,10 @@ export class World {
     });
   }
 
-  /** Runs until `problem` finds nothing. What it still finds after `limitMs` is a violation. */
+  /**
+   * Runs until `problem` returns undefined. If it still reports a problem after `limitMs`, that is a violation of
+   * `rule`.
+   */
   #runUntil(rule: string, limitMs: number, problem: () => string | undefined): void {
     const { events } = this;
     const deadlineMs = events.nowMs + limitMs;

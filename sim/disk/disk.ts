@@ -18,7 +18,7 @@ export interface SimulatedFile {
 }
 
 export class Disk {
-  /** How long a write takes, in real milliseconds. */
+  /** How long a write takes, in milliseconds of the simulation's global time. */
   delayMs = 1;
   #durable = new Map<string, Buffer>();
   #visible = new Map<string, Buffer>();
@@ -26,7 +26,7 @@ export class Disk {
   #files = new Map<string, SimulatedFile>();
   #durableNames = new Map<string, SimulatedFile>();
   #namesChanged = false;
-  /** Counts batches, so that a nemesis can fail the power between two of them. */
+  /** The number of batches written so far. */
   writes = 0;
 
   // --- keys ---
@@ -43,7 +43,7 @@ export class Disk {
     return found.slice(0, limit);
   }
 
-  /** Returns a number for {@link syncTo}. */
+  /** Writes a batch without syncing it. Returns the batch's number, for {@link syncTo}. */
   put(operations: readonly KeyOperation[]): number {
     this.#unsynced.push(operations);
     perform(this.#visible, operations);
@@ -102,7 +102,7 @@ export class Disk {
     for (const operations of this.#unsynced.slice(0, survivors)) perform(this.#durable, operations);
     this.#unsynced = [];
     this.#visible = new Map(this.#durable);
-    // Unsynced directory changes may or may not survive. A file that is in both views always does.
+    // Unsynced directory changes either all survive or are all lost.
     const files = prng.chance(0.5) ? this.#files : this.#durableNames;
     this.#files = new Map();
     for (const [path, file] of files) {
@@ -138,7 +138,7 @@ export class Disk {
     const [one, other] = [entries[at]!, entries[at + 1]!];
     if (kind === 'bit-rot') {
       const bytes = Buffer.from(this.#durable.get(one)!);
-      // Headers have their own checksum, so half of the flips target the data after the header.
+      // Half of the flips target only the data after the header, because the header has a separate checksum.
       const position = prng.integer(prng.chance(0.5) ? Math.min(60, bytes.length - 1) : 0, bytes.length - 1);
       bytes[position]! ^= 1 << prng.integer(0, 7);
       this.#durable.set(one, bytes);

@@ -12,7 +12,7 @@ import type { Lane } from '../runtime/lane.ts';
 import type { Disk, KeyOperation, SimulatedFile } from './disk.ts';
 import { mounted } from './mounted.ts';
 
-/** Small, so that some jobs do not fit. */
+/** The mailbox is small, so that some jobs do not fit in it. */
 const mailboxBytes = 4 << 10;
 
 export function recoverJournal(_path: string, epoch: number): { epoch: number; changes: [] } {
@@ -28,7 +28,10 @@ export function finishRenewal(): void {}
 
 export async function removeRemains(): Promise<void> {}
 
-/** One batch models the two renames, so a power failure leaves either the old log or the new one. */
+/**
+ * Switches to the replacement log. One batch models the two renames, so a power failure leaves either the old log or
+ * the new one.
+ */
 export async function takeNext(): Promise<void> {
   const { disk, lane } = mounted();
   const gone = disk.scan('', '\u0100', Number.POSITIVE_INFINITY).map(([key]) => ({ key, value: undefined }));
@@ -148,7 +151,8 @@ export class LogWriter {
   #mark(value: Buffer, sync: boolean): void {
     this.#tail ??= this.#disk.file(this.#tailPath) ?? this.#disk.create(this.#tailPath);
     this.#tail.content = value;
-    // The operating system occasionally writes back unsynced data.
+    // Makes every third unsynced tail mark durable too, because the operating system occasionally writes back unsynced
+    // data.
     if (!sync && ++this.#marks % 3 !== 0) return;
     this.#tail.synced = value;
     this.#disk.syncNames();

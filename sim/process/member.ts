@@ -59,7 +59,7 @@ export class Member implements LaneOwner {
   proposed: number | undefined;
   /** Set while a member without data is looking for a cluster, before it starts Raft. */
   newcomer: Newcomer | undefined;
-  /** The members of its initial configuration. */
+  /** The members in this member's initial configuration. */
   founders: readonly RaftPeer[];
   readonly clock: SkewedClock;
   life: Life | undefined;

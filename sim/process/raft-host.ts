@@ -178,7 +178,7 @@ export class RaftHost {
       ended = true;
       done(ok);
     };
-    // The transfer always ends, at the latest with this timeout.
+    // Fails the transfer after a timeout, so that it always ends.
     raftSide.lane.at(world.prng.integer(300, 1_500), () => end(false));
     if (world.network.losesBulk(id, to)) return;
     const { listening } = world.member(to)!;

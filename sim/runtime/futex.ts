@@ -15,7 +15,9 @@ export class SimulatedFutex {
   readonly ofWriter: Futex;
   #wakeLane: ((result: string) => void) | undefined;
 
-  /** `runWriter` gives the writer a turn. Its argument is true if the lane is blocked waiting for the writer. */
+  /**
+   * `runWriter` lets the simulated log writer run. Its argument is true if the lane is blocked waiting for the writer.
+   */
   constructor(lane: Lane, prng: Prng, runWriter: (isAwaited: boolean) => void) {
     const lateMs = () => (prng.chance(lateChance) ? prng.float() * maxLateMs : 0);
     const wakeLane = (afterMs: number) => lane.at(afterMs, () => this.#wakeLane?.('ok'));

@@ -71,7 +71,7 @@ const simulated = {
     });
     return immediate;
   },
-  // An exception belongs to the simulated process, not to the simulator's thread.
+  // Reports an exception in the callback as a failure of the simulated process, not of the simulator's thread.
   queueMicrotask: (callback: () => void) => {
     const owner = lane();
     Promise.resolve()

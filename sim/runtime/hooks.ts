@@ -14,7 +14,7 @@ export interface Patch {
   readonly replace: string;
 }
 
-/** A module of the simulator that product code gets in place of a real one. */
+/** A simulator module that product code imports in place of a real module. */
 export interface StandIn {
   /** The importing files that get the stand-in, as a path prefix relative to `src`. */
   readonly importer: string;

@@ -6,14 +6,14 @@ import type { EventQueue } from '../event-queue.ts';
 
 export interface LaneOwner {
   readonly id: number;
-  /** Called after every turn of one of the owner's lanes. If a turn throws, `failed` receives the error. */
+  /** Called after every event loop turn of one of the owner's lanes. If a turn throws, `failed` receives the error. */
   afterTurn(lane: Lane): void;
   failed(lane: Lane, error: unknown): void;
 }
 
 /** The monotonic clock of one process. It may run fast or slow, but never backwards. */
 export interface SkewedClock {
-  /** Milliseconds of this clock per real millisecond. */
+  /** Milliseconds of this clock per millisecond of the simulation's global time. */
   rate: number;
   /** The offset of the wall clock from the true time. */
   wallOffsetMs: number;
@@ -24,13 +24,16 @@ export const startWallMs = 1_700_000_000_000;
 
 let current: Lane | undefined;
 
-/** Floating-point sums are inexact, so the remainder of a stall may be too small to advance the clock. */
+/**
+ * The tolerance for the end of a stall. Floating-point sums are inexact, so the remainder of a stall may be too small
+ * to advance the clock.
+ */
 const roundingMs = 1e-6;
 
 /** Immediates beyond this number wait for the next turn, so that a loop of immediates cannot stop time. */
 const maxImmediates = 100;
 
-/** The lane whose turn it is; undefined between turns. */
+/** Returns the lane that is currently running, or undefined if none is. */
 export function currentLane(): Lane | undefined {
   return current;
 }
@@ -78,7 +81,7 @@ export class Lane {
     this.at(delayMs / this.#clock.rate, run);
   }
 
-  /** Schedules `run` after `delayMs` of real time. */
+  /** Schedules `run` after `delayMs` of the simulation's global time, regardless of this lane's clock rate. */
   at(delayMs: number, run: () => void): void {
     this.#events.at(delayMs, run, this);
   }

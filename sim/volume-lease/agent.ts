@@ -84,7 +84,8 @@ export class Agent {
     this.isOff = true;
     this.#process++;
     this.mountedFor = undefined;
-    // The pods still require the lease, but the lease is valid only for the boot in which it was granted.
+    // Invalidates the persisted lease, because a lease is valid only for the boot in which it was granted. The list of
+    // pods that require it is kept.
     if (this.#kept) this.#kept = { ...this.#kept, lease: { epoch: '', untilMs: Number.NEGATIVE_INFINITY } };
   }
 
@@ -299,7 +300,7 @@ export class Agent {
     });
   }
 
-  /** Some messages are delayed by seconds, as in a network queue. */
+  /** Returns a message's latency. Some messages are delayed by seconds, as in a network queue. */
   #delayMs(): number {
     const { prng, masters, lateness } = this.#options;
     return masters.isSlow && prng.chance(lateness) ? prng.integer(0, 25_000) : prng.integer(1, 30);

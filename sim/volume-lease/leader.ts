@@ -20,9 +20,9 @@ export interface LeaderOptions {
   readonly queue: EventQueue;
   readonly prng: Prng;
   readonly masters: Masters;
-  /** The milliseconds since any master that `master` can reach last heard from the node. */
+  /** Returns the milliseconds since the node was last heard from by any master that `master` can reach. */
   readonly silentMs: (node: string, master: number) => number;
-  /** Whether to mark a healthy node as lost. */
+  /** Returns true when the leader should wrongly mark a healthy node as lost. */
   readonly isHasty: () => boolean;
   /** An injected bug: the leader waits only for the lease duration, without a safety margin. */
   readonly hasNoMargin: boolean;
@@ -197,7 +197,7 @@ function withoutPod(state: State, { metadata }: Pod): State | undefined {
   return state.pod?.metadata?.uid === metadata?.uid ? { ...state, pod: undefined } : undefined;
 }
 
-/** An attachment is first marked as deleted, and is removed after the detach. */
+/** Removes the attachment if the volume is detached. Otherwise only sets its `deletionTimestamp`. */
 function withoutAttachment(state: State, { metadata }: VolumeAttachment, isDetached: boolean): State | undefined {
   const isIt = (one: VolumeAttachment) => one.metadata?.uid === metadata?.uid;
   if (!state.attachments.some((one) => isIt(one) && (isDetached || !one.metadata?.deletionTimestamp))) return undefined;

@@ -24,7 +24,7 @@ export interface RunResult {
 
 const names = ['a', 'b', 'c'];
 const troubledMs = 200_000;
-/** The promised failover time, and the settling time before it is measured. */
+/** The promised maximum failover time, and the time that the cluster gets to settle before failover is measured. */
 const promiseMs = 60_000;
 const settleMs = 90_000;
 
@@ -71,7 +71,7 @@ export function runSeed(seed: number, mistakes: Mistakes = {}): RunResult {
   for (let id = 0; id < masterCount; id++)
     new Leader(id, { queue, prng, masters, silentMs, isHasty, hasNoMargin: mistakes.hasNoMargin === true });
 
-  // The worst case: a node is cut off just as its lease is revoked, and its agent is paused.
+  // Most seeds inject the worst case: a node is cut off just as its lease is revoked, and its agent may be paused.
   const isCruel = prng.chance(0.7);
   masters.onCommit = (before, now) => {
     if (!isTroubled || !isCruel) return;
@@ -79,7 +79,7 @@ export function runSeed(seed: number, mistakes: Mistakes = {}): RunResult {
       ({ name }) => recordOf(now.nodes[name]!).state === 'revoked' && recordOf(before.nodes[name]!).state !== 'revoked',
     );
     if (!revoked) return;
-    // Responses in flight still arrive before the pause.
+    // Delays the pause, so that responses in flight still arrive.
     if (prng.chance(0.5)) queue.at(100, () => isTroubled && revoked.pause(60_000));
     for (let id = 0; id < masterCount; id++) revoked.unheardBy.add(id);
   };
@@ -154,6 +154,6 @@ function troublesOf(prng: Prng, masters: Masters, agents: readonly Agent[]): (()
     () => agent().powerOff(),
   ];
   const chosen = all.filter(() => prng.chance(0.5));
-  // Without healing, the cluster would soon make no progress.
+  // Always includes healing, because the cluster would otherwise soon stop making progress.
   return [...chosen, () => heal(masters, agents), () => heal(masters, agents)];
 }

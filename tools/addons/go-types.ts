@@ -33,7 +33,9 @@ const fieldBytes = 24;
 export class GoTypes {
   readonly #file: Buffer;
   readonly #sections;
-  /** In a position-independent program, the loader fills in the pointers. */
+  /**
+   * The relocation targets by address. In a position-independent program, the loader fills in the pointers from these.
+   */
   readonly #relocated = new Map<number, number>();
   readonly #start: number;
 

@@ -24,7 +24,7 @@ try {
   const module = JSON.parse(run('go', 'mod', 'download', '-json', `${source}@${version}`)) as { Dir: string };
   cpSync(join(module.Dir, 'deploy/charts/cert-manager'), join(work, 'chart'), { recursive: true });
   run('chmod', '-R', 'u+w', 'chart');
-  // The chart's source has placeholders where a release has its version.
+  // Replaces the version placeholders in the chart's source, as cert-manager's release process does.
   const chartFile = join(work, 'chart/Chart.yaml');
   writeFileSync(chartFile, JSON.stringify({ ...parse(readFileSync(chartFile, 'utf8')), version, appVersion: version }));
   const values = ['--set', 'creator=static,crds.enabled=true'];

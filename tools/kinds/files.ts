@@ -1,4 +1,4 @@
-/** The committed output of `generate.ts`, which is also the input of its next run. */
+/** Reads and writes the committed output of `generate.ts`, which is also the input of its next run. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Messages } from './read-messages.ts';
@@ -7,7 +7,7 @@ import type { Schemas } from './read-schemas.ts';
 export const projectRoot = join(import.meta.dirname, '../..');
 export const generatedFolder = join(projectRoot, 'src/api/generated');
 
-/** `release.json`. */
+/** The content of `release.json`. */
 export interface ReleaseRecord {
   /** The release that the files were generated from. */
   readonly version: string;

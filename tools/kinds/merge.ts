@@ -1,6 +1,6 @@
 /**
- * Merges a release into what Trimast has served. Types and fields that upstream removed are kept, because stored
- * objects and released gRPC clients still have them. Pure.
+ * Merges a Kubernetes release into the schemas that Trimast already serves. Types and fields that upstream removed are
+ * kept, because stored objects and released gRPC clients still have them. Pure.
  */
 import type { Generated } from './files.ts';
 import type { Messages } from './read-messages.ts';
@@ -20,8 +20,8 @@ export function mergeRelease(served: Generated, upstream: Upstream): Generated {
   for (const [name, before] of Object.entries(served.schemas)) {
     const after = upstream.schemas[name];
     if (!before.properties || !after?.properties) continue;
-    // Keep `required` unchanged: the codecs derive from it which empty values are stored, and the generated types are
-    // part of a release.
+    // Merges the properties, but keeps `required` unchanged: the codecs derive from it which empty values are stored,
+    // and the generated types are part of a Trimast release.
     const properties = sorted({ ...before.properties, ...after.properties });
     const { required: _, ...rest } = after;
     const merged = { ...(before.required ? { ...after, required: before.required } : rest), properties };

@@ -44,7 +44,10 @@ export function omitDisabled(
   return { schemas, messages, omitted };
 }
 
-/** The definitions that a kind, or a type that is already served, refers to. */
+/**
+ * Returns the names of all kinds and already served types, and of every definition that they reference directly or
+ * indirectly.
+ */
 function reachable(schemas: Schemas, served: Schemas): Set<string> {
   const isRoot = (name: string) => name in served || 'x-kubernetes-group-version-kind' in schemas[name]!;
   const names = new Set(Object.keys(schemas).filter(isRoot));

@@ -7,7 +7,9 @@ import { join } from 'node:path';
 import type { Schemas } from './read-schemas.ts';
 import { apiModules, type Release } from './release.ts';
 
-/** By definition and field number. `src/api/codec/protobuf/messages.ts` describes the values. */
+/**
+ * The protobuf fields, by definition name and field number. `src/api/codec/protobuf/messages.ts` describes the values.
+ */
 export type Messages = Record<string, Record<string, [jsonName: string, type: string, flags: string]>>;
 
 interface GoField {
@@ -26,7 +28,7 @@ interface GoType {
   readonly underlying?: string;
 }
 
-/** Types whose JSON form is not that of their message. */
+/** Types whose JSON form differs from the structure of their protobuf message. */
 const special: Record<string, string> = {
   'k8s.io/apimachinery/pkg/api/resource.Quantity': 'quantity',
   'k8s.io/apimachinery/pkg/util/intstr.IntOrString': 'intOrString',
@@ -42,7 +44,7 @@ const special: Record<string, string> = {
 
 const types = new Map<string, GoType>();
 
-/** By definition and field name: the feature gates that the field's comment names. */
+/** The feature gates that each field's Go comment names, by definition name and field name. */
 export type FieldGates = Record<string, Record<string, readonly string[]>>;
 
 export function readMessages(release: Release, schemas: Schemas): { messages: Messages; fieldGates: FieldGates } {

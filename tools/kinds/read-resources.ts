@@ -26,7 +26,7 @@ export interface Gate {
   readonly preRelease: string;
 }
 
-/** All versions, including the alpha and beta ones, in the order of discovery. */
+/** Returns the resources of all API versions, including alpha and beta, in discovery order. */
 export function readResources(release: Release): Resource[] {
   const read = (file: string) =>
     JSON.parse(readFileSync(join(release.module('kubernetes'), 'api/discovery', `${file}.json`), 'utf8'));
@@ -38,7 +38,7 @@ export function readResources(release: Release): Resource[] {
   });
 }
 
-/** Kubernetes enables no alpha or beta version by default. */
+/** Whether the resource's API version is stable. Kubernetes enables no alpha or beta version by default. */
 export function isStable({ groupVersion }: Resource): boolean {
   return /(^|\/)v\d+$/.test(groupVersion);
 }

@@ -25,7 +25,8 @@ export type Schemas = Record<string, Schema>;
 
 const refPrefix = '#/components/schemas/';
 /**
- * Alpha and beta versions are off by default upstream. Trimast can enable only admissionregistration.k8s.io/v1beta1.
+ * Matches the OpenAPI documents to read: the stable API versions, and admissionregistration.k8s.io/v1beta1, the only
+ * beta version that Trimast can enable.
  */
 const servedVersion = /(__v\d+|__admissionregistration\.k8s\.io__v1beta1|^version)_openapi\.json$/;
 
@@ -60,7 +61,7 @@ export function withKindsOf(schema: Schema, other: Schema): Schema {
   return kinds.length === 0 ? schema : { ...schema, [key]: [...byText.keys()].sort().map((text) => byText.get(text)) };
 }
 
-/** Drops descriptions, unwraps `allOf` of one, and removes the reference prefix. */
+/** Drops descriptions, unwraps an `allOf` with a single schema, and removes the prefix from references. */
 function compact(schema: Schema): Schema {
   if (schema.allOf?.length === 1) {
     const { allOf, description, ...rest } = schema;
@@ -81,10 +82,13 @@ function compact(schema: Schema): Schema {
   return result;
 }
 
-/** A running API server publishes enumerations, but the documents in the source tree lack them. */
+/**
+ * Adds enum values from the generated Go source. A running API server publishes them, but the OpenAPI documents in the
+ * source tree lack them.
+ */
 export function addEnums(schemas: Schemas, goSource: string): void {
-  // Go names its functions by the end of the package path: `schema_k8sio_api_core_v1_Pod`,
-  // `schema_pkg_apis_meta_v1_Status`.
+  // Matches schemas by the last three parts of their name, because the Go functions are named after the end of the
+  // package path: `schema_k8sio_api_core_v1_Pod`, `schema_pkg_apis_meta_v1_Status`.
   const suffixOf = (name: string) => name.split(/[._]/).slice(-3).join('.');
   const bySuffix = new Map(Object.entries(schemas).map(([name, schema]) => [suffixOf(name), schema]));
   let definition: Schema | undefined;

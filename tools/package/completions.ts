@@ -9,7 +9,10 @@ export const completionPaths = {
   fish: 'usr/share/fish/vendor_completions.d/trimast.fish',
 };
 
-/** Runs the sources, because the packaged program may be built for another architecture. */
+/**
+ * Writes the completion scripts below `root`. It generates them by running the CLI from source, because the packaged
+ * program may be built for another architecture.
+ */
 export async function writeCompletions(root: string, paths = completionPaths): Promise<void> {
   const main = join(import.meta.dirname, '../../src/cli/main.ts');
   for (const [shell, path] of Object.entries(paths)) {

@@ -26,8 +26,8 @@ export const depends = [
   'restic',
 ];
 /**
- * The packages that workers and `trimast up` need, but masters do not. The launcher's find_missing checks the same
- * list.
+ * The packages that workers and `trimast up` use, but masters do not. The launcher's `find_missing` checks for all of
+ * these except the two WireGuard packages.
  */
 export const recommends = [
   'containerd',
@@ -42,7 +42,10 @@ export const recommends = [
   'wireguard-go',
 ];
 
-/** Without it, needrestart would restart all masters together after a parallel upgrade of the package. */
+/**
+ * This configuration file keeps needrestart from restarting all masters together after a parallel upgrade of the
+ * package.
+ */
 const needrestartFile = '/etc/needrestart/conf.d/trimast.conf';
 
 /**

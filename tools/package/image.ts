@@ -58,7 +58,7 @@ export async function makeImage(program: string, file: string, options: PackageO
     installProgram(program, root);
     cpSync(join(import.meta.dirname, 'image/trimast-container'), join(root, 'usr/local/bin/trimast-container'));
     mkdirSync(join(root, stateDirectory));
-    // The container may run as any user.
+    // Makes the state directory world-writable, because the container may run as any user.
     chmodSync(join(root, stateDirectory), 0o1777);
     await writeLayout(root, layout, options);
     await must('tar', ['-C', layout, '--owner=0', '--group=0', '--sort=name', '-cf', `${file}.new`, '.']);
@@ -74,11 +74,11 @@ async function unpackDebian(root: string, { architecture }: PackageOptions): Pro
   await must('mmdebstrap', ['--quiet', '--variant=extract', ...selection, suite, `${root}.tar`]);
   mkdirSync(root);
   await must('tar', ['-C', root, ...dropped.split(' ').map((path) => `--exclude=./${path}`), '-xpf', `${root}.tar`]);
-  // The rest does the work of the packages' maintainer scripts, which are not run.
+  // The rest of this function does the work of the packages' maintainer scripts, which are not run.
   writeFileSync(join(root, 'etc/passwd'), 'root:x:0:0::/root:/bin/bash\nnobody:x:65534:65534::/:/bin/sh\n');
   writeFileSync(join(root, 'etc/group'), 'root:x:0:\nnogroup:x:65534:\n');
   symlinkSync('mawk', join(root, 'usr/bin/awk'));
-  // The CNI plugin for host ports runs these.
+  // Links `iptables` and `ip6tables`, which the CNI plugin for host ports runs.
   for (const name of ['iptables', 'ip6tables']) symlinkSync('xtables-nft-multi', join(root, 'usr/sbin', name));
   const certificates = globSync(join(root, 'usr/share/ca-certificates/mozilla/*.crt')).sort();
   const bundle = certificates.map((path) => `${readFileSync(path, 'utf8').trim()}\n`).join('');

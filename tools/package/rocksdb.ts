@@ -20,7 +20,7 @@ export async function bundleRocksdb(modules: string, architecture: string): Prom
   const bundle = await rolldown({
     input: createRequire(import.meta.url).resolve(binding),
     platform: 'node',
-    // An optional accelerator of an encoding that we do not use.
+    // Leaves out msgpackr-extract, an optional accelerator for an encoding that Trimast does not use.
     external: ['msgpackr-extract'],
     logLevel: 'silent',
   });

@@ -71,7 +71,8 @@ export async function makeRpm(program: string, file: string, options: PackageOpt
 function specification({ version }: PackageOptions): string {
   const script = (name: string) =>
     readFileSync(join(import.meta.dirname, 'debian', name), 'utf8').replaceAll('%', '%%');
-  // RPM passes the number of versions that stay installed.
+  // Runs the removal scripts only on a real removal, not on an upgrade. RPM passes the number of versions that remain
+  // installed.
   const onRemoval = '[ "$1" = 0 ] || exit 0\nset -- remove';
   return `Name: trimast
 Version: ${rpmVersion(version)}

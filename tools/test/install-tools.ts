@@ -19,7 +19,8 @@ const gateTools: readonly DebianTool[] = [
   ['ps', 'procps'],
   ['cc', 'build-essential'],
   ['restic', 'restic'],
-  // The test machines' root file systems are copied from the packages of this machine.
+  // The root file systems of the test machines are copied from this host's packages, so the host needs systemd and
+  // D-Bus.
   ['init', 'systemd-sysv'],
   ['dbus-daemon', 'dbus'],
 ];
@@ -94,7 +95,7 @@ function installPackages(packages: readonly string[]): void {
     return;
   }
   console.log(`installing Debian packages for the tests: ${packages.join(' ')}`);
-  // Debian starts the services that it installs; the tests start their own instances.
+  // Keeps Debian from starting the services that it installs, because the tests start their own instances.
   const hasPolicy = existsSync(policyFile);
   if (!hasPolicy) writeFileSync(policyFile, '#!/bin/sh\nexit 101\n', { mode: 0o755 });
   try {

@@ -7,7 +7,7 @@ export interface FileResult {
   readonly passed: number;
   /** Full names of the skipped tests. */
   readonly skipped: readonly string[];
-  /** One text per failure, with its location and then its cause. */
+  /** One message per failure, with its location and then its cause. */
   readonly failures: readonly string[];
 }
 

@@ -39,7 +39,8 @@ test('the test objects cover every volume type in the schemas', () => {
 });
 
 /**
- * Kubernetes authorizes a request before it checks that the resource supports the verb. Trimast checks the verb first.
+ * Counts both 403 and 405 as a refusal. Kubernetes authorizes a request before it checks that the resource supports the
+ * verb, but Trimast checks the verb first.
  */
 const isRefusal = (code: number) => code === 403 || code === 405;
 
@@ -60,7 +61,7 @@ test("among Trimast's own kinds, a node can access only log pipelines", async ()
   const known = new Set(real.served.map(({ root, name }) => `${root}/${name}`));
   const own = (await client.discover()).filter(({ root, name }) => !known.has(`${root}/${name}`));
   const codes = await client.ask(own.flatMap((one) => ofResource(one, stored)));
-  // The node passes authorization for these, and gets a 404 because they do not exist.
+  // The node passes authorization for the requests in `expected`, and gets a 404 because the pipelines do not exist.
   const pipelines = '/apis/logs.trimast.io/v1/namespaces/default/logpipelines';
   const expected = sides.flatMap((name) => [`GET ${pipelines}/${name}`, `PUT ${pipelines}/${name}/status`]);
   expect(

@@ -57,7 +57,10 @@ function persistent(node: string, name: string, source: object): Placed[] {
   ];
 }
 
-/** Returns the node, and an object with the same name for each kind that the node authorizer has a rule for. */
+/**
+ * Returns the Node `name`, and an object with the same name for each other kind that the node authorizer has a rule
+ * for.
+ */
 function namesakes(name: string): Placed[] {
   const [storage, resource] = ['/apis/storage.k8s.io/v1', '/apis/resource.k8s.io/v1'];
   const attachment = { attacher: 'example.com', nodeName: name, source: { persistentVolumeName: name } };

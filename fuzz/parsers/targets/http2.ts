@@ -1,4 +1,4 @@
-/** The HTTP/2 and gRPC server of the etcd and Raft ports: frames, HPACK, flow control and messages. */
+/** Fuzzes the HTTP/2 and gRPC server of the etcd and Raft ports: frames, HPACK, flow control and messages. */
 import assert from 'node:assert';
 import { gzipSync } from 'node:zlib';
 import type { Method } from '../../../src/lib/lean-grpc/call.ts';
@@ -40,7 +40,7 @@ function headerBlock(prng: Prng): Buffer {
     () => encodeLiteral('grpc-encoding', 'gzip'),
     () => encodeLiteral('grpc-timeout', prng.pick(['1n', '5S', '99999999H', '-1m', ''])),
     () => encodeLiteral('content-length', prng.pick(['0', '5', '1e9', '-1'])),
-    // A new entry of the dynamic table.
+    // A header that adds an entry to the HPACK dynamic table.
     () => Buffer.concat([Buffer.from([0x40 | 58]), sized(0, Buffer.from('x'.repeat(prng.integer(0, 100))))]),
   ];
   const odd = [

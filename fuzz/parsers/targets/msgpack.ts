@@ -1,4 +1,7 @@
-/** MessagePack as a log receiver reads it: framing, values, the forward protocol's modes, and the records in them. */
+/**
+ * Fuzzes the log receiver's MessagePack reader: framing, values, and the modes and records of the Fluentd forward
+ * protocol.
+ */
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { MsgpackError, MsgpackFrames } from '../../../src/lib/msgpack/index.ts';
 import type { Prng } from '../../../src/lib/prng.ts';

@@ -1,4 +1,7 @@
-/** Our own protobuf readers: Kubernetes objects, requests to the etcd and KV APIs, and batches of Raft messages. */
+/**
+ * Fuzzes Trimast's own protobuf readers: Kubernetes objects, requests to the etcd and KV APIs, and batches of Raft
+ * messages.
+ */
 import { decodeProtobuf, ProtobufError } from '../../../src/api/codec/protobuf/decode.ts';
 import { encodeProtobuf } from '../../../src/api/codec/protobuf/encode.ts';
 import { hasProtobufForm } from '../../../src/api/codec/protobuf/messages.ts';

@@ -1,4 +1,4 @@
-/** A SPDY session in either role, whose streams are echoed, ignored or refused. */
+/** Fuzzes a SPDY session as client or server. Its streams are echoed, ignored or refused. */
 import { setImmediate as turn } from 'node:timers/promises';
 import { constants, deflateRawSync } from 'node:zlib';
 import type { Prng } from '../../../src/lib/prng.ts';
@@ -71,7 +71,7 @@ export const target: Target = async (prng) => {
   }
   connection.push(null);
   await turn();
-  // An unread stream may block the session forever, so do not wait for it to close.
+  // Reads the session's result only if it has already closed, because an unread stream may keep it open forever.
   const failure = await Promise.race([session.closed, turn()]);
   session.destroy();
   await session.closed;

@@ -44,7 +44,7 @@ function direct(prng: Prng, patch: unknown, schema: Schema, key?: string): void 
   if (typeof patch !== 'object' || patch === null || Array.isArray(patch)) return;
   const fields = patch as Json;
   const own = schemas.resolve(schema);
-  // Add directives only to structs. In a map, they and everything below them would be treated as values.
+  // Adds directives only to structs. In a map, a directive would be treated as an ordinary value.
   if (own.properties && prng.chance(0.04)) {
     fields.$patch = prng.pick(['replace', 'delete']);
     return;
@@ -78,7 +78,8 @@ function directList(prng: Prng, fields: Json, name: string, list: unknown[], sch
   const keys = list.map((item) => (item as Json)[key]).filter((value) => value !== undefined);
   if (prng.chance(0.15)) list.push({ [key]: prng.pick(['a', 'b', 80]), $patch: 'delete' });
   if (prng.chance(0.05)) list.push({ $patch: 'replace' });
-  // Combined with `$patch` directives, upstream's order depends on how its slices grow, so avoid that case.
+  // Adds `$setElementOrder` only to a list without `$patch` directives. With both, the Go library's order depends on
+  // how its slices grow.
   if (prng.chance(0.3) && !list.some((item) => (item as Json).$patch)) {
     const order = prng.chance(0.8) ? [...new Set(['b', ...keys, 'a'])] : keys.slice(1);
     fields[`$setElementOrder/${name}`] = order.map((value) => ({ [key]: value }));
@@ -94,7 +95,7 @@ function pointers(value: unknown, at = ''): string[] {
 }
 
 function operations(prng: Prng, object: Json): Json[] {
-  // The root, `apiVersion` and `kind` cannot be patched.
+  // Leaves out the root, `apiVersion` and `kind`, which cannot be patched.
   const known = ['/metadata', ...pointers(object)].filter((pointer) => !['', '/apiVersion', '/kind'].includes(pointer));
   const place = (): string => {
     const pointer = prng.pick(known);

@@ -46,7 +46,7 @@ function text(prng: Prng): string {
   const sign = prng.chance(0.2) ? prng.pick(['-', '+']) : '';
   const fraction = prng.chance(0.4) ? `.${digits(prng, 12)}` : '';
   const suffix = prng.chance(0.9) ? prng.pick(suffixes) : '';
-  // Limit the digits before large suffixes, because upstream formats 1000E as 1.
+  // Limits the digits before large suffixes, because the Go library formats 1000E as 1.
   const most = /[EP]$/.test(suffix) ? 3 : prng.chance(0.1) ? 20 : 5;
   return `${sign}${digits(prng, most) || (prng.chance(0.9) ? '1' : '')}${fraction}${suffix}`;
 }

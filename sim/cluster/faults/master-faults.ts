@@ -8,7 +8,7 @@ const cachedResources = [
   ...['persistentvolumeclaims', 'persistentvolumes', 'volumeattachments'],
 ];
 
-/** The leader in most cases. */
+/** Picks the master that a fault hits, with a preference for the leader. */
 function victimOf({ masters, prng }: World): Master {
   return (prng.chance(0.6) ? masters.find(({ isLeader }) => isLeader) : undefined) ?? prng.pick(masters);
 }
@@ -68,7 +68,7 @@ export const masterFaults: Readonly<Record<string, Fault>> = {
   },
 
   'late-caches': lateCaches,
-  /** Twice as likely as other faults: most known bugs of controllers come from stale state. */
+  /** Listing `lateCaches` twice doubles its likelihood, because most known controller bugs come from stale caches. */
   'more-late-caches': lateCaches,
 
   'failing-writes'({ nemesis, prng }) {

@@ -1,4 +1,4 @@
-/** Injects the scenario's faults, and remembers who was impaired when. */
+/** Injects the scenario's faults, and records until when each host is impaired. */
 import type { Master } from '../master/master.ts';
 import type { Host } from '../runtime/host.ts';
 import type { World } from '../world.ts';
@@ -14,7 +14,7 @@ export class Nemesis {
   readonly #impairedUntilMs = new Map<Host, number>();
   writeFailureChance = 0;
   strikes = 0;
-  /** Every fault has ended by then. */
+  /** The time by which all faults injected so far have ended. */
   endsMs = 0;
 
   constructor(world: World) {
@@ -29,13 +29,19 @@ export class Nemesis {
     });
   }
 
-  /** Mistakes hide where a fault meets work in progress. */
+  /**
+   * Called when a user acts. May inject a fault at the same moment, because bugs tend to appear when a fault interrupts
+   * work in progress.
+   */
   userActs(): void {
     const { events, prng, scenario } = this.#world;
     if (prng.chance(scenario.coincidence)) events.at(prng.pick([0, 0, 15, 50]), () => this.#strike());
   }
 
-  /** A user is about to write an object of this resource. Controllers must cope with either side of it being late. */
+  /**
+   * Called before a user writes an object of this resource. May delay the leader's cache of that resource, or its
+   * caches of the dependent resources. Controllers must handle both cases.
+   */
   userWrites(resource: string): void {
     const world = this.#world;
     const { prng } = world;
@@ -45,14 +51,14 @@ export class Nemesis {
     if (leader) this.#record(this.delayCaches(leader, late, prng.pick([200, 1_000, 4_000])));
   }
 
-  /** Returns a line for the trace. */
+  /** Delays the master's lists and watch events for these resources. Returns a line for the trace. */
   delayCaches(master: Master, resources: Iterable<string>, durationMs: number): string {
     for (const resource of resources) master.lateUntilMs.set(resource, this.#world.events.nowMs + durationMs);
     this.lasts(durationMs, []);
     return `${master.name} has late caches for ${durationMs} ms: ${[...resources].join(', ')}`;
   }
 
-  /** Runs `end` when a fault that begins now is over. `victims` are impaired until then. */
+  /** Records a fault that starts now and impairs `victims` for `durationMs`. Calls `end` after that time. */
   lasts(durationMs: number, victims: readonly Host[], end: () => void = () => undefined): void {
     const { events } = this.#world;
     const untilMs = events.nowMs + durationMs;
@@ -71,7 +77,7 @@ export class Nemesis {
     });
   }
 
-  /** Whether no fault has touched the host for this long. */
+  /** Whether the host's process is running and no fault has impaired the host in the last `forMs`. */
   isHealthy(host: Host, forMs = 0): boolean {
     const untilMs = this.#impairedUntilMs.get(host) ?? Number.NEGATIVE_INFINITY;
     return host.lane !== undefined && untilMs + forMs <= this.#world.events.nowMs;

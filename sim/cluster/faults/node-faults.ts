@@ -2,7 +2,10 @@ import type { Machine } from '../node/machine.ts';
 import type { World } from '../world.ts';
 import type { Fault } from './index.ts';
 
-/** For a fault of one healthy node. The longer durations exceed what pods tolerate. */
+/**
+ * Builds a fault that hits one random node, if that node is healthy. The longest duration exceeds the pods' toleration
+ * time.
+ */
 function ofOneNode(strike: (world: World, machine: Machine, durationMs: number) => string): Fault {
   return (world) => {
     const machine = world.prng.pick(world.machines);
@@ -40,7 +43,9 @@ export const nodeFaults: Readonly<Record<string, Fault>> = {
     return 'has a paused agent';
   }),
 
-  /** The node still reaches the other masters, so it counts as healthy. */
+  /**
+   * Cuts the link between one node and the leader. The node still reaches the other masters, so it counts as healthy.
+   */
   'one-link'(world) {
     const { masters, machines, prng, nemesis } = world;
     const machine = prng.pick(machines);
@@ -59,7 +64,10 @@ export const nodeFaults: Readonly<Record<string, Fault>> = {
     return `${strike.name} of all nodes, for ${durationsMs.join(', ')} ms`;
   },
 
-  /** An administrator makes sure that the machine is off, tells the cluster so, and repairs it. */
+  /**
+   * An administrator powers a machine off, deletes its Node or taints it as out of service, and restarts the machine
+   * later.
+   */
   'node-retired'({ machines, prng, nemesis, users }) {
     const machine = prng.pick(machines);
     if (!nemesis.isHealthy(machine)) return undefined;

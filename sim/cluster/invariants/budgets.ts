@@ -5,16 +5,21 @@ import { resources } from '../../../src/api/types.ts';
 import { describe, isActive, isReady, pathOf } from '../objects.ts';
 import type { World } from '../world.ts';
 
-/** As in Kubernetes, a budget is computed from a cache. It may not know yet of a pod that failed this recently. */
+/**
+ * As in Kubernetes, a budget is computed from a cache, so it may not yet reflect a pod that failed within this time.
+ */
 const unnoticedMs = 30_000;
 
 const isHealthy = (pod: Pod | undefined) => pod !== undefined && isActive(pod) && isReady(pod);
-/** Budgets are named after the application that they select. */
+/**
+ * Returns the pod's `namespace/app`. That is also the path of its budget, because budgets are named after the
+ * application that they select.
+ */
 const applicationOf = ({ metadata }: Pod) => `${metadata?.namespace}/${metadata?.labels?.app}`;
 
 export function checkBudgets(world: World): void {
   const { history, events } = world;
-  /** Healthy pods that were lost otherwise than by an eviction under a budget. */
+  /** The healthy pods that were lost for any reason other than an eviction under a budget. */
   const failures: { readonly application: string; readonly atMs: number }[] = [];
 
   history.on<Pod>(resources.pods, ({ before, after }) => {

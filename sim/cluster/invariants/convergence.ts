@@ -26,7 +26,7 @@ import { isEndpointReady } from './serving.ts';
 const imageOf = (holder: { readonly spec?: PodSpec | undefined } | undefined) => holder?.spec?.containers[0]?.image;
 const isTainted = ({ spec }: Node) => (spec?.taints ?? []).length > 0;
 
-/** The first thing that is still wrong. */
+/** Describes the first unmet convergence condition, or returns undefined if the cluster has converged. */
 export function unconverged(world: World): string | undefined {
   for (const check of [nodes, garbage, pods, workloads, volumes, endpoints])
     for (const problem of check(world)) return problem;
@@ -59,7 +59,10 @@ function* garbage({ history }: World): Iterable<string> {
   }
 }
 
-/** A claim stays while a pod uses it, and so does an owner that waits for the claim. */
+/**
+ * Whether the object's deletion is legitimately blocked: it is a claim that a pod still uses, or an owner whose
+ * foreground deletion waits for such a claim.
+ */
 function isAwaitingItsUser(history: History, object: TypedObject): boolean {
   if (object.kind === 'PersistentVolumeClaim')
     return history.pods.some((pod) => pod.spec?.nodeName && !isDeleting(pod) && claimsOf(pod).includes(pathOf(object)));
@@ -67,7 +70,10 @@ function isAwaitingItsUser(history: History, object: TypedObject): boolean {
   return hasFinalizer(object, 'foregroundDeletion') && claims.some((claim) => isAwaitingItsUser(history, claim));
 }
 
-/** Its claim is gone, or another pod has the volume, or no node has room for it. */
+/**
+ * Whether the pod has a legitimate reason not to run: its claim is gone or being deleted, another pod uses the volume,
+ * or no node has capacity for it.
+ */
 function cannotRun(history: History, pod: Pod): boolean {
   const [path] = claimsOf(pod);
   if (path !== undefined) {

@@ -1,5 +1,6 @@
 /**
- * Nothing is deleted under a live owner, orphaned objects survive, and every deletion has a requester with a reason.
+ * Checks that no object is garbage-collected while its owner exists, that orphaned objects survive, and that every
+ * deletion was requested for a valid reason.
  */
 import type { PersistentVolumeClaim } from '../../../src/api/generated/types/core-v1.ts';
 import { resources, type TypedObject } from '../../../src/api/types.ts';
@@ -8,15 +9,17 @@ import { claimsOf, describe, hasFinalizer, isDeleting, isOwnedBy, pathOf, starts
 import { widgetDefinition, widgets } from '../users/manifests.ts';
 import type { World } from '../world.ts';
 
-/** Events expire, and an IPAddress goes with its Service. */
+/** Resources that are deleted without a request: Events expire, and an IPAddress is deleted with its Service. */
 const selfRemoving = new Set(['events', 'ipaddresses']);
 
 export function checkDeletions(world: World): void {
   const { history, requests } = world;
-  /** By the UID of an owner that was deleted with `--cascade=orphan`: the UIDs of its dependents at that moment. */
+  /**
+   * Maps the UID of each owner that was deleted with `--cascade=orphan` to the UIDs of its dependents at that moment.
+   */
   const orphans = new Map<string, ReadonlySet<string>>();
 
-  /** Why the garbage collector must not delete the object. */
+  /** Returns the reason why the garbage collector must not delete the object, or undefined if it may. */
   function reasonToKeep(object: TypedObject): string | undefined {
     const references = object.metadata?.ownerReferences ?? [];
     if (references.length === 0) return 'it has no owner';
@@ -56,7 +59,7 @@ export function checkDeletions(world: World): void {
   });
 }
 
-/** Its namespace or its definition is being deleted. */
+/** Whether the changed object's namespace or CustomResourceDefinition is being deleted. */
 function goesWithItsContainer(history: History, { resource, before }: Change): boolean {
   const [definitions, { metadata }] = widgetDefinition;
   const namespace = history.get(resources.namespaces, before?.metadata?.namespace ?? '');

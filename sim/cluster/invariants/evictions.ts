@@ -1,4 +1,7 @@
-/** A healthy node is not declared lost, and a taint evicts a pod only after its toleration has really been used up. */
+/**
+ * Checks that a healthy node is never declared lost, and that a taint evicts a pod only after the pod's toleration time
+ * has elapsed.
+ */
 import type { Node, Pod } from '../../../src/api/generated/types/core-v1.ts';
 import { resources } from '../../../src/api/types.ts';
 import { describe, isReady, readinessOf, startsDeletion } from '../objects.ts';
@@ -6,22 +9,25 @@ import { repairTaint, tolerationSeconds } from '../users/manifests.ts';
 import type { World } from '../world.ts';
 
 const sampleMs = 500;
-/** For rounding, and for a verdict on another node that was not written yet. */
+/**
+ * How early an eviction may occur. This allows for rounding, and for another node's status change that is not written
+ * yet.
+ */
 const slackMs = 5_000;
-/** An eviction that was decided under a taint may be committed this long after its removal. */
+/** An eviction that was decided because of a taint may be committed up to this long after the taint was removed. */
 const inFlightMs = 20_000;
-/** By then, agents have reconnected after a fault. */
+/** The time that agents may take to reconnect after a fault. */
 const recoveryMs = 20_000;
 
 interface Tainted {
-  /** Time with the taint during which pods had somewhere to go. */
+  /** How long the node has had the taint. Time in which no node was ready counts only for the repair taint. */
   countedMs: number;
   seenMs: number;
 }
 
 export function checkEvictions(world: World): void {
   const { history, events, nemesis, requests } = world;
-  /** By node, the latest period of each NoExecute taint. */
+  /** The most recent period of each NoExecute taint, by node name and taint key. */
   const taints = new Map<string, Map<string, Tainted>>();
 
   function sample(): void {

@@ -1,4 +1,7 @@
-/** Judges what container runtimes are told: one running pod per StatefulSet identity, and no stop of a live pod. */
+/**
+ * Checks the calls to the container runtimes: at most one pod runs per StatefulSet identity, and no active pod is
+ * stopped.
+ */
 import type { Pod } from '../../../src/api/generated/types/core-v1.ts';
 import type { PodRef } from '../../../src/node-agent/runtime/runtime.ts';
 import type { Machine } from '../node/machine.ts';
@@ -21,7 +24,7 @@ export class Exclusion {
     for (const host of world.machines)
       for (const other of host.runtime.runningPods()) {
         if (other.namespace !== pod.namespace || other.name !== pod.name) continue;
-        // Who deletes by force gives up the identity, but not the safety of the volume.
+        // After a forced deletion, two pods with the same name may run, but they must still not share a volume.
         const isForced = world.users.forced.has(other.uid) || world.users.forced.has(pod.uid);
         const volume = machine.volumes.mounts.get(pod.uid);
         const sharesVolume = volume !== undefined && volume === host.volumes.mounts.get(other.uid);

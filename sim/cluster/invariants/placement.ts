@@ -1,13 +1,13 @@
 /**
- * Controllers create no more pods than their owners ask for, and the scheduler overfills no node. As in Kubernetes,
- * neither holds right after a write of unknown outcome.
+ * Checks that controllers create no more pods than an owner specifies, and that the scheduler never exceeds a node's
+ * capacity. As in Kubernetes, neither is guaranteed right after a write with an unknown outcome.
  */
 import type { Node, Pod } from '../../../src/api/generated/types/core-v1.ts';
 import { type KubernetesObject, resources } from '../../../src/api/types.ts';
 import { cpusOf, describe, freeCpus, isActive, isOwnedBy, uidOf } from '../objects.ts';
 import type { World } from '../world.ts';
 
-/** A controller may still act on a size that its owner had this long ago. */
+/** A controller may still act on a ReplicaSet's previous replica count for this long after it changed. */
 const staleMs = 40_000;
 
 function sizeOf({ kind, spec }: KubernetesObject): number | undefined {
@@ -18,7 +18,7 @@ function sizeOf({ kind, spec }: KubernetesObject): number | undefined {
 export function checkPlacement(world: World): void {
   const { history, events, requests } = world;
   const formerSizes: { readonly uid: string; readonly size: number; readonly untilMs: number }[] = [];
-  /** The UID of the owner that each pod was created for, by the pod's UID. */
+  /** Maps each pod's UID to the UID of the owner that the pod was created for. */
   const creators = new Map<string, string>();
 
   history.on<KubernetesObject>(resources.replicaSets, ({ before }) => {
@@ -27,7 +27,7 @@ export function checkPlacement(world: World): void {
 
   function created(pod: Pod): void {
     const owner = history.withUid<KubernetesObject>(pod.metadata?.ownerReferences?.[0]?.uid ?? '');
-    // A user's copy has a name of its own.
+    // Counts only pods that a ReplicaSet or Job created. A pod that a user copied has no `generateName`.
     if (!owner || !pod.metadata?.generateName || (owner.kind !== 'ReplicaSet' && owner.kind !== 'Job')) return;
     const uid = uidOf(owner);
     creators.set(uidOf(pod), uid);

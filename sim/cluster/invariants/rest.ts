@@ -1,4 +1,4 @@
-/** Tracks the last write that a cluster at rest must not make. */
+/** Tracks the most recent write that an idle, converged cluster would not make. */
 import type { Event } from '../../../src/api/generated/types/core-v1.ts';
 import type { Change } from '../history.ts';
 import { describe, isActive, isReady } from '../objects.ts';
@@ -30,10 +30,12 @@ export class Rest {
 
   #isExpected({ resource, before, after }: Change): boolean {
     if (resource === 'leases') return true;
-    // Like a kubelet, an agent repeats its unchanged status every five minutes.
+    // Allows Node writes that change only the heartbeat. Like a kubelet, an agent rewrites its unchanged status every
+    // five minutes.
     if (resource === 'nodes') return withoutHeartbeats(before) === withoutHeartbeats(after);
     if (resource !== 'events') return false;
-    // Events expire, and a pod that cannot run goes on saying why.
+    // Allows Events to expire. While a pod cannot run, also allows new Events about anything but Nodes, because the
+    // reason is reported repeatedly.
     const isStuck = this.#world.history.pods.some((pod) => isActive(pod) && !isReady(pod));
     return after === undefined || (isStuck && (after as Event).involvedObject.kind !== 'Node');
   }

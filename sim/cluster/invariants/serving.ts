@@ -1,5 +1,6 @@
 /**
- * What clients see of a master in trouble: no watch skips an event or is silently stale, and no dead endpoint stays.
+ * Checks what clients see when a master fails: no watch skips an event or goes silently stale, and a dead master's
+ * endpoint does not stay ready.
  */
 import type { EndpointSlice } from '../../../src/api/generated/types/discovery-v1.ts';
 import { ApiError } from '../../../src/api/status.ts';
@@ -24,7 +25,10 @@ export class Watches {
       world.history.on(resource, ({ revision }) => revisions.push(revision));
   }
 
-  /** The watchers run in the master's process: they always reach it, and a pause of it does not count as staleness. */
+  /**
+   * Starts the watchers inside the master's process, so they can always reach it, and a pause of the process does not
+   * count as staleness.
+   */
   start(master: Master, client: ApiClient): void {
     for (const resource of watched) this.#watch(master, client, resource).catch((error) => this.#world.fail(error));
   }

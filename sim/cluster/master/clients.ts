@@ -9,7 +9,7 @@ function overriding(client: ApiClient, overrides: Partial<ApiClient>): ApiClient
   return new Proxy(client, { get: (_, name: keyof ApiClient) => overrides[name] ?? client[name]?.bind(client) });
 }
 
-/** Holds back lists and watch events while the master's cache of their resource is late. */
+/** Delays lists and watch events of a resource until the time in the master's `lateUntilMs`. */
 export function withLateCaches(client: ApiClient, { lateUntilMs, world }: Master): ApiClient {
   const held = <T>(resource: string, result: T): T | Promise<T> => {
     const delayMs = (lateUntilMs.get(resource) ?? 0) - world.events.nowMs;
@@ -35,7 +35,7 @@ export function withoutEvents(client: ApiClient): ApiClient {
   });
 }
 
-/** Tells the invariants who asks for a deletion, and which writes have an unknown outcome. */
+/** Records in `requests` which actor requests each deletion, and which writes have an unknown outcome. */
 export function withRequestsNoted(client: ApiClient, actor: string, requests: Requests): ApiClient {
   const { pods } = resources;
   return overriding(client, {

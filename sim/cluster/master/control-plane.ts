@@ -1,4 +1,7 @@
-/** What a master runs on top of its store, assembled by the functions of `src/server` wherever they need no socket. */
+/**
+ * The components that a master runs on top of its store. Those that need no socket are assembled by the real functions
+ * in `src/server`.
+ */
 import type { Server } from '@grpc/grpc-js';
 import { resources } from '../../../src/api/types.ts';
 import { ensureBootstrapObjects } from '../../../src/apiserver/bootstrap.ts';
@@ -38,7 +41,7 @@ export interface ControlPlane {
   readonly store: Store;
   readonly raft: RaftNode<unknown>;
   readonly serving: ServingState;
-  /** For a cluster administrator on another machine. */
+  /** A client that acts as a cluster administrator on another machine. */
   readonly adminClient: ApiClient;
 }
 

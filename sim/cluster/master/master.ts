@@ -12,9 +12,9 @@ export class Master extends Host {
   readonly grpcAddress = `${this.address}:6444`;
   grpc = new GrpcServer();
   raftThread: RaftHost | undefined;
-  /** Undefined until the process serves. */
+  /** Undefined until the master's process has started its control plane. */
   plane: ControlPlane | undefined;
-  /** By resource: until when this master's informers receive nothing. */
+  /** For each resource, the time until which this master's informers receive no updates. */
   readonly lateUntilMs = new Map<string, number>();
 
   get isLeader(): boolean {
@@ -55,7 +55,7 @@ export class Master extends Host {
     this.grpc = new GrpcServer();
   }
 
-  /** Refuses some writes, and hides the outcome of others. */
+  /** Wraps Raft so that some proposals are refused, and others fail with an unknown outcome. */
   #unreliable(raft: RaftNode<ApplyResult>): Proposer<ApplyResult> {
     const { prng, nemesis } = this.world;
     return {

@@ -1,19 +1,19 @@
 import type { Patch } from '../../runtime/hooks.ts';
 
-/** A known mistake: one expression of the product, and the expression that takes its place. */
+/** A known bug, expressed as one expression in the product's source (`from`) and its replacement (`to`). */
 export interface Mutant {
   readonly name: string;
-  /** Below `src`. */
+  /** The path relative to `src`. */
   readonly file: string;
   readonly from: string;
   readonly to: string;
-  /** Code around `from` that occurs only once in the file, if `from` itself occurs more often. */
+  /** Code that contains `from` and occurs only once in the file. Needed if `from` itself occurs more than once. */
   readonly within?: string;
 }
 
 /**
- * The patch leaves the choice to run time. One thread can then hunt all mutants, instead of loading and compiling the
- * product again for each.
+ * Returns a patch that chooses between the original and the mutated expression at run time. One thread can then test
+ * all mutants without reloading the product for each.
  */
 export function patchOf({ name, file, from, to, within = from }: Mutant): Patch {
   const choice = `(globalThis.activeMutant === '${name}' ? (${to}) : (${from}))`;

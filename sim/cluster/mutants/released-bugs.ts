@@ -1,4 +1,4 @@
-/** Bugs that a release has had. */
+/** Bugs that occurred in a released version. */
 import type { Mutant } from './mutant.ts';
 
 export const releasedBugs: readonly Mutant[] = [

@@ -1,4 +1,7 @@
-/** Containers without processes. They outlive the agent, and end with the power. `sleep N` exits after N seconds. */
+/**
+ * A fake container runtime that starts no processes. Its containers survive an agent crash, but not a power failure. A
+ * container with the command `sleep N` exits after N seconds.
+ */
 import {
   type ContainerSpec,
   type Listing,

@@ -1,4 +1,7 @@
-/** A CSI driver for network disks. It fences nobody, so only the cluster keeps a volume from having two writers. */
+/**
+ * A simulated CSI driver for network disks. It does no fencing, so only the cluster prevents a volume from having two
+ * writers.
+ */
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../src/api/generated/types/core-v1.ts';
 import { resources } from '../../../src/api/types.ts';
 import {
@@ -20,7 +23,7 @@ interface Request {
 
 export class StorageDriver {
   readonly #world: World;
-  /** The nodes to which each volume is attached, by its handle. */
+  /** Maps each volume handle to the nodes that the volume is attached to. */
   readonly volumes = new Map<string, Set<string>>();
 
   constructor(world: World) {

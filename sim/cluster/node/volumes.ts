@@ -1,6 +1,6 @@
 /**
- * The volumes of a node's pods, without files. It follows the order of `CsiVolumes`: report the volume as in use, wait
- * for its attachment, mount it. On release it unmounts first and reports afterwards.
+ * Simulates the volumes of a node's pods, without files. It follows the order of `CsiVolumes`: report the volume as in
+ * use, wait for its attachment, mount it. On release it unmounts first and reports afterwards.
  */
 import { volumeInUse } from '../../../src/api/volume-binding/attachment.ts';
 import { systemClock as clock } from '../../../src/lib/clock.ts';
@@ -18,9 +18,12 @@ const noticeTimeoutMs = 10_000;
 
 export class Volumes {
   readonly #machine: Machine;
-  /** By pod UID, on disk. A pod has one volume at most. */
+  /**
+   * The volume that each pod needs, by pod UID. A pod has at most one. This models state on disk, so it survives a
+   * power failure.
+   */
   readonly #needed = new Map<string, { readonly pod: PodRef; readonly handle: string }>();
-  /** The volume's handle by pod UID. */
+  /** The handle of each pod's mounted volume, by pod UID. */
   readonly mounts = new Map<string, string>();
 
   constructor(machine: Machine) {
@@ -40,7 +43,7 @@ export class Volumes {
     this.mounts.clear();
   }
 
-  /** For one agent process. */
+  /** Returns the pod storage for one run of the agent process. */
   storage(agent: Promise<NodeAgent>): PodStorage {
     const { name, world } = this.#machine;
     const facts = new ClusterFacts({ cluster: () => agent, nodeName: name, clock });

@@ -9,7 +9,7 @@ const connectTimeoutMs = 2_000;
 interface End {
   readonly host: Host;
   readonly lane: Lane;
-  /** Sent by this end, and not delivered yet. */
+  /** The messages that this end has sent and that are not delivered yet. */
   readonly unsent: (() => void)[];
   readonly resetListeners: Set<() => void>;
   isClosed: boolean;
@@ -30,7 +30,11 @@ export class Connection {
     this.#ends = [endOf(client), endOf(server)];
   }
 
-  /** Connects the running process to that of `server`. @throws ApiError ServiceUnavailable */
+  /**
+   * Connects the current simulated process to the process on `server`.
+   *
+   * @throws ApiError ServiceUnavailable if `server` is unreachable or runs no process
+   */
   static async open(server: Host): Promise<Connection> {
     const client = currentHost();
     const isReachable = server.isPowered && !client.world.isCut(client, server);
@@ -88,7 +92,11 @@ export class Connection {
   }
 }
 
-/** Runs `work` in the process of `server`. @throws what `work` throws, or ApiError if no response comes */
+/**
+ * Runs `work` in the process on `server`.
+ *
+ * @throws the error of `work`, or ApiError if no response arrives
+ */
 export async function request<T>(server: Host, timeoutMs: number, work: () => Promise<T>): Promise<T> {
   const connection = await Connection.open(server);
   const { client } = connection;

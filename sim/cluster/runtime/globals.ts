@@ -1,9 +1,12 @@
-/** What the control plane and the agent need beyond the timers and clocks of `sim/runtime/globals.ts`. */
+/**
+ * The simulated globals that the control plane and the agent need, in addition to the timers and clocks in
+ * `sim/runtime/globals.ts`.
+ */
 import crypto from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';
 import { currentLane, type Lane } from '../../runtime/lane.ts';
 
-/** A proxy to one instance of `create()` for each simulated process. */
+/** Returns a proxy that forwards to a separate instance of `create()` for each simulated process. */
 function perProcess<T extends object>(create: () => T): T {
   const instances = new WeakMap<Lane, T>();
   return new Proxy({} as T, {
@@ -17,7 +20,7 @@ function perProcess<T extends object>(create: () => T): T {
   });
 }
 
-/** Replaces a method while a simulated process runs. */
+/** Replaces a method for calls from simulated processes. Other callers still get the real method. */
 function simulate(owner: object, name: string, simulated: (...args: never[]) => unknown): void {
   const real = Reflect.get(owner, name) as (...args: unknown[]) => unknown;
   Reflect.set(owner, name, (...args: never[]) => (currentLane() ? simulated(...args) : real.apply(owner, args)));

@@ -8,7 +8,7 @@ import type { Host } from './host.ts';
 
 type Handler = (call: object, respond: (error: object | null, response?: object) => void) => void;
 
-/** Takes the place of `grpc.Server` for `addService`. */
+/** Replaces `grpc.Server`. Only `addService` is supported. */
 export class GrpcServer {
   readonly #handlers = new Map<string, Handler>();
 
@@ -28,7 +28,7 @@ export class GrpcServer {
   }
 }
 
-/** One end of a call. */
+/** The client's or the server's end of a gRPC call. */
 export class CallEnd extends EventEmitter {
   peer!: CallEnd;
   request: object | undefined;
@@ -106,7 +106,7 @@ export class CallEnd extends EventEmitter {
     if (this.#close()) this.#connection.send(this.#host, () => this.peer.#close() && this.peer.emit(event, error));
   }
 
-  /** False if the call had already ended. */
+  /** Marks this end as closed. Returns false if it was already closed. */
   #close(): boolean {
     if (this.writableEnded) return false;
     this.writableEnded = true;

@@ -1,4 +1,7 @@
-/** Loads the product with its borders to the machine replaced. Must be imported before any other module of `src`. */
+/**
+ * Loads the product with its network, disk and timing modules replaced by simulated ones. Import this module before
+ * anything from `src`.
+ */
 import { installHooks, type Patch, type StandIn, storageStandIns } from '../../runtime/hooks.ts';
 
 const url = (path: string) => new URL(path, import.meta.url).href;
@@ -26,13 +29,18 @@ const standIns: readonly StandIn[] = [
   { importer: '', module: 'lib/async/time-slices.ts', url: url('../stand-ins/time-slices.ts') },
 ];
 
-/** Simulated processes share one copy of each module, so module state that holds waiting work is kept per process. */
+/**
+ * Returns a patch that gives each simulated process its own instance of a module-level queue. Without it, all processes
+ * would share the queue, because they share one copy of each module.
+ */
 function perProcess(file: string, name: string, value: string): Patch {
   const replace = `const ${name} = globalThis.perProcess(() => ${value});`;
   return { file, find: `const ${name} = ${value};`, replace };
 }
 
-/** Idle polling would be most of the cost of a run. */
+/**
+ * Returns a patch that lengthens a polling interval, because idle polling would otherwise dominate the cost of a run.
+ */
 function slower(file: string, name: string, fromMs: number, toMs: number): Patch {
   return { file, find: `const ${name} = ${fromMs};`, replace: `const ${name} = ${toMs};` };
 }

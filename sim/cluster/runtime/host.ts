@@ -28,7 +28,7 @@ export abstract class Host implements LaneOwner {
     this.logger = createLogger(world, name);
   }
 
-  /** Undefined while no process runs. */
+  /** The main thread of the host's process, or undefined if no process is running. */
   get lane(): Lane | undefined {
     return this.#lanes[0];
   }
@@ -48,7 +48,7 @@ export abstract class Host implements LaneOwner {
     return lane;
   }
 
-  /** The process dies, and the kernel resets its connections. */
+  /** Kills the process and resets its connections, as the kernel would. */
   kill(): void {
     for (const lane of this.#lanes.splice(0)) lane.kill();
     for (const connection of this.connections) connection.close(this);

@@ -1,4 +1,7 @@
-/** The product's log. Warnings go to the trace, and a logged programming error fails the run. */
+/**
+ * The logger that product code gets in a simulation. Warnings and errors go to the trace, and a logged programming
+ * error fails the run.
+ */
 import type { Logger } from '../../../src/lib/logger.ts';
 import type { World } from '../world.ts';
 

@@ -1,4 +1,4 @@
-/** Stands in for `GrpcClient` and for `reach`, by which agents and masters call the gRPC port of a master. */
+/** Stands in for `GrpcClient` and `reach`, which agents and masters use to call a master's gRPC port. */
 import { create, type DescMethod } from '@bufbuild/protobuf';
 import { connectivityState, status } from '@grpc/grpc-js';
 import type { Master } from '../master/master.ts';

@@ -1,4 +1,4 @@
-/** Stands in for `src/lb/health-check.ts`, by which the leader asks the other masters for `/readyz`. */
+/** Stands in for `src/lb/health-check.ts`, which the leader uses to poll the other masters' `/readyz`. */
 import { isReason } from '../../../src/api/status.ts';
 import type { Health, HealthCheckOptions } from '../../../src/lb/health-check.ts';
 import { request } from '../runtime/connection.ts';

@@ -1,4 +1,4 @@
-/** What users do. None of it is aimed at a particular bug: each action picks its objects at random. */
+/** The actions of simulated users. No action targets a particular bug: each picks its objects at random. */
 import type { Node, Pod } from '../../../src/api/generated/types/core-v1.ts';
 import { type GroupVersionResource, type KubernetesObject, resources } from '../../../src/api/types.ts';
 import { claimsOf, isActive, isDeleting, uidOf } from '../objects.ts';
@@ -12,7 +12,10 @@ const { deployments, replicaSets, statefulSets, daemonSets, jobs, pods, configMa
 const owners = [deployments, statefulSets, daemonSets, jobs, widgets];
 const drainRounds = 8;
 
-/** For an action on one object in the users' namespaces. Each kind is equally likely, however many objects it has. */
+/**
+ * Builds an action that acts on one random object in the users' namespaces. Each kind is equally likely, however many
+ * objects it has.
+ */
 function onOne(
   kinds: readonly GroupVersionResource[],
   act: (users: Users, target: Manifest) => Promise<unknown>,
@@ -33,7 +36,7 @@ function onOne(
   };
 }
 
-/** As `kubectl get -o json` shows it, without what the API server refuses in a create. */
+/** Copies an object for a new create request, without its status, its node and the metadata that the server sets. */
 function copyOf([resource, { status: _, ...object }]: Manifest): Manifest {
   const { name, labels, ownerReferences, finalizers } = object.metadata!;
   const copy: KubernetesObject = structuredClone({
@@ -78,7 +81,10 @@ async function drain(users: Users): Promise<void> {
   }
 }
 
-/** The first node keeps its taint in some runs, so that there is room for all pods on the others. */
+/**
+ * Adds the repair taint to a random node for a while. Only the first node may keep the taint permanently, so that the
+ * other nodes still have capacity for all pods.
+ */
 async function taint(users: Users): Promise<void> {
   const { prng, machines } = users.world;
   const { name } = prng.pick(machines);
@@ -98,14 +104,14 @@ export const actions: Readonly<Record<string, Action>> = {
 
   delete: onOne([...owners, replicaSets, configMaps, resources.persistentVolumeClaims], deleteCascading),
 
-  /** As `kubectl replace --force` does. */
+  /** Deletes an object and creates it again, like `kubectl replace --force`. */
   replace: onOne(owners, async (users, target) => {
     await deleteCascading(users, target);
     await sleep(users.world.prng.pick([0, 0, 100, 3_000]));
     await users.create(copyOf(target), target[1].metadata!.namespace);
   }),
 
-  /** Into the other namespace, owner references included. */
+  /** Copies an object into the other namespace, including its owner references. */
   copy: onOne([pods, replicaSets, configMaps, widgets], async (users, target) => {
     const [resource, object] = target;
     if (resource === pods && claimsOf(object as Pod).length > 0) return;
@@ -113,7 +119,7 @@ export const actions: Readonly<Record<string, Action>> = {
     await users.create(copyOf(target), other);
   }),
 
-  /** As an operator does. */
+  /** Creates an object with an owner reference to an existing object, as a Kubernetes operator does. */
   'add-dependent': onOne([...owners, configMaps], async (users, [, owner]) => {
     const { prng } = users.world;
     const { apiVersion, kind, metadata } = owner;
@@ -147,7 +153,7 @@ export const actions: Readonly<Record<string, Action>> = {
     return users.delete(pods, pod, { gracePeriodSeconds: 0 });
   }),
 
-  /** All pods of one application at once. */
+  /** Evicts all pods of one application at once. */
   evict: onOne([pods], (users, [, pod]) => {
     const alike = users.world.history.pods.filter(
       ({ metadata }) => metadata?.labels?.app === pod.metadata?.labels?.app,
@@ -155,7 +161,10 @@ export const actions: Readonly<Record<string, Action>> = {
     return Promise.allSettled(alike.map((one) => users.evict(one)));
   }),
 
-  /** Rarely, because little is left afterwards. */
+  /**
+   * Deletes a namespace or the Widget definition, or recreates it if it is missing. Deletions are rare, because they
+   * leave few objects to test.
+   */
   async 'delete-everything'(users) {
     const { prng, history } = users.world;
     const [resource, object]: Manifest = prng.chance(0.3)

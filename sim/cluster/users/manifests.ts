@@ -8,7 +8,7 @@ export type Manifest = readonly [GroupVersionResource, KubernetesObject];
 
 export const namespaces = ['blue', 'green'];
 export const repairTaint = 'example.com/repair';
-/** Of unhealthy nodes, and of {@link repairTaint}. */
+/** How long pods tolerate a not-ready or unreachable node, and {@link repairTaint}. */
 export const tolerationSeconds = 20;
 
 export const widgets = { group: 'example.com', version: 'v1', resource: 'widgets' };
@@ -89,7 +89,7 @@ export const workloads: Readonly<Record<string, (prng: Prng) => readonly Manifes
     }),
   ],
   queue: (prng) => [statefulSet('queue', prng, { replicas: 3 }), budget('queue', 2)],
-  /** Two of its pods fill a node. */
+  /** A Deployment whose pods request one CPU each, so that two of them fill a node. */
   big: () => [
     workload(resources.deployments, 'big', {
       replicas: 5,
@@ -97,7 +97,10 @@ export const workloads: Readonly<Record<string, (prng: Prng) => readonly Manifes
       template: template('big', { resources: { requests: { cpu: '1' } } }),
     }),
   ],
-  /** Its replacement pod asks for the volume while the old one still has it. */
+  /**
+   * A Deployment with one ReadWriteOnce volume. A replacement pod may request the volume while the old pod still has
+   * it.
+   */
   wiki: () => [
     [resources.persistentVolumeClaims, { metadata: { name: 'wiki' }, spec: claimSpec }],
     workload(resources.deployments, 'wiki', {

@@ -1,4 +1,4 @@
-/** The people who use the cluster. They act at random times, overlap each other, and mostly do not retry. */
+/** The simulated users of the cluster. They act concurrently at random times, and mostly do not retry. */
 import type { Node } from '../../../src/api/generated/types/core-v1.ts';
 import { ApiError, isReason } from '../../../src/api/status.ts';
 import { type GroupVersionResource, resources, type TypedObject } from '../../../src/api/types.ts';
@@ -18,7 +18,7 @@ const keyOf = ({ metadata }: TypedObject): ObjectKey => ({ namespace: metadata?.
 export class Users extends Host {
   /** The UIDs of pods that are removed without waiting for their node: by force, or because the node was retired. */
   readonly forced = new Set<string>();
-  /** Actions that have not ended. */
+  /** The number of actions in progress. */
   busy = 0;
   acted = 0;
   isSetUp = false;
@@ -38,7 +38,11 @@ export class Users extends Host {
     this.#run(() => this.#tidyUp());
   }
 
-  /** Sends one request to a master that runs. @throws ApiError */
+  /**
+   * Sends one request to a random master, preferring those that are serving.
+   *
+   * @throws ApiError if the request fails
+   */
   async call<T>(what: string, send: (client: ApiClient) => Promise<T>): Promise<T> {
     const { masters, prng } = this.world;
     const serving = masters.filter(({ plane }) => plane);
@@ -78,7 +82,10 @@ export class Users extends Host {
     return this.call(what, (client) => client.patch(resource, keyOf(object), 'strategic', patch));
   }
 
-  /** As `kubectl taint` does, without `timeAdded`. NoSchedule keeps pods with a timed toleration from coming back. */
+  /**
+   * Adds or removes a taint without `timeAdded`, like `kubectl taint`. The taint has both NoExecute and NoSchedule, so
+   * that evicted pods with a timed toleration are not scheduled back.
+   */
   async setTaint(name: string, key: string, isPresent: boolean): Promise<void> {
     await this.call(`${isPresent ? 'adds' : 'removes'} the taint ${key} of ${name}`, async (client) => {
       const node = await client.get<Node>(resources.nodes, { name });
@@ -92,7 +99,7 @@ export class Users extends Host {
     await this.insist(() => this.create(manifest, namespace), 'AlreadyExists');
   }
 
-  /** Repeats a request until it succeeds or fails with `accepted`. */
+  /** Repeats a request until it succeeds or fails with the reason `accepted`. */
   async insist(send: () => Promise<unknown>, accepted: 'AlreadyExists' | 'NotFound'): Promise<void> {
     for (;;) {
       try {
@@ -106,10 +113,14 @@ export class Users extends Host {
     }
   }
 
-  /** Tells the cluster that a machine is off, and calls `repaired` when it may be switched on again. */
+  /**
+   * Deletes the Node of a powered-off machine, or taints it as out of service. Calls `repaired` when the machine may be
+   * powered on again.
+   */
   retire({ name }: Machine, how: 'deleted' | 'out of service', repaired: () => void): void {
     const { prng, history } = this.world;
-    // After its repair, the machine starts them from its cache until it reaches a master.
+    // Treats the machine's pods as force-deleted, because after the repair its agent runs them from its cache until it
+    // reaches a master.
     for (const pod of history.pods) if (pod.spec?.nodeName === name) this.forced.add(uidOf(pod));
     const taint = (isPresent: boolean) => this.insist(() => this.setTaint(name, outOfService, isPresent), 'NotFound');
     this.#run(async () => {
@@ -123,7 +134,10 @@ export class Users extends Host {
     });
   }
 
-  /** Without its definition, the dependents of a deleted widget are rightly kept. */
+  /**
+   * Recreates the Widget definition after all other actions have ended. Without the definition, the garbage collector
+   * correctly keeps the dependents of deleted Widgets.
+   */
   async #tidyUp(): Promise<void> {
     const [resource, { metadata }] = widgetDefinition;
     while (this.busy > 1 || this.world.history.get(resource, metadata!.name!)?.metadata?.deletionTimestamp)
