@@ -9,21 +9,21 @@ import type { RunResult } from './world.ts';
 
 const sourceOf = ({ file }: Patch) => readFileSync(new URL(`../../src/${file}`, import.meta.url), 'utf8');
 
-test.each(adaptations)('the adaptation of $file applies', (patch) => {
+test.each(adaptations)("the simulator's patch for $file can be applied", (patch) => {
   expect(applyPatches([patch], sourceOf(patch))).toContain(patch.replace);
 });
 
-test.each(mutants)('mutant $name applies', (mutant) => {
+test.each(mutants)('mutant $name can be applied', (mutant) => {
   const patch = patchOf(mutant);
   expect(applyPatches([patch], sourceOf(patch))).toContain(mutant.to);
 });
 
-describe('the whole cluster', { timeout: 300_000 }, () => {
+describe('the simulated cluster', { timeout: 300_000 }, () => {
   const known = mutants.find(({ name }) => name === 'toleration-ignored')!;
   const thread = new ClusterThread([known]);
   afterAll(() => thread[Symbol.asyncDispose]());
 
-  test('keeps every invariant in the first seeds, and a seed replays identically with its trace', async () => {
+  test('keeps every invariant in seeds 1 to 3, and gives the same result with and without tracing', async () => {
     const results: RunResult[] = [];
     for (const seed of [1, 2, 3]) results.push(await thread.run({ seed }));
     expect(results.flatMap(({ seed, failure }) => (failure ? `${seed}: ${failure}` : []))).toEqual([]);
@@ -36,7 +36,7 @@ describe('the whole cluster', { timeout: 300_000 }, () => {
     expect(replayed.trace.join('\n')).toMatch(/FAULT/);
   });
 
-  test('a random seed finds a known bug', async () => {
+  test('violates an invariant within 50 seeds when a known bug is enabled', async () => {
     const seeds = Array.from({ length: 50 }, (_, position) => position + 2);
     expect((await thread.hunt(known, seeds))?.failure).toMatch(/^toleration/);
   });

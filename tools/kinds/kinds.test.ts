@@ -64,7 +64,7 @@ test('merging keeps dropped fields, records added ones, and changes nothing when
   expect(mergeRelease(merged, upstream)).toEqual(merged);
 });
 
-test('a release that reuses a field number is refused', () => {
+test('merging rejects a release that reuses a protobuf field number', () => {
   const messages: Upstream['messages'] = { [spec]: { 2: ['other', 'int', ''] } };
   expect(() => mergeRelease(served, { ...upstream, messages })).toThrow(`field 2 of ${spec}`);
 });
@@ -78,7 +78,7 @@ test('a field behind a disabled gate is left out with its type, unless it is alr
   expect(omitDisabled({ ...input, gates: { G: gate(true, 'Beta') } }, served.schemas).schemas).toEqual(schemas);
 });
 
-test('enumerations come from the generated Go source', () => {
+test("addEnums reads a field's enum values from the generated Go source", () => {
   const schemas: Schemas = { [spec]: { properties: { mode: { type: 'string' } } } };
   addEnums(
     schemas,
@@ -87,7 +87,7 @@ test('enumerations come from the generated Go source', () => {
   expect(schemas[spec]!.properties!.mode!.enum).toEqual(['A', 'B']);
 });
 
-test('a release needs its patch number', () => {
+test('openRelease rejects a version without a patch number', () => {
   expect(openRelease('v1.38.0-rc.0')).toMatchObject({ version: '1.38.0-rc.0', minor: '1.38' });
   expect(() => openRelease('1.38')).toThrow('write it as 1.37.3');
 });

@@ -39,7 +39,7 @@ test('the package holds the sources, and nothing that only developers need', () 
   );
 });
 
-test('package.json has no build script, which would make npm install development tools, and with -g in the wrong place', () => {
+test('package.json has no install or build script, which would make npm install the development dependencies', () => {
   const { scripts } = JSON.parse(readFileSync(join(repository, 'package.json'), 'utf8'));
   const building = ['preinstall', 'install', 'postinstall', 'build', 'prepack', 'prepare'];
   expect(building.filter((name) => name in scripts)).toEqual([]);

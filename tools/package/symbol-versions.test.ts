@@ -9,11 +9,14 @@ test('isInBaseline compares versions numerically and rejects unknown families', 
   expect([...present, ...absent].filter(isInBaseline)).toEqual(present);
 });
 
-test.runIf(process.platform === 'linux')('RocksDB fails the check as published, and passes once it is rebound', () => {
-  const elf = readFileSync(
-    createRequire(import.meta.url).resolve(`@harperfast/rocksdb-js-linux-${process.arch}-glibc`),
-  );
-  expect(() => checkSymbolVersions(elf, 'RocksDB')).toThrow(/needs GLIBCXX_3.4.30 \(\w+condition_variable\w+\)\./);
-  bindEarlierConditionWait(elf);
-  expect(() => checkSymbolVersions(elf, 'RocksDB')).not.toThrow();
-});
+test.runIf(process.platform === 'linux')(
+  'the published RocksDB binary fails the symbol version check, and passes after bindEarlierConditionWait',
+  () => {
+    const elf = readFileSync(
+      createRequire(import.meta.url).resolve(`@harperfast/rocksdb-js-linux-${process.arch}-glibc`),
+    );
+    expect(() => checkSymbolVersions(elf, 'RocksDB')).toThrow(/needs GLIBCXX_3.4.30 \(\w+condition_variable\w+\)\./);
+    bindEarlierConditionWait(elf);
+    expect(() => checkSymbolVersions(elf, 'RocksDB')).not.toThrow();
+  },
+);

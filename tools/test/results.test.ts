@@ -13,9 +13,12 @@ test.each([
   ['a.test.ts', /Java/, true, false, '2 passed, 1 failed, 0 skipped'],
   ['b.test.ts', /Go/, true, false, '2 passed, 1 failed, 0 skipped'],
   ['b.test.ts', /Go/, false, true, '2 passed, 0 failed, 1 skipped'],
-])('judges a skipped test when the allowed skip is %s, %s and strict is %s', (file, name, strict, ok, counts) => {
-  expect(summarize([result], [{ file, test: name, reason: 'no compiler' }], strict)).toMatchObject({ ok, counts });
-});
+])(
+  'checks a skipped test against an allowed skip for file %s and test %s, with strict set to %s',
+  (file, name, strict, ok, counts) => {
+    expect(summarize([result], [{ file, test: name, reason: 'no compiler' }], strict)).toMatchObject({ ok, counts });
+  },
+);
 
 test('a failed hook counts once, however many tests it skips', () => {
   const summary = summarize([{ ...result, failures: ['no cluster'] }], [], true);
@@ -23,7 +26,7 @@ test('a failed hook counts once, however many tests it skips', () => {
   expect(summary.details).toContain('no cluster');
 });
 
-test('a run in which nothing passed fails', () => {
+test('a test run fails if no test passed', () => {
   expect(summarize([], [], false).ok).toBe(false);
 });
 
