@@ -45,7 +45,10 @@ async function start(name: string): Promise<Program> {
   return program;
 }
 
-/** The same timeout as for rollouts, because a process starts slowly on a busy machine. */
+/**
+ * The timeout for a controller process to start or take over. It is long, because a busy machine starts processes
+ * slowly.
+ */
 const patienceMs = 120_000;
 const said = (program: Program, text: string) => program.log().some(({ msg }) => msg.includes(text));
 const exitOf = (child: ChildProcess) => new Promise<number | null>((resolve) => child.once('exit', resolve));

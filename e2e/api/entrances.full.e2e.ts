@@ -268,7 +268,7 @@ async function whoMay(resourceAttributes: object): Promise<Identity[]> {
   return allowed.get(key)!;
 }
 
-/** No object has this name, and few kinds accept it. */
+/** An object name that does not exist and that is invalid for most kinds. */
 const absent = '-absent-';
 const restCalls: Readonly<Record<string, string>> = {
   get: 'GET',
@@ -367,7 +367,7 @@ function typedRoute(method: Method, who: readonly Identity[]): Route {
         ...as,
         headers,
       });
-      // A bulk creation reports each object's failure in a message.
+      // A bulk creation reports each object's failure in a response message instead of the gRPC status.
       const said = method.verb === 'create-many' && data ? data.toString() : message;
       const isServed = status !== 16 && !isDenial.test(said) && !said.includes('"reason":"Unauthorized"');
       const isEvent = ({ user }: AuditEvent) => (user.username ?? '') === users[identity];

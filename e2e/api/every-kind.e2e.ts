@@ -82,7 +82,7 @@ function content(texts: Record<string, string>): Record<string, string> {
       delete item.metadata.resourceVersion;
       delete item.metadata.annotations?.[lastApplied];
       if (Object.keys(item.metadata.annotations ?? {}).length === 0) delete item.metadata.annotations;
-      // Only for Deployments does a change of annotations increment the generation.
+      // Ignores the generation of Deployments, the only kind whose generation increases when an annotation changes.
       if (item.kind === 'Deployment') delete item.metadata.generation;
       return [name, writeYaml(item)];
     }),

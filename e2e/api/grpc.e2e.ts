@@ -105,7 +105,7 @@ describe('the example clients survive the loss of the leader', () => {
       .trim()
       .split('\n')
       .map((line) => JSON.parse(line).object as Deployment);
-    // The client sees the creation in the response to its own call, not in the watch.
+    // Skips the first event, because the client sees the creation in the response to its own call, not in its watch.
     const end = objects.findIndex(({ status }) => status?.availableReplicas === 2);
     expect(client.revisions).toEqual(objects.slice(1, end + 1).map(({ metadata }) => metadata!.resourceVersion));
     expect(client.output.match(new RegExp(`^hello from ${name}-`, 'gm'))).toHaveLength(2);

@@ -79,8 +79,8 @@ test('pods that must be spread preempt only where all of them can run', async ()
   await cluster.kubectl('label node -l zone!=2 hall=large');
   await cluster.kubectl('label node -l zone=2 hall=small');
   await cluster.kubectl('create priorityclass middle --value=10');
-  // Preempting both victims in the large hall would cost the least. The victims remain until their finalizer is
-  // removed.
+  // Preempting both victims on the nodes labeled hall=large would cost the least, but would violate the spread
+  // constraint. The victims remain until their finalizer is removed.
   const victims = ['low', 'low', 'middle'].map((priority, zone) =>
     manifest(`victim-${zone}`, priority, 2, `nodeSelector: { zone: "${zone}" }`),
   );

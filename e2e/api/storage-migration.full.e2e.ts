@@ -1,4 +1,4 @@
-/** Storage version migration, and the other controllers of the newer kinds, with stock kubectl. */
+/** Tests storage version migration and ClusterTrustBundle publication with stock kubectl. */
 import { expect, test } from 'vitest';
 import { sharedCluster } from '../support/shared-cluster.ts';
 

@@ -41,7 +41,10 @@ afterAll(async () => {
   rmSync(work, { recursive: true, force: true });
 });
 
-/** The suite waits for all its pods, but only the UDP tests use CoreDNS, and we have no image of it. */
+/**
+ * Scales the suite's CoreDNS to zero. The suite waits for all its pods, but only the UDP tests use CoreDNS, and its
+ * image is not available here.
+ */
 async function dropCoreDns(): Promise<void> {
   const kubectl = ['kubectl', '--kubeconfig', kubeconfig, '-n', 'gateway-conformance-infra'];
   const scale = [...kubectl, 'scale', 'deployment', 'coredns', '--replicas=0'];

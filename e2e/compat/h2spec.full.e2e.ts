@@ -12,7 +12,7 @@ const go = findGo();
 const run = promisify(execFile);
 let scratch: string;
 
-/** h2spec expects a response body after the whole request has been read. */
+/** Reads the whole request and then responds with a body, as h2spec expects. */
 const hello: HttpHandler = (exchange) =>
   void exchange.body().then(
     () => respond(exchange, 200, 'text/plain', 'hello, h2spec'),

@@ -10,7 +10,10 @@ import { clientDifferences, recordedVersion } from './kubectl-session/client-dif
 import { compareList } from './kubectl-session/compare.ts';
 
 const folder = join(import.meta.dirname, 'kubectl-session');
-/** These lists write to Deployments while controllers do, so a write can meet a conflict that the recording lacks. */
+/**
+ * The command lists that run only in a full run. They write to Deployments while controllers do, so a write can get a
+ * conflict that is not in the recording.
+ */
 const fullOnly = process.env.TRIMAST_FULL === '1' ? [] : ['change', 'rollout'];
 const lists = readdirSync(join(folder, 'commands'))
   .map((name) => name.replace(/\.txt$/, ''))

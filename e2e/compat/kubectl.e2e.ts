@@ -1,6 +1,6 @@
 /**
  * Runs the most common commands of stock kubectl: the newest version by default, and all installed versions with
- * --full.
+ * `--full`.
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -300,7 +300,7 @@ spec:
     const whole = file('whole.yaml', deployment);
     const less = file('less.yaml', deployment.replace(', drop: "1"', '').replace(', { name: B, value: "2" }', ''));
     await kubectl('apply', '-f', whole);
-    // If the object changes during a diff, kubectl retries for five seconds.
+    // Waits for the rollout first, because kubectl retries a diff for five seconds if the object changes during it.
     await kubectl('rollout', 'status', 'deployment/app', '--timeout=60s');
     // As in Kubernetes, a zero value is omitted.
     expect(await jsonPath('deployment/app', '.spec.template.spec.hostNetwork')).toBe('');

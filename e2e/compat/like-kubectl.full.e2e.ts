@@ -1,6 +1,6 @@
 /**
- * `trimast apply`, `get`, `delete`, `scale` and `logs` beside the real kubectl. Each program runs the same commands in
- * a namespace of its own; their output, exit codes and resulting objects must agree.
+ * Compares `trimast apply`, `get`, `delete`, `scale` and `logs` with the real kubectl. Each program runs the same
+ * commands in its own namespace, and their output, exit codes and resulting objects must agree.
  */
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -20,7 +20,10 @@ const compared = [resources.configMaps, resources.deployments, resources.service
 let client: HttpClient;
 let kubectlMinor: number;
 
-/** `@name` is a file of manifests.ts, and `''` an empty argument. */
+/**
+ * Splits a command line into arguments. `@name` stands for a file defined in manifests.ts, and `''` for an empty
+ * argument.
+ */
 const argsOf = (line: string, namespace: string) =>
   `${line} -n=${namespace}`.split(' ').map((word) => word.replace(/^@/, `${inputs}/`).replace(/^''$/, ''));
 const kubectl = (line: string, namespace: string) => cluster.tryKubectl(argsOf(line, namespace));
@@ -67,7 +70,10 @@ function stdoutOf({ stdout }: Output): string {
   return kubectlMinor < 34 ? text.replace(/ from \S+ namespace/g, '') : text;
 }
 
-/** Our exit code for wrong usage is 2, where kubectl has 1. Error messages are our own. */
+/**
+ * Expects the same stdout and matching exit codes: for a usage error, trimast exits with 2 and kubectl with 1. Error
+ * messages are not compared.
+ */
 function expectSame(mine: Output, real: Output, code: number): void {
   expect([mine.code, real.code], `trimast: ${mine.stderr}\nkubectl: ${real.stderr}`).toEqual([code, Math.min(code, 1)]);
   expect(stdoutOf(mine)).toBe(stdoutOf(real));
@@ -76,7 +82,7 @@ function expectSame(mine: Output, real: Output, code: number): void {
 
 type Step = readonly [line: string, exitCode: number, preparation?: string];
 
-/** The steps of a file build on each other. */
+/** Defines one test for each step. Each step depends on the previous ones. */
 function changes(steps: readonly Step[]): void {
   test.for(steps)('%s', async ([line, code, preparation]) => {
     if (preparation) await prepare(preparation);

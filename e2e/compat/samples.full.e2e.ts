@@ -1,4 +1,4 @@
-/** The samples of docs/integrate, taken from the pages and run as printed, twice in a row. */
+/** Extracts the code samples from the pages in docs/integrate and runs them unchanged, twice in a row. */
 import { execFile } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
@@ -22,7 +22,7 @@ async function shell(script: string): Promise<string> {
   const python = process.env.TRIMAST_PYTHON;
   const PATH = [root, dirname(process.execPath), python ? dirname(python) : [], process.env.PATH].flat().join(':');
   const env = { ...process.env, PATH, KUBECONFIG: cluster.kubeconfig, TRIMAST_DIR: cluster.dir };
-  // With a socket as its input, bash would read ~/.bashrc, which may change PATH.
+  // Passes --norc, because with a socket as its input bash would read ~/.bashrc, which may change PATH.
   const { stdout } = await promisify(execFile)('bash', ['--norc', '-ec', script], {
     cwd: work,
     env,
@@ -35,7 +35,7 @@ const twice = async (script: string) => [await shell(script), await shell(script
 
 beforeAll(async () => {
   await cluster.up('--masters', '1', '--workers', '1');
-  // Tests reach no public registry.
+  // Loads the image locally, because tests cannot reach a public registry.
   await cluster.must('image', 'load', cluster.busyboxArchive, '--name', 'docker.io/library/busybox:latest');
   for (const name of ['examples', 'proto']) cpSync(join(root, name), join(work, name), { recursive: true });
   mkdirSync(join(work, 'node_modules'));

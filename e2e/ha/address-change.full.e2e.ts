@@ -1,4 +1,7 @@
-/** Machines get other IP addresses. m1 and w1 run pods; m2 and m3 are masters only. The tests build on each other. */
+/**
+ * Tests changing the IP addresses of machines. m1 and w1 run pods; m2 and m3 are masters only. The tests build on each
+ * other.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -32,7 +35,7 @@ async function renumber(name: string, index: number): Promise<string> {
   return address;
 }
 
-/** `prepare` runs before the machine's services start. */
+/** Reboots the machine with a new address. The shell script `prepare` runs before the machine's services start. */
 async function reboot(name: string, index: number, prepare = ':'): Promise<void> {
   const machine = machines.get(name);
   await machine.powerOff();

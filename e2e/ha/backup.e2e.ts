@@ -93,7 +93,7 @@ test('writes and verifies backups in S3-compatible storage', async () => {
 });
 
 test('the leader takes scheduled backups and applies the retention limit, also after a failover', async () => {
-  // The restore in place has raised the revision.
+  // Lists the backups taken after the restore in place, or before it. The restore raised the revision above 1e9.
   const scheduled = async (isSinceRestore = true): Promise<string[]> => {
     const { backups } = JSON.parse(await cluster.must('backup', 'list', '-o', 'json')) as {
       backups: { name: string; revision: number }[];

@@ -1,6 +1,7 @@
 /**
- * Firewall mistakes that last two minutes: no master sets data aside, and the cluster heals by itself.
- * The cases mostly wait, so each combination of masters and direction has a cluster of its own, side by side.
+ * Blocks ports with a firewall for two minutes. No master may set its data aside, and the cluster must recover without
+ * operator action. The cases mostly wait, so each combination of masters and direction runs concurrently on its own
+ * cluster.
  */
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -32,7 +33,10 @@ function nft(cluster: Cluster, master: Member, script: string): void {
   execFileSync('ip', ['netns', 'exec', namespace, 'nft', '-f', '-'], { input: script });
 }
 
-/** The lifeline's port is random here, so the rule matches every port except the known ones. */
+/**
+ * Returns the nftables rules that block a port. The port of the lifeline (the connection that detects a peer's exit) is
+ * random here, so its rule matches every port except the known ones.
+ */
 function rules({ ports }: Member, port: string, direction: string): string {
   const { api, grpc, raft } = ports;
   const match =
@@ -43,7 +47,7 @@ function rules({ ports }: Member, port: string, direction: string): string {
   return `table ${table} {\n${chains.join('')}}\n`;
 }
 
-/** Waits for three equal voters, and returns them with the leader in the middle. */
+/** Waits until all three masters are ready and have the same state, and returns them with the leader in the middle. */
 function healthy(cluster: Cluster): Promise<Member[]> {
   const probe = async () => {
     await sleep(2_000);

@@ -1,4 +1,4 @@
-/** All clocks jump past the day on which certificates are renewed, and are then corrected. */
+/** Moves all clocks past the renewal date of the certificates, and then corrects the clocks. */
 import { X509Certificate } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -81,7 +81,7 @@ test('masters switch to host names one at a time while the cluster keeps serving
   })();
   for (const name of names) {
     const machine = machines.get(name);
-    // The workstation cannot resolve the host names.
+    // Runs commands on another master, because the workstation cannot resolve the host names.
     const elsewhere: Run = (...args) => trimast(names.find((one) => one !== name)!, ...args);
     const config = JSON.parse(await machine.readFile('/etc/trimast/master.json'));
     const text = JSON.stringify(config.members).replaceAll(`"${machine.address}:`, `"${name}:`);

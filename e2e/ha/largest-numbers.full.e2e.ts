@@ -1,4 +1,4 @@
-/** Every integer field of every workload kind at its maximum, on masters with 512 MiB of heap. */
+/** Sets every integer field of every workload kind to its maximum, on masters with 512 MiB of heap. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -86,7 +86,7 @@ afterAll(async () => {
 
 const create = (object: KubernetesObject) => client.create(workloadKinds[object.kind!]!, object);
 
-/** Returns the last refusal if no value is accepted. */
+/** Sets the field to the largest value that the API accepts. Returns the last error message if no value is accepted. */
 async function maximize(kind: string, path: string[], name: string): Promise<string | undefined> {
   const isStatus = path[0] === 'status';
   if (isStatus) await create(workload(kind, name));
@@ -138,7 +138,7 @@ test('masters survive each field at its maximum', { timeout }, async () => {
   await Promise.all(Array.from({ length: 8 }, work));
   console.log(`${cases.length} fields, of which ${refusals.length} accept no value`);
   expect.soft(refusals.filter((refusal) => !neverAccepted.test(refusal))).toEqual([]);
-  // An ordered StatefulSet waits for each pod.
+  // Skips StatefulSets, because an ordered StatefulSet waits for each pod before it creates the next.
   for (const { kind, name } of cases.filter(({ isSize, kind }) => isSize && kind !== 'StatefulSet'))
     await awaitPodLimit(kind === 'HorizontalPodAutoscaler' ? 'target' : name);
 });

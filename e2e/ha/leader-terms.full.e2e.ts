@@ -7,7 +7,7 @@ const pods = 2_000;
 const cluster = new Cluster();
 afterAll(() => cluster.destroy());
 
-/** Freezes the leader until another has scaled a Deployment, so that all its loops have run. */
+/** Freezes the leader until another master has scaled a Deployment, so that the new leader's controllers have run. */
 async function changeLeader(round: number): Promise<void> {
   const { pid, term } = await cluster.leader();
   process.kill(pid!, 'SIGSTOP');
@@ -30,6 +30,6 @@ test('the heaps of the masters do not grow with the number of terms', { timeout:
   for (let round = 1; round <= 4; round++) await changeLeader(round);
   const beforeMiB = await heapMiB();
   for (let round = 5; round <= 14; round++) await changeLeader(round);
-  // Compiled code grows a little. One listener that outlives its term adds more than this.
+  // Allows 20 MiB, because compiled code grows a little. One listener that outlives its term adds more than that.
   expect(await heapMiB()).toBeLessThan(beforeMiB + 20);
 });

@@ -1,4 +1,4 @@
-/** Masters under a cgroup memory limit, as with systemd's MemoryMax, and a store full of large values. */
+/** Runs masters under a cgroup memory limit, as with systemd's MemoryMax, and fills the store with large values. */
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';

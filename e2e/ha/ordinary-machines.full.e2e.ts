@@ -20,7 +20,10 @@ import { clientResults, waitUntilServed, webWorkload } from '../support/machines
 
 const names = ['m1', 'm2', 'm3'];
 const [memoryBytes, roundTripMs, syncMs] = [2 * 2 ** 30, 40, 20];
-/** The limit per client and power failure. Requests in flight to the machine are lost with it. */
+/**
+ * The number of failed requests allowed per client and power failure. Requests in flight to the machine are lost with
+ * it.
+ */
 const maxFailedRequests = 2;
 const slowly = { interval: 2_000, timeout: 180_000 };
 const work = mkdtempSync(join(tmpdir(), 'trimast-ordinary-'));
@@ -28,7 +31,7 @@ const shared = join(work, 'shared');
 const delays = new Map<Machine, LinkDelay>();
 let machines: MachineSet;
 
-/** Applies the constraints, which do not survive a power failure. */
+/** Applies the memory limit, firewall policy and link delay. Must be repeated after a power failure. */
 async function constrain(machine: Machine): Promise<void> {
   machine.limitMemory(memoryBytes);
   await machine.must('iptables', '-P', 'FORWARD', 'DROP');
@@ -88,7 +91,8 @@ test('doctor finds the slow disks, the distance and the firewall, and no failure
   expect(reports).toHaveLength(6);
   for (const { role, address, disk, paths, firewall } of reports) {
     expect(disk.medianSyncMs).toBeGreaterThanOrEqual(syncMs);
-    // A master runs as its own user, which may not read the rules.
+    // Checks only the node's report, because a master runs as an unprivileged user that may not read the firewall
+    // rules.
     if (role === 'node') expect(firewall.firewalls).toMatchObject([{ filters: ['forward'], closed: [] }]);
     for (const path of paths) if (path.host !== address) expect(path.roundTripMs).toBeGreaterThanOrEqual(roundTripMs);
   }

@@ -52,7 +52,10 @@ function deploy(name: string, replicas: number): Promise<Deployment> {
   });
 }
 
-/** A Lease is renewed only by a master that has the node's session and hears its heartbeats. */
+/**
+ * Waits until every node's Lease is renewed. Only a master that has the node's session and receives its heartbeats
+ * renews it.
+ */
 async function awaitRenewedLeases(): Promise<void> {
   const sinceMs = Date.now();
   const areRenewed = async () => {
@@ -115,7 +118,8 @@ test('nodes and pods stay ready when all masters restart at once', { timeout }, 
     (await cluster.members()).every(({ kind, state }) => kind !== 'master' || state !== 'running');
   await waitFor('the masters to end', areDown);
   await cluster.up();
-  // The second renewal comes more than a grace period after the new leader has begun to watch.
+  // Waits twice, because the second renewal comes more than a grace period after the new leader began to monitor the
+  // nodes.
   await awaitRenewedLeases();
   await awaitRenewedLeases();
   await deploy('afterwards', 10);

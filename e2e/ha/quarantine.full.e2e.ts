@@ -1,4 +1,7 @@
-/** A controller blocks, throws or exhausts memory on real masters: only the object that caused it is affected. */
+/**
+ * Makes a controller block, throw or exhaust memory on real masters. Only the object that caused the fault may be
+ * affected.
+ */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';

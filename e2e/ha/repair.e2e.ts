@@ -156,7 +156,7 @@ test('a master with flipped bits in its on-disk values restarts and serves the c
       metadata: metadata(n),
       data: { value },
     });
-  // More than the 8 MiB that stay in memory.
+  // Writes more than the 8 MiB of values that stay in memory.
   for (let n = 0; n < 1_000; n += 20) await Promise.all(Array.from({ length: 20 }, (_, i) => create(n + i)));
   client.close();
   const name = await follower();

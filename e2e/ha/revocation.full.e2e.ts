@@ -52,7 +52,7 @@ async function findMembers(): Promise<void> {
 async function issueAdministrator(name: string): Promise<Credential> {
   await new PkiDirectory(join(cluster.dir, 'pki')).ensure(name, userCertificate(name, ['system:masters']));
   const credential = ports.identity(name);
-  // Otherwise the cluster's certificate renewal would manage these files.
+  // Removes the files, because the cluster's certificate renewal would otherwise manage them.
   for (const suffix of ['crt', 'key']) rmSync(join(cluster.dir, 'pki', `${name}.${suffix}`));
   return credential;
 }
@@ -69,7 +69,10 @@ async function allAnswer(code: number, path: string, as: Credential): Promise<vo
   await Promise.all(masters.map((master) => answers(code, master, 'api', path, as)));
 }
 
-/** Does not retry, because a revoked identity must never be served, even briefly. */
+/**
+ * Checks that every revoked identity is still rejected. Does not retry, because a revoked identity must never be
+ * served, even briefly.
+ */
 async function expectStillRevoked(): Promise<void> {
   await allAnswer(200, pods, bystander);
   await answers(200, worker, 'https', '/healthz', bystander);

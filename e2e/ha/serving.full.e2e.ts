@@ -1,4 +1,6 @@
-/** What clients see while a master is cut off, restarted or without power. Times are printed, not asserted. */
+/**
+ * Tests what clients see while a master is partitioned, restarted or without power. Times are printed, not asserted.
+ */
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -76,7 +78,7 @@ function watchOverGrpc(resourceVersion: string, onAdd: (name: string) => void): 
   };
 }
 
-/** Kubernetes' scheduler as a client-go informer: it logs each unscheduled pod that its informer adds. */
+/** Runs kube-scheduler as a client-go watcher: it logs each unscheduled pod that its informer adds. */
 function watchWithClientGo(folder: string, onAdd: (name: string) => void): () => void {
   const flags = [`--kubeconfig=${cluster.kubeconfig}`, '--leader-elect=false', '--secure-port=0', '-v=3'];
   const scheduler = spawn(join(folder, 'kube-scheduler'), flags, { stdio: ['ignore', 'ignore', 'pipe'] });
@@ -98,7 +100,10 @@ test.skipIf(!stock)(
       return (name: string) => void arrivals.get(watcher)!.push({ name, atMs: performance.now() });
     };
     let count = 0;
-    /** A write of unknown outcome may arrive too, so only acknowledged ones are expected. */
+    /**
+     * Creates a pod and records it only if the write is acknowledged. A write with an unknown outcome may or may not
+     * reach the watchers.
+     */
     const create = async () => {
       const name = `gated-${count++}`;
       const spec = { schedulingGates: [{ name: 'example.com/never' }], containers: [{ name: 'main', image: 'none' }] };

@@ -79,7 +79,7 @@ async function atTerminal(name: string, script: string, answer: string) {
 }
 const answeringYes = async (name: string, script: string) => succeeded([script], await atTerminal(name, script, 'yes'));
 
-/** The address and token of the join command in `output`, for the placeholders of the guides. */
+/** Maps the placeholders in the guides to the address and token of the join command in `output`. */
 function joinOf(output: string, role: 'master' | 'worker') {
   const [, address, token] = new RegExp(`trimast join (\\S+) --token (${role}\\.\\S+)`).exec(output)!;
   return { '10.0.0.11': address!, [role === 'master' ? 'master.7dwq2c5e....' : 'worker.k2fq7xa4....']: token! };
@@ -96,7 +96,10 @@ function writeS3Credentials(name: string) {
 const importPostgres = () =>
   shell('m2', `ctr -a /run/trimast/containerd.sock -n k8s.io images import ${join(shared, 'postgres.tar')}`);
 
-/** Waits for further commits, and compares all that were ever acknowledged. Returns when the server started. */
+/**
+ * Waits for further commits, and checks that every acknowledged row exists. Returns the start time of the PostgreSQL
+ * server.
+ */
 async function expectNoRowLost(): Promise<string> {
   const before = writer!.acknowledged.length;
   await expect.poll(() => writer!.acknowledged.length, slowly).toBeGreaterThan(before + 20);
@@ -147,7 +150,10 @@ beforeAll(async () => {
   forwarded = await forwardPort(machines, Number(new URL(s3.endpoint).port));
 }, 900_000);
 
-/** A step that throws leaves the machines in an unknown state, so the later ones do not run. Soft assertions do not. */
+/**
+ * Defines a test for one procedure. If it throws, the machines are in an unknown state, so the later procedures fail
+ * without running. A failed soft assertion does not stop them.
+ */
 function procedure(title: string, action: () => Promise<void>): void {
   test(title, async () => {
     if (hasFailed) throw new Error('an earlier step failed');
@@ -330,7 +336,7 @@ describe('the guides', { timeout: 900_000 }, () => {
     // The old kubeconfig names the virtual address.
     const secret = () => trimast('w1', 'get', 'secret', 'db', '-o', 'json', '--kubeconfig', '/root/kubeconfig');
     await expect.poll(secret, slowly).toContain(btoa('hush'));
-    // The command refuses until the lost node is no longer Ready.
+    // Retries, because `node remove` fails while the lost node is still Ready.
     await waitFor('the removal of m3', () => trimast('spare', 'node', 'remove', 'm3'), slowly.timeout);
     await machines.get('spare').powerOff();
   });

@@ -31,7 +31,10 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** Uses the master that joined, so that each check also shows that the setting was inherited. */
+/**
+ * Applies the object through the master that joined, so that each check also shows that this master inherited the
+ * setting.
+ */
 async function apply(object: object): Promise<string> {
   await second.writeFile('/root/object.json', JSON.stringify(object));
   const { stdout, stderr } = await second.run('trimast', 'apply', '-f', '/root/object.json');

@@ -1,6 +1,6 @@
 /**
- * Three fresh machines to a website on HTTPS, as docs/use/https.md describes it. Pebble is the ACME server, and
- * `image load` takes the place of the registries. The tests build on each other.
+ * Sets up an HTTPS website on three fresh machines, as docs/use/https.md describes. Pebble is the ACME server, and
+ * `image load` replaces the registries. The tests build on each other.
  */
 import { X509Certificate } from 'node:crypto';
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';

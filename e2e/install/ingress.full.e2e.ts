@@ -1,6 +1,6 @@
 /**
- * A website behind the default ingress, on three machines that are master and worker, under load through the virtual
- * address.
+ * Tests a website behind the default ingress, under load through the virtual address. Each of the three machines is a
+ * master and a worker.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,4 +1,4 @@
-/** Users' data on a machine that leaves its cluster and joins it again. */
+/** Tests that volume data survives when a machine leaves its cluster and joins it again. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';

@@ -34,7 +34,7 @@ async function kubectl(...args: string[]): Promise<string> {
 }
 const list = async <T>(...args: string[]) =>
   (JSON.parse(await kubectl('get', ...args, '-o', 'json')) as { items: T[] }).items;
-/** Sleeps first, because constant polling would take the CPU that the pods need to start. */
+/** Returns the running pods. Sleeps first, because constant polling would take the CPU that the pods need to start. */
 async function running(): Promise<Pod[]> {
   await setTimeout(500);
   return (await list<Pod>('pods')).filter(({ status }) => status?.phase === 'Running');

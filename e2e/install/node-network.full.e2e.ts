@@ -1,4 +1,4 @@
-/** `init`, `join` and `reset` with encrypted pod traffic behind a firewall, and with another pod network. */
+/** Tests `init`, `join` and `reset` with encrypted pod traffic behind a firewall, and with a third-party CNI plugin. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';

@@ -1,4 +1,7 @@
-/** Installations by npm serve the dashboard, although the repository holds no build of it. Tests the last commit. */
+/**
+ * Tests that an npm installation of the last commit serves the dashboard, although the repository contains no build of
+ * the dashboard.
+ */
 import { execFile } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

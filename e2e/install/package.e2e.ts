@@ -1,4 +1,4 @@
-/** What `./trimast package` makes, in empty Debian systems that reach no registry and no mirror. */
+/** Tests the output of `./trimast package` on empty Debian systems that can reach no registry or mirror. */
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,7 +12,7 @@ const out = join(work, 'out');
 let machines: MachineSet;
 const file = (pattern: RegExp) => join(out, readdirSync(out).find((name) => pattern.test(name))!);
 
-/** A master loads the code for such requests only on first use. */
+/** A CertificateSigningRequest. A master loads the code for this kind only on first use. */
 const signingRequest = `
 apiVersion: certificates.k8s.io/v1
 kind: CertificateSigningRequest

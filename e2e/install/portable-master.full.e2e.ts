@@ -1,4 +1,7 @@
-/** The packaged master under qemu-user, on processors that this machine does not have, among two native masters. */
+/**
+ * Runs one packaged master under qemu-user, on processors that this machine does not have, in a cluster with two native
+ * masters.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -103,7 +106,8 @@ test.each(processors)(
     await Promise.all([cluster.trimast('start', 'master-1'), hasRole('leader')]);
     await write(`${arch}-led`);
 
-    // With master-2 down there is no quorum that could rebuild it.
+    // Restarts the emulated master. With master-2 down, no quorum could rebuild it, so its data must come from its own
+    // disk.
     await kill();
     const secondLog = start('second');
     await eventually('the write after a restart', async () =>

@@ -1,5 +1,6 @@
 /**
- * Power cuts that lose unsynced writes, on machines with systemd: after and during `init`, `join` and a pod's start.
+ * Tests power cuts that lose unsynced writes on machines with systemd, during and after `init` and `join`, and after a
+ * pod starts.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -105,7 +106,7 @@ test('keys, units and a Secret survive a cut right after init and join, and pods
 test('pods start and end after a cut right after a pod start, and after the sandbox image was removed', async () => {
   await trimast(m1, 'init', '--worker');
   await runPod('first', m1);
-  // The next sync of anything commits the names of new files, but not their content.
+  // Syncs an unrelated file, which commits the names of all new files but not their content.
   await m1.must('sh', '-ec', 'echo >/root/other; sync /root/other');
   await cut(m1);
   const emptyPrograms = ['-type', 'f', '-size', '0', '(', '-name', 'pause', '-o', '-name', 'busybox', ')'];
@@ -125,7 +126,9 @@ test('pods start and end after a cut right after a pod start, and after the sand
   await runPod('third', m1);
 }, 600_000);
 
-/** Conditions that mark the distinct on-disk states of a command. Each run is cut at the next condition. */
+/**
+ * Shell conditions that identify the successive on-disk states of a command. The power is cut once at each condition.
+ */
 const masterSteps = [
   '[ -e /etc/trimast/pki/ca.key ]',
   '[ -e /etc/trimast/master.json ]',

@@ -1,4 +1,4 @@
-/** The built-in registry on machines: every node pulls under every name of the cluster. */
+/** Tests that nodes can pull from the built-in registry under every name and address of the cluster. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';

@@ -1,4 +1,7 @@
-/** The RPM, with the real rpm on a Debian system that has systemd. Its dependencies have other names there. */
+/**
+ * Tests the RPM with the real rpm on a Debian system with systemd. Dependencies are not checked, because Debian names
+ * them differently.
+ */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

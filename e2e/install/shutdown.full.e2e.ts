@@ -1,6 +1,6 @@
 /**
- * A machine with systemd that is master and worker: its shutdown takes pods out of their Services and stops them
- * gracefully, a restart of its services does not.
+ * Tests a machine with systemd that is master and worker. A shutdown removes its pods from their Services and stops
+ * them gracefully, but a restart of its systemd services does not.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

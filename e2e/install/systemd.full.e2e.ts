@@ -20,7 +20,7 @@ let machines: MachineSet;
 let machine: Machine;
 
 beforeAll(async () => {
-  // The repository is read-only inside the machine, so the members' program is built beforehand.
+  // The repository is read-only inside the machine, so the program that masters and agents run is built beforehand.
   const program = join(repository, 'src/cli/host/member-program.ts');
   const build = `import(${JSON.stringify(program)}).then((it) => it.memberProgram())`;
   await promisify(execFile)(process.execPath, ['-e', build]);

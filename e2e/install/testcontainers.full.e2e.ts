@@ -1,4 +1,4 @@
-/** The container image and `trimast/testcontainers`, from a project outside this repository. */
+/** Tests the container image and `trimast/testcontainers` from a project outside this repository. */
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
@@ -18,7 +18,7 @@ const docker = (...args: string[]) => must('docker', args);
 const inProject = (...command: string[]) =>
   must('env', ['-C', project, `PATH=${dirname(process.execPath)}:${process.env.PATH}`, ...command]);
 
-/** The test's engine has no default network. */
+/** Runs the script with the test's image and network, because the test's container engine has no default network. */
 async function runScript(script: string): Promise<string> {
   const placed = script.replace(
     /new TrimastContainer\(.*?\)/,

@@ -148,7 +148,7 @@ function kill(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL');
   } catch (error) {
-    // The process exited together with an earlier one.
+    // Ignores ESRCH, because the process may have exited together with one that was killed earlier.
     if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
   }
 }

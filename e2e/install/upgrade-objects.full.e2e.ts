@@ -1,5 +1,6 @@
 /**
- * A cluster of the last release, which serves Kubernetes 1.35, with objects of most kinds, upgraded master by master.
+ * Upgrades a cluster of the last release, which serves Kubernetes 1.35, one master at a time. The cluster has objects
+ * of most kinds.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -18,7 +19,10 @@ import { hasRelease, Release } from '../support/released.ts';
 const released = '8b724f9';
 const fixtures = resolve(import.meta.dirname, '../api/every-kind');
 const namespace = 'every-kind';
-/** They would make the cluster call addresses or pull images that do not exist. */
+/**
+ * The kinds whose fixtures are skipped, because they would make the cluster call addresses or pull images that do not
+ * exist.
+ */
 const unusedFixtures = /^(Pod|Node|APIService|\w+WebhookConfiguration)$/;
 const of = (group: string, resource: string) => ({ group, version: 'v1', resource });
 const drivers = of('storage.k8s.io', 'csidrivers');
@@ -126,7 +130,7 @@ describe.skipIf(!hasRelease(released))(`an upgrade from ${released}`, () => {
   });
 
   test('while one master is old, no kind or field that it does not know is stored', async () => {
-    // The leader goes second, so that the old master may see the new version's controllers at work.
+    // Upgrades the leader second, so that the new version's controllers run while one master is still old.
     const [first, last, leader] = masters as [Member, Member, Member];
     await cluster.must('restart', first.name);
     await cluster.must('restart', leader.name);

@@ -1,7 +1,7 @@
 /**
- * Moves an application from another cluster. That is a second Trimast cluster, unless TRIMAST_MIGRATE_SOURCE names the
- * kubeconfig of a disposable one. Its only node must be this machine, with the containerd socket
- * TRIMAST_MIGRATE_CONTAINERD.
+ * Migrates an application from a source cluster. The source is a second Trimast cluster, unless TRIMAST_MIGRATE_SOURCE
+ * names the kubeconfig of a disposable cluster. That cluster's only node must be this machine, with its containerd
+ * socket in TRIMAST_MIGRATE_CONTAINERD.
  */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -96,7 +96,7 @@ async function readSource(): Promise<unknown> {
   }));
 }
 
-/** Runs the command, and kills it as soon as it has printed the line. */
+/** Runs `trimast migrate`, and kills it as soon as its output matches `line`. */
 async function killAt(line: RegExp): Promise<void> {
   const child = spawn(resolve(import.meta.dirname, '../../trimast'), ['--dir', target.dir, ...migrate, '--yes']);
   let output = '';
@@ -126,7 +126,7 @@ beforeAll(async () => {
   const node = (await items(source, 'nodes'))[0]!.metadata!.name!;
   await source.kubectl('create namespace shop');
   await source.kubectl('apply -f -', localPathVolumes(node, folder));
-  // k3s installs this release itself, so its definitions are not copied.
+  // k3s installs this Helm release itself, so its CRDs are not copied.
   const ofK3s = { 'meta.helm.sh/release-name': 'traefik-crd', 'meta.helm.sh/release-namespace': 'kube-system' };
   await source.kubectl('apply -f -', list(definition('widgets', 'Widget'), definition('gadgets', 'Gadget', ofK3s)));
   await source.kubectl('wait --for=condition=Established crd/widgets.example.test crd/gadgets.example.test');

@@ -1,9 +1,9 @@
 /**
- * Exactly one node must answer for a load balancer address, however its holder is partitioned. Needs root, because
- * nodes are network namespaces.
+ * Exactly one node, the holder, must answer for a load balancer address, however that node is partitioned. Needs root,
+ * because nodes are network namespaces.
  *
  * TRIMAST_ADDRESS_FAULTS=200 injects that many faults in sequence and enforces the limits: two nodes answer for at most
- * 1 s, and another node answers within 2 s.
+ * one second, and another node answers within two seconds.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -76,8 +76,8 @@ const inRouter = (...command: string[]) => execFileSync('ip', ['netns', 'exec', 
 let sourcePort = 20_000;
 
 /**
- * Uses a fixed source address and port. Otherwise the kernel may route a retransmission differently from the first
- * packets.
+ * Sends an HTTP request from the router with a fixed source address and port. Otherwise the kernel may route a
+ * retransmission differently from the first packets.
  */
 function get(host: string): string {
   const localAddress = host.includes(':') ? own.ipv6 : own.ipv4;

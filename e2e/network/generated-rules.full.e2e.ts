@@ -1,4 +1,4 @@
-/** The long form of `src/network/kernel.test.ts`. */
+/** Runs the generated-rules scenario of `src/network/kernel.test.ts` with more objects. */
 import { join } from 'node:path';
 import { test } from 'vitest';
 import { must } from '../support/machines/run.ts';

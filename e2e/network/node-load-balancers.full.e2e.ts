@@ -1,4 +1,7 @@
-/** LoadBalancer Services on machines without a pool or a cloud: on their own addresses and on the virtual address. */
+/**
+ * Tests LoadBalancer Services without an address pool or a cloud. They are served on the nodes' own addresses and on
+ * the virtual address.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';

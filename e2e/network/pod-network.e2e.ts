@@ -163,8 +163,8 @@ const table = (allowed: typeof isAllowed) =>
   cells.map((cell) => cellText(cell, allowed(cell.from, cell.to, cell.port, cell.protocol))).sort();
 
 /**
- * A denied connection must never succeed. An allowed one must succeed in some round, because single probes time out on
- * a busy machine.
+ * Checks the connectivity matrix. A denied connection must never succeed. An allowed one must succeed in at least one
+ * attempt, because single probes time out on a busy machine.
  */
 async function expectCells(expected: readonly string[]): Promise<void> {
   const missing = new Set(expected.filter((line) => line.endsWith('yes')));

@@ -242,7 +242,7 @@ test('no request fails during a rolling update', async () => {
   await cluster.kubectl('apply -f -', deployment('two'));
   await cluster.kubectl('rollout status deployment/web --timeout=120s');
   await waitFor('the old pods to go', async () => (await podsOn()).length === 4);
-  // Also covers the old pods' last seconds, because they exit only after their hook.
+  // Keeps the load running through the old pods' last seconds, because they exit only after their preStop hook.
   await sleep(5_000);
   const reports = await Promise.all(loads.map((load) => load.stop()));
   const [requests, failed] = [reports.map((one) => one.requests), reports.map((one) => one.failures.length)].map(sum);

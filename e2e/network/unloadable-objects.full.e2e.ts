@@ -1,4 +1,7 @@
-/** One team's Services and policies do not hold up another's, and what a node cannot load gets an event. */
+/**
+ * Tests that one team's Services and policies do not block another team's, and that an object that a node cannot load
+ * gets an event.
+ */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Cluster } from '../support/cluster.ts';
 

@@ -92,7 +92,8 @@ function sendDatagram(place: string, host: string, text: string): Promise<string
 }
 
 /**
- * The planted texts on a worker's link during `work`. A last datagram between the hosts proves that the capture works.
+ * Returns the marker strings (`planted-*`) captured in clear text on a worker's link during `work`. A final datagram
+ * between the hosts proves that the capture works.
  */
 async function plantedTexts(worker: string, work: () => Promise<unknown>): Promise<string[]> {
   const [end] = await addressesOf('worker-2');
@@ -112,7 +113,7 @@ async function plantedTexts(worker: string, work: () => Promise<unknown>): Promi
   return [...new Set(captured.match(/planted-[a-z0-9-]+/g))].sort();
 }
 
-/** Sends a request on every path from worker-1 to a pod on worker-2, and returns the texts that it planted. */
+/** Sends a request on every path from worker-1 to a pod on worker-2, and returns the marker strings that it sent. */
 async function useEveryPath(): Promise<string[]> {
   const [web, first, second] = await Promise.all([podIps('web'), addressesOf('worker-1'), addressesOf('worker-2')]);
   const pods = (await cluster.json<Service>('get service web')).spec!;
@@ -161,7 +162,7 @@ async function withConnection(work: () => Promise<unknown>): Promise<ConnectionR
 beforeAll(async () => {
   await cluster.up('--masters', '1', '--workers', '2', '--ip-family', 'dual', '--encrypt-pod-traffic');
   await cluster.kubectl('apply -f -', JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
-  // A host network pod reports only its node's first address.
+  // Adds an IPv6 EndpointSlice manually, because a host network pod reports only its node's first address.
   const slice = {
     apiVersion: 'discovery.k8s.io/v1',
     kind: 'EndpointSlice',
@@ -175,7 +176,7 @@ beforeAll(async () => {
   namespaces.client = `/proc/${await waitFor('the client', async () => processWith(`sleep ${clientSeconds}`))}/ns/net`;
   const { members } = JSON.parse(readFileSync(join(cluster.dir, 'cluster.json'), 'utf8'));
   for (const { name, namespace } of members) namespaces[name] = `/run/netns/${namespace}`;
-  // Some distributions filter strictly by the reverse path.
+  // Enables strict reverse path filtering, as some distributions do.
   for (const worker of ['worker-1', 'worker-2'])
     await inside(worker, 'sh', '-c', 'echo 1 > /proc/sys/net/ipv4/conf/all/rp_filter');
 });
@@ -248,7 +249,7 @@ test('a key is rotated on request without breaking an open connection', async ()
   ]);
 });
 
-/** Datagrams, because a TCP handshake that fails would hide a leak. */
+/** Sends marker strings as UDP datagrams, because a failed TCP handshake would send no payload and hide a leak. */
 async function sendToSecondWorker(): Promise<void> {
   for (const address of [...(await podIps('web')), ...(await addressesOf('worker-2'))])
     await sendDatagram('client', address, 'planted-datagram');
@@ -269,7 +270,7 @@ test('nothing is sent in clear when the device is lost while the agent is down',
   await cluster.must('stop', 'worker-1');
   await inside('worker-1', 'ip', 'link', 'delete', (await deviceOf('worker-1'))!);
   expect(await plantedTexts('worker-1', sendToSecondWorker)).toEqual([]);
-  // Without the guard the same datagrams follow the default route.
+  // Control case: without the nftables table that blocks clear text, the same datagrams follow the default route.
   await inside('worker-1', 'nft', 'delete', 'table', 'inet', 'trimast-wireguard');
   expect((await plantedTexts('worker-1', sendToSecondWorker))[0]).toMatch(/^planted-datagram/);
   await cluster.must('start', 'worker-1');

@@ -1,4 +1,4 @@
-/** The objects of devices.full.e2e.ts. */
+/** The API objects that devices.full.e2e.ts uses. */
 export const resourceName = 'example.com/resource';
 export const driverName = 'test-driver.cdi.k8s.io';
 

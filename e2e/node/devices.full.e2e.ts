@@ -153,7 +153,7 @@ describe.skipIf(drivers === undefined || containerd === undefined)('devices', ()
     const files = await cdiFiles('third');
     const stopped = await Promise.all(['a', 'h'].map(containerOf));
     await cluster.must('down');
-    // A reboot empties the CDI directory.
+    // Removes the CDI files, as a reboot would.
     for (const file of files) rmSync(join(cdiDir, file));
     await cluster.up();
     for (const [index, name] of ['a', 'h'].entries()) {

@@ -1,4 +1,4 @@
-/** A namespace's pipeline: where it may send, what its status reveals, and its total of dropped records. */
+/** Tests a namespace's LogPipeline: where it may send, what its status reveals, and its count of dropped records. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';

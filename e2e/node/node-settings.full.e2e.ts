@@ -1,4 +1,4 @@
-/** A node with taints, labels, the static CPU policy and a soft eviction threshold. It needs two CPUs. */
+/** Tests a node with taints, labels, the static CPU policy and a soft eviction threshold. Needs two CPUs. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { cpus, tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -102,7 +102,7 @@ test('a pod-level limit is resized in place', async () => {
 
 test('a Guaranteed pod keeps an exclusive CPU across an agent restart, until the pod or the policy is removed', async () => {
   const guaranteed = { containers: [container('app', { resources: { limits: { cpu: '1', memory: '32Mi' } } })] };
-  // Without SELinux the options have no effect, as with kubelet.
+  // On a host without SELinux, `seLinuxOptions` has no effect, as with kubelet.
   await run('shared', { securityContext: { seLinuxOptions: { level: 's0:c1,c2' } }, containers: [container('app')] });
   expect(await processStatus('shared', 'Seccomp')).toBe('0');
   expect(await cpusOf('shared')).toEqual(allCpus);

@@ -1,4 +1,4 @@
-/** CronJobs and autoscalers, which act on real timers of up to a minute. */
+/** Tests CronJobs and autoscalers, which act on real timers of up to a minute. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Cluster } from '../support/cluster.ts';
 import { workload } from './workload.ts';

@@ -1,6 +1,6 @@
 /**
- * Pod certificates and trust bundles in real containers, with this test as the signer. It takes over five minutes: the
- * API allows no earlier `beginRefreshAt`.
+ * Tests pod certificates and trust bundles in real containers, with this test as the signer. It takes over five
+ * minutes, because the API allows no earlier `beginRefreshAt`.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -1,5 +1,6 @@
 /**
- * The built-in registry through a restore, a missing disk, pruning and an upstream outage, with skopeo and containerd.
+ * Tests the built-in registry with skopeo and containerd through a restore, a missing disk, pruning and an upstream
+ * outage.
  */
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -47,7 +48,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** An image that shares no layer with another. */
+/** Creates an image archive that shares no layer with any other, and returns its skopeo reference. */
 function archiveOf(name: string): string {
   const own = join(folder, name);
   mkdirSync(own);
@@ -55,7 +56,7 @@ function archiveOf(name: string): string {
   return `docker-archive:${makeArchive(own, join(own, 'busybox'), 'example.test/app:1')}`;
 }
 
-/** Returns the manifest's digest. */
+/** Pushes a new image, and returns its manifest's digest. */
 async function push(name: string, image: string): Promise<string> {
   const options = [
     '--insecure-policy',

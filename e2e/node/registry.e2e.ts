@@ -1,4 +1,4 @@
-/** Images pulled from a real registry, and archives loaded by hand. */
+/** Tests pulling images from a real registry, and loading archives with `trimast image load`. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -41,7 +41,7 @@ const isRefused = (name: string) =>
     ),
   );
 
-/** containerd refuses plain HTTP unless its host configuration allows it. */
+/** Starts a plain HTTP registry, which containerd refuses unless its host configuration allows it. */
 async function startRegistry(at: string, more = ''): Promise<void> {
   const file = join(folder, `${at}.yml`);
   const storage = `storage: { filesystem: { rootdirectory: '${join(folder, at)}' } }`;

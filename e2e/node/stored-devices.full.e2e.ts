@@ -1,4 +1,7 @@
-/** A pod with a directory under `volumeDevices`, stored by a release that accepted it, and a real block device. */
+/**
+ * Tests `volumeDevices` after an upgrade: a stored pod that names a directory volume there, which the old release
+ * accepted, and pods with a real block device.
+ */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

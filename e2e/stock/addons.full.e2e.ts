@@ -1,4 +1,4 @@
-/** Add-ons on a local cluster, with the real Traefik and the real Helm. */
+/** Tests add-ons on a local cluster, with the real Traefik and the real Helm. */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { get, request } from 'node:http';
 import { tmpdir } from 'node:os';
@@ -101,7 +101,7 @@ test('ingress reports an image pull failure, serves three kinds of route, and ke
   );
 }, 900_000);
 
-/** `down` refuses connections, like a pod that has crashed. */
+/** A site with two pods. The pod `down` refuses connections, like a pod that has crashed. */
 const fragileSite = `---
 apiVersion: v1
 kind: Pod

@@ -1,4 +1,4 @@
-/** The real Helm, with a release in the namespace of a team that has `edit`. */
+/** Runs the real Helm, with a release in the namespace of a team that has the `edit` role. */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -44,7 +44,7 @@ const state = (name: string) => cluster.kubectl(`-n a get configmap ${name} -o j
 const ready = (name: string, field: string) =>
   cluster.kubectl(`-n kube-system get helmchart ${name} -o jsonpath={.status.conditions[0].${field}}`);
 
-/** The first revision of a release, with team B's ConfigMap added to its manifest. */
+/** Returns the Secret of a release's first revision, with team B's ConfigMap added to its manifest. */
 async function edited(name: string, version = 1): Promise<string> {
   const { metadata, data, ...rest } = await cluster.json<Secret>(`-n a get secret sh.helm.release.v1.${name}.v1`);
   const release = JSON.parse(gunzipSync(Buffer.from(atob(data!.release!), 'base64')).toString());

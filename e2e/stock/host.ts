@@ -71,7 +71,7 @@ function hierarchies(): string[] {
 function makeCgroup(hierarchy: string, name: string): void {
   const folder = join(hierarchy, name);
   mkdirSync(folder, { recursive: true });
-  // A new cgroup v1 cpuset has no CPUs, so no process could join it.
+  // Copies the parent's cpuset, because a new cgroup v1 cpuset has no CPUs and no process could join it.
   for (const file of ['cpuset.cpus', 'cpuset.mems']) {
     if (existsSync(join(hierarchy, file)) && existsSync(join(hierarchy, 'tasks')))
       writeFileSync(join(folder, file), readFileSync(join(hierarchy, file)));

@@ -6,7 +6,10 @@ import { promisify } from 'node:util';
 
 const run = promisify(execFile);
 
-/** Does nothing if containerd already has at least as many images as there are archives. */
+/**
+ * Imports all archives in `folder`. Does nothing if containerd already has at least as many images as there are
+ * archives.
+ */
 export async function importImages(socket: string, folder: string): Promise<void> {
   const ctr = (...args: string[]) => run('ctr', ['--address', socket, '--namespace', 'k8s.io', ...args]);
   const files = readdirSync(folder).filter((file) => file.endsWith('.tar'));

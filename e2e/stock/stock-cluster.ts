@@ -127,7 +127,7 @@ export class StockCluster {
     const within = (program: string) => [`--net=${namespacePath(host.namespace)}`, program];
     const write = (file: string, text: string) => {
       const path = join(dir, file);
-      // kube-proxy exits whenever its configuration file is written, even with the same content.
+      // Writes only changed content, because kube-proxy exits whenever its configuration file is written.
       if (!existsSync(path) || readFileSync(path, 'utf8') !== text) writeFileSync(path, text, { mode: 0o600 });
       return path;
     };

@@ -1,5 +1,6 @@
 /**
- * State and volume backups in one bucket of a real S3 server (TLS, private CA): changes of its keys, and a rehearsal.
+ * Tests state and volume backups in one bucket of a real S3 server (TLS, private CA): changing the access keys, and
+ * rehearsing a restore in a second cluster.
  */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -62,7 +63,7 @@ until grep -qs clusterId /etc/trimast/master.json && ! grep -q '"found"' /etc/tr
 done
 kill -9 $!`;
 
-/** Every object, with its time, ETag and size. */
+/** Lists every object in the bucket, with its time, ETag and size. */
 async function listBucket(): Promise<string[]> {
   const curl = [
     'curl',
@@ -178,7 +179,7 @@ test(
     await rehearsal.must('volume backup restore -A --yes');
     await waitFor('the data', async () => (await rehearsal.must('logs db-0')).includes('kept'), 180_000);
     await rehearsal.must('backup create');
-    // Not even turning backups on writes to the bucket.
+    // Even enabling backups must not write to the bucket.
     const enabled = await rehearsal.run('volume backup enable --keep 1');
     expect(enabled).toEqual({ code: 0, text: expect.stringContaining('only reads') });
     expect((await rehearsal.run('volume backup create -A')).code).toBe(1);

@@ -34,8 +34,8 @@ const pod = (podName: string, claimName: string) => ({
   kind: 'Pod',
   metadata: { name: podName },
   spec: {
-    // With 0, the API deletes the pod before its node has released the volume. A volume that needs no attachment could
-    // then briefly be on two nodes.
+    // With a grace period of 0, the API would delete the pod before its node has released the volume. A volume that
+    // needs no attachment could then briefly be on two nodes.
     terminationGracePeriodSeconds: 1,
     containers: [
       {

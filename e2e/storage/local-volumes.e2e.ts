@@ -25,7 +25,7 @@ const pod = (name: string, claimName: string) => ({
   kind: 'Pod',
   metadata: { name },
   spec: {
-    // With 0, the API deletes a pod before its node has released the volume.
+    // With a grace period of 0, the API would delete the pod before its node has released the volume.
     terminationGracePeriodSeconds: 1,
     containers: [
       {

@@ -243,7 +243,7 @@ test.skipIf(!postgres)(
       const client = { folder: postgres!, host, pid: await pidOf(other) };
       const writer = new SteadyWriter(client, move * 1_000_000 + 1);
       await waitFor('rows', async () => writer.acknowledged.length > 5, 60_000);
-      // Confirms that the holder is detected, because the conflict check would otherwise pass trivially.
+      // Confirms that the node with the volume is detected, because the conflict check would otherwise pass trivially.
       expect([...holdersOf(drivers[0]!.folderOf(volume))]).toEqual([lost]);
       const { atMs, mend } = await lose(lost);
       const before = writer.acknowledged.length;

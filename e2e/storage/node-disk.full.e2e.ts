@@ -1,4 +1,7 @@
-/** One worker with a small disk of its own: `down`, a disk that differs from the cluster's records, and a full disk. */
+/**
+ * Tests one worker with its own small disk: `trimast down`, a disk that differs from the cluster's records, and a full
+ * disk.
+ */
 import { execFileSync } from 'node:child_process';
 import { createCipheriv, createHash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
@@ -46,7 +49,10 @@ const pod = (name: string, source: object, image = 'trimast.local/busybox') => (
 });
 const user = (name: string) => pod(name, { persistentVolumeClaim: { claimName: name } });
 
-/** The agent's data and containerd's share the disk, as on a machine. `down` unmounts them. */
+/**
+ * Starts the cluster with the agent's and containerd's data directories mounted from the small disk. `trimast down`
+ * unmounts them.
+ */
 async function up(...args: string[]): Promise<void> {
   for (const name of ['worker-1', 'worker-1-containerd']) {
     for (const parent of [disk, join(cluster.dir, 'data')]) mkdirSync(join(parent, name), { recursive: true });
@@ -171,7 +177,7 @@ test('a claim takes all its writes while an emptyDir, the host and image pulls f
     writer.stdin.write(`${file(`${round}-a`, 'conv=fsync')} && ${file(`${round}-b`, '')}; echo ${round} $?\n`);
     await waitFor(`the writes of round ${round}`, async () => new RegExp(`${round} \\d`).test(output));
     expect(output).toContain(`${round} 0`);
-    // Writeback happens while the disk is still full.
+    // Forces writeback while the disk is still full.
     execFileSync('sync', ['--file-system', join(cluster.dir, 'data/worker-1/pods', uid, 'volumes/v')]);
   };
   const uid = await kubectl('get pod writer -o jsonpath={.metadata.uid}');

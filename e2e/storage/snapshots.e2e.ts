@@ -1,4 +1,4 @@
-/** Snapshots of volumes on the disks of the nodes, with stock objects and kubectl only. */
+/** Tests snapshots of node-local volumes, using only standard objects and kubectl. */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';

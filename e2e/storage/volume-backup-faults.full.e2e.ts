@@ -48,7 +48,10 @@ afterAll(async () => {
   await cluster.destroy();
 });
 
-/** Looks the processes up beforehand, so that they die as soon as `reached` resolves. */
+/**
+ * Kills and restarts the victims when `reached` resolves. Their PIDs are looked up beforehand, so that the kill is
+ * immediate.
+ */
 async function killWhen(victims: 'leader' | 'agents', reached: () => Promise<unknown>) {
   const isVictim = ({ leader, name }: Member) => (victims === 'leader' ? leader : /^worker-\d$/.test(name));
   await cluster.leader();
@@ -59,7 +62,7 @@ async function killWhen(victims: 'leader' | 'agents', reached: () => Promise<unk
   await Promise.all(members.map(({ name }) => cluster.must('start', name)));
 }
 
-/** Starts the command, and resolves when its transfer is in the phase. */
+/** Calls `start`, and resolves when a VolumeTransfer reaches `phase`. */
 async function inPhase(phase: string, start: () => void): Promise<void> {
   const { resourceVersion } = await client.list(backupResources.transfers);
   const end = new AbortController();
@@ -78,7 +81,7 @@ test('a volume thaws, and the backup resumes, when the agent and its copy are ki
   const command = cluster.must('volume', 'backup', 'create');
   await killWhen('agents', async () => {
     await waitFor('the copy', async () => !existsSync(join(shims, 'hold')), 120_000);
-    // The shell that would thaw is stopped first, so that it dies without doing so.
+    // Pauses the shell that would unfreeze the volume first, so that it is killed before it can do so.
     const pids = readFileSync(join(shims, 'pids'), 'utf8').trim().split(' ').map(Number);
     process.kill(pids[0]!, 'SIGSTOP');
     setImmediate(() => pids.map((pid) => process.kill(pid, 'SIGKILL')));
@@ -141,7 +144,7 @@ describe.each(['leader', 'agents'] as const)('%s killed', (victims) => {
       expect(await checksum(app)).toBe(original);
       expect(images()).toHaveLength(1);
 
-      // Its pod waits all through the restore, and must see the whole file when it starts.
+      // The pod of the copy waits throughout the restore, and must see the whole file when it starts.
       const copy = new VolumeApp(cluster, 'copy');
       const restoring = run('backup', 'restore', app.claim, '--as', copy.claim);
       await waitFor('the claim', () => cluster.kubectl(`get pvc ${copy.claim}`));

@@ -1,4 +1,4 @@
-/** Backups whose agent dies during the freeze, and hooks that hang or print secrets. */
+/** Tests backups whose agent dies while the volume is frozen, and hooks that hang or print secrets. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -28,7 +28,9 @@ const stoppingFreeze = `#!/bin/sh
 /sbin/fsfreeze "$@" || exit
 if [ -e ${hold} ]; then kill -STOP "$(cat ${hold})"; rm ${hold}; fi
 `;
-/** Writes a counter at eight places in turn, each with fsync. In a consistent copy they differ by at most 1. */
+/**
+ * Writes a counter at eight offsets in turn, each with fsync. In a consistent copy, the counters differ by at most 1.
+ */
 const counting = `i=0; while :; do i=$((i+1)); for at in 0 1 2 3 4 5 6 7; do
   printf '%09d\\n' $i | dd of=/data/counters bs=1M seek=$((at * 4)) conv=notrunc,fsync; sleep 0.05; done; done`;
 
@@ -76,7 +78,8 @@ test.each(['restarted', 'killed', 'killed with its children', 'killed with its g
     signalProcess(pid, fate === 'restarted' ? 'SIGTERM' : 'SIGKILL');
     signalProcess(pid, 'SIGCONT');
     const write = runTool('touch', [join(mountPoint, 'written')]);
-    // Only a volume whose guard is dead has to wait for the next agent.
+    // The guard process unfreezes the volume when the agent dies. If the guard was killed too, the write blocks until
+    // the agent restarts.
     if (fate !== 'killed with its guard') await write;
     await cluster.must('restart', 'worker-1');
     await write;

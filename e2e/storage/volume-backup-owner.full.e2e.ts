@@ -1,4 +1,4 @@
-/** Completion records, trial restores and the owner of a repository, through the commands. */
+/** Tests completion records, trial restores and ownership of the backup repository through the CLI. */
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -1,6 +1,7 @@
 /**
- * PostgreSQL under load, on a volume that takes most of its ext4 disk, is backed up in the manual's two ways.
- * `TRIMAST_VOLUME_MIB` sets the size of the volume. The data's size and each backup's longest commit are printed.
+ * Backs up PostgreSQL under load in the two ways that the manual describes. Its volume takes up most of an ext4 disk.
+ * `TRIMAST_VOLUME_MIB` sets the size of the volume. The data's size and the longest commit during each backup are
+ * printed.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -48,7 +49,7 @@ describe.skipIf(!postgres)(`PostgreSQL on ${volumeMib} MiB of a disk of ${diskMi
   let cluster: Cluster;
   let folder: string;
   const disks = () => [join(folder, 'small'), join(folder, 'second')] as const;
-  /** Fills the second disk until the first restore needs it. */
+  /** A file that fills the second disk until the first restore needs the space. */
   const ballast = () => join(disks()[1], 'ballast');
   const backup = (...args: string[]) => cluster.must('volume', 'backup', ...args);
   const load = { committed: 0, longestMs: 0, stop: async () => undefined as unknown };

@@ -51,7 +51,7 @@ const listed = async () =>
   (JSON.parse(await backup('list', 'data', '-o', 'json')) as { id: string }[]).map(({ id }) => id);
 const acknowledged = async () => Number(await readNote('acknowledged'));
 
-/** Waits until the note exists. */
+/** Waits until the named file exists in the `notes` directory, and returns its content. */
 async function readNote(name: string): Promise<string> {
   const script = `until [ -e "$1" ]; do sleep 0.2; done; cat "$1"`;
   return (await machine.must('timeout', `${timeoutMs / 1000}`, 'sh', '-c', script, 'sh', `${notes}/${name}`)).trim();
@@ -92,7 +92,7 @@ function expectConsistent(description: string, leastCounter: number): void {
   expect(counters[7]).toBeGreaterThanOrEqual(leastCounter);
 }
 
-/** The IDs of all uploaded data, with or without a completion record. */
+/** Returns the IDs of all restic snapshots of the claim, with or without a completion record. */
 async function uploaded(): Promise<string[]> {
   const script = `${await backup('env')}\nrestic snapshots --no-cache --no-lock --json --host default/data`;
   return (JSON.parse(await machine.must('sh', '-ec', script)) as { id: string }[]).map(({ id }) => id);

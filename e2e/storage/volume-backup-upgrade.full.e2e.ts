@@ -1,4 +1,7 @@
-/** Volume backups while a cluster is upgraded from the last release without completion records, in either order. */
+/**
+ * Tests volume backups during an upgrade from the last release that writes no completion records, with masters first
+ * and with agents first.
+ */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -19,7 +22,7 @@ interface Taken {
 let old: Release;
 let cluster: Cluster;
 let app: VolumeApp;
-/** Oldest first. */
+/** The backups taken so far, oldest first. */
 let taken: Taken[];
 let copies = 0;
 
@@ -46,7 +49,7 @@ async function maintained(): Promise<void> {
   await waitFor('the maintenance', isMaintained, 120_000);
 }
 
-/** The arguments are indexes of `taken`. */
+/** Checks which backups are listed as unverified and as verified. The arguments are indexes into `taken`. */
 async function expectListed(unverified: number[], verified: number[]): Promise<void> {
   const listed: { id: string; isVerified: boolean }[] = JSON.parse(
     await runNew('volume', 'backup', 'list', app.claim, '-o', 'json'),
@@ -58,7 +61,10 @@ async function expectListed(unverified: number[], verified: number[]): Promise<v
   expect({ unverified: indexes(false), verified: indexes(true) }).toEqual({ unverified, verified });
 }
 
-/** Without `--snapshot` in `flags`, the backup must be the default. */
+/**
+ * Restores into a new claim and checks its data. Without `--snapshot` in `flags`, the command must choose the given
+ * backup by default.
+ */
 async function expectRestored(run: typeof runNew, { data }: Taken, ...flags: string[]): Promise<void> {
   const copy = new VolumeApp(cluster, `copy${++copies}`);
   await run('volume', 'backup', 'restore', app.claim, '--as', copy.claim, ...flags);
@@ -69,7 +75,7 @@ async function expectRestored(run: typeof runNew, { data }: Taken, ...flags: str
   await copy.remove();
 }
 
-/** Starts a released cluster that keeps two backups, and has them. */
+/** Starts a cluster of the released version with a retention of two backups, and takes two. */
 function useReleasedCluster(): void {
   beforeAll(async () => {
     [old, cluster, taken] = [new Release(released), new Cluster(), []];
@@ -112,7 +118,8 @@ describe.skipIf(!hasRelease(released))(`an upgrade from ${released}, masters fir
   test('the upgraded agent restores old backups, which expire only after enough complete ones', async () => {
     await runNew('restart', 'worker-1');
     await expectRestored(runNew, taken[0]!, '--snapshot', taken[0]!.id);
-    // This brings the next maintenance forward. It learns the repository's ID, which makes every claim due.
+    // Enabling again makes the repository maintenance run now. The maintenance records the repository's ID, which makes
+    // every claim due for a backup.
     await runNew('volume', 'backup', 'enable');
     const newBackup = async () => {
       const { phase, snapshot } = (await cluster.json<VolumeBackup>(`get volumebackup ${app.claim}`)).status!;

@@ -1,4 +1,6 @@
-/** Backups to a directory, restores and moves: what survives them, and what they refuse. */
+/**
+ * Tests volume backups to a directory, restores and moves: the data that they preserve, and the cases that they refuse.
+ */
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,6 +1,6 @@
 /**
- * All machines are destroyed. A bucket on a real S3 server (TLS, private CA) and the keys file bring back the cluster
- * and PostgreSQL.
+ * Destroys all machines, and restores the cluster and PostgreSQL from the keys file and a bucket on a real S3 server
+ * (TLS, private CA).
  */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -48,7 +48,7 @@ const database = {
 };
 
 const trimast = (name: string, ...args: string[]) => machines.get(name).must(...trimastCommand, ...args);
-/** Stands in for a public registry, which these machines cannot reach. */
+/** Imports the PostgreSQL image directly, because these machines cannot reach a public registry. */
 const importImage = (name: string) =>
   machines
     .get(name)

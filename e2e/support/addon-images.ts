@@ -11,10 +11,10 @@ const launcher = resolve(import.meta.dirname, '../../trimast');
 const busybox = '/bin/busybox';
 /** conda-forge's Traefik is position independent: it needs the loader, but no library. */
 const loader = process.arch === 'arm64' ? '/lib/ld-linux-aarch64.so.1' : '/lib64/ld-linux-x86-64.so.2';
-/** The name in the manifests of the conformance suite. */
+/** The image name that the manifests of the Gateway API conformance suite use. */
 const echoBasic = 'gcr.io/k8s-staging-gateway-api/echo-basic:v20260204-monthly-2026.01-60-g28382302';
 
-/** Without `reference`, the image gets the name that the add-on pins. */
+/** Builds the Traefik image. Without `reference`, it gets the name that the add-on pins. */
 export async function traefikImage(reference?: string): Promise<string> {
   const name = reference ?? (await must(launcher, ['addon', 'images', 'ingress'])).trim();
   return condaImage(name, 'traefik', '/usr/local/bin/traefik');

@@ -55,7 +55,7 @@ export function gatewayApiProgram(name: 'conformance' | 'echo-basic'): Promise<s
   });
 }
 
-/** Changes with the Go files in `cert-manager/`, so that an edit there is not hidden by the cache. */
+/** Returns a hash of the Go files in `cert-manager/` for the cache key, so that an edit there causes a rebuild. */
 export function certManagerSourceHash(): string {
   const files = readdirSync(certManagerSource, { recursive: true, encoding: 'utf8' });
   const hash = createHash('sha256');
@@ -69,7 +69,7 @@ export function certManagerSourceHash(): string {
 export async function buildCertManager(directory: string, version: string): Promise<string> {
   const library = 'github.com/cert-manager/cert-manager';
   cpSync(certManagerSource, directory, { recursive: true });
-  // A module path below the library's may import its internal packages.
+  // Uses a module path below the library's, because only such a module may import the library's internal packages.
   await go(directory, 'mod', 'init', `${library}/testbuild`);
   await go(directory, 'mod', 'edit', `-require=${library}@${version}`);
   await go(directory, 'build', '-ldflags=-s -w', '-o', 'bin/', './...');

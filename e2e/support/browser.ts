@@ -12,7 +12,7 @@ export const sizes = { wide: { width: 1360, height: 860 }, small: { width: 390, 
 
 const program = '/usr/bin/chromium';
 
-/** Ignores HTTPS errors, because the browser does not know the cluster's CA. */
+/** Launches Chromium. Its contexts ignore HTTPS errors, because the browser does not know the cluster's CA. */
 export async function openBrowser() {
   if (!existsSync(program)) throw new Error(`the dashboard's test needs ${program}: apt-get install chromium`);
   const browser = await chromium.launch({ executablePath: program, args: ['--no-sandbox'] });

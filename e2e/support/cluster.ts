@@ -47,7 +47,7 @@ export class Cluster {
     this.dir = dir;
   }
 
-  /** Runs `./trimast --dir DIR ARGS`; never rejects for an exit code. */
+  /** Runs `./trimast --dir DIR ARGS`. A non-zero exit code is returned, not thrown. */
   async trimast(...args: string[]): Promise<Output> {
     return execute(launcher, ['--dir', this.dir, ...args]);
   }
@@ -95,7 +95,7 @@ export class Cluster {
     return waitFor('a leader', async () => (await this.members()).find((member) => member.leader));
   }
 
-  /** The archive that `up` has built. */
+  /** The busybox image archive that `up` has built. */
   get busyboxArchive(): string {
     return join(this.dir, 'images', 'busybox.tar');
   }
@@ -192,7 +192,7 @@ export async function findKubectls(): Promise<Map<string, string>> {
   return found;
 }
 
-/** The newest kubectl in the gate, and every version in a full run. */
+/** Returns only the newest kubectl by default, and every installed version in a full run. */
 export async function kubectlsUnderTest(): Promise<Map<string, string>> {
   const all = [...(await findKubectls())].sort(([a], [b]) => Number(a) - Number(b));
   return new Map(process.env.TRIMAST_FULL === '1' ? all : all.slice(-1));

@@ -1,4 +1,4 @@
-/** flanneld, built from its Go module, and a manifest in the shape of flannel's own. */
+/** Provides an image of flanneld, built from its Go module, and a manifest modeled on flannel's own. */
 import { join } from 'node:path';
 import { cached } from './addon-programs.ts';
 import { writeImageArchive } from './image-archive.ts';
@@ -14,7 +14,7 @@ export function flannelImage(): Promise<string> {
   });
 }
 
-/** Without the backends for Tencent's cloud, which needs a large SDK, and UDP, which needs cgo. */
+/** Builds flanneld without the Tencent Cloud backend, which needs a large SDK, and the UDP backend, which needs cgo. */
 function flanneld(): Promise<string> {
   const script = `
     source=$("$GO" mod download -json github.com/flannel-io/flannel@${version} | sed -n 's/.*"Dir": "\\(.*\\)".*/\\1/p')
@@ -46,7 +46,7 @@ END
   mv /etc/cni/net.d/new /etc/cni/net.d/10-flannel.conflist
   exec sleep 86400`;
 
-/** `dataDir`: a directory of the host, for address reservations. */
+/** Returns flannel's manifest. `dataDir` is a host directory for address reservations. */
 export function flannelManifest(podCidr: string, dataDir: string): string {
   const command = ['sh', '-ec', install.replace('IPAM', join(dataDir, 'flannel-ipam'))];
   return `

@@ -16,7 +16,7 @@ export interface LoadReport {
 
 const timeoutMs = 10_000;
 const tickMs = 5;
-/** Requests that a busy machine sent late are caught up, unless they are overdue by more than this. */
+/** Requests that are overdue because the machine is busy are still sent, unless they are later than this. */
 const maxLagMs = 100;
 
 export function startLoad(url: string, perSecond: number): { stop(): Promise<LoadReport> } {

@@ -1,4 +1,6 @@
-/** Every integer field of every workload kind, derived from the schemas, and a valid object around each. */
+/**
+ * Lists the integer fields of every workload kind from the schemas, and builds a valid object that sets a given field.
+ */
 import { builtInSchemas, type Schema, specialTypes } from '../../src/api/schema/schema.ts';
 import { apiVersionOf, type GroupVersionResource, type KubernetesObject, resources } from '../../src/api/types.ts';
 

@@ -12,7 +12,7 @@ const cgroupOf = (name: string) => join('/sys/fs/cgroup', isV2 ? '' : 'memory', 
 
 export class LimitedMasters {
   readonly services: readonly MasterService[];
-  /** In the order of {@link services}. */
+  /** The masters' processes, in the order of {@link services}. */
   readonly processes: ChildProcess[] = [];
   readonly #cluster: Cluster;
 
@@ -52,7 +52,7 @@ export class LimitedMasters {
     console.log(`peak resident memory: ${peaks.join(', ')}`);
   }
 
-  /** Call it once the cluster is down. */
+  /** Removes the masters' cgroups. The cluster must be down. */
   removeCgroups(): void {
     for (const { name } of this.services) rmdirSync(cgroupOf(name));
   }

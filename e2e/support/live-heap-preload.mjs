@@ -1,6 +1,6 @@
 /**
- * Preloaded into members by `live-heap.ts`. On a signal that is otherwise ignored, it collects garbage and reports.
- * It is JavaScript because stripping types would add memory to every thread.
+ * Preloaded into members by `live-heap.ts`. On SIGWINCH, it collects garbage and writes the heap size to a file. It is
+ * JavaScript because stripping types would add memory to every thread.
  */
 import { renameSync, writeFileSync } from 'node:fs';
 import { setFlagsFromString } from 'node:v8';
@@ -10,7 +10,8 @@ import { isMainThread } from 'node:worker_threads';
 const directory = process.env.LIVE_HEAP_DIRECTORY;
 if (isMainThread && directory)
   process.on('SIGWINCH', () => {
-    // Not `queryObjects`: it walks the whole heap as well, which stalls a large master until its agents leave.
+    // Calls gc() instead of `v8.queryObjects`, which also walks the whole heap and stalls a large master until its
+    // agents disconnect.
     setFlagsFromString('--expose-gc');
     runInNewContext('gc')();
     const file = `${directory}/live-heap-${process.pid}`;

@@ -6,7 +6,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Cluster, waitFor } from './cluster.ts';
 
-/** Like `cluster.up`, with members that answer {@link liveHeapBytes}. */
+/** Like `cluster.up`, but preloads the script that {@link liveHeapBytes} needs into every member. */
 export async function upWithLiveHeap(cluster: Cluster, ...args: string[]): Promise<void> {
   const before = process.env.NODE_OPTIONS ?? '';
   const preload = new URL('./live-heap-preload.mjs', import.meta.url);

@@ -21,7 +21,7 @@ export function cutOff(target: ClusterTarget, master: string): Promise<void> {
   );
 }
 
-/** The addresses of the endpoints that are not ready. */
+/** Returns the addresses of the masters that are not ready in the `kubernetes` EndpointSlice. */
 export async function withdrawnMasters(cluster: Cluster): Promise<string[]> {
   const { endpoints } = await cluster.json<EndpointSlice>('get endpointslice kubernetes --request-timeout=10s');
   return endpoints.filter(({ conditions }) => !conditions?.ready).flatMap(({ addresses }) => addresses);

@@ -14,7 +14,7 @@ export interface MasterService {
   start(wrapper?: readonly string[]): ReturnType<typeof spawn>;
 }
 
-/** Must be called while the masters are running. */
+/** Returns a service for each master. The masters must be running. */
 export async function masterServices(cluster: Cluster): Promise<MasterService[]> {
   const masters = (await cluster.status()).members.filter(({ kind }) => kind === 'master');
   return masters.map(({ name, pid }) => {

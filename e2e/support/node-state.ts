@@ -70,7 +70,7 @@ export function leftBehind(before: NodeState, after: NodeState): Record<string, 
   );
 }
 
-/** `nft` prints several elements of a map on one line. */
+/** Splits nft's output into one line per map element, because it prints several elements on one line. */
 function elementsApart(lines: readonly string[]): string[] {
   return lines.flatMap((line) =>
     line

@@ -10,7 +10,7 @@ const serverName = 'acme.example.test';
 
 export class Pebble {
   readonly directoryUrl = `https://${serverName}:14000/dir`;
-  /** On this host: the certificate of the ACME endpoint, which is its own CA. */
+  /** The host path of the ACME endpoint's self-signed certificate. */
   readonly serverCaFile: string;
   readonly #machines: MachineSet;
   readonly #machine: Machine;
@@ -22,7 +22,10 @@ export class Pebble {
     this.serverCaFile = `${machines.socketFolder}/acme.crt`;
   }
 
-  /** Starts DNS and makes it the resolver of all machines. It knows only the ACME server and what `publish` adds. */
+  /**
+   * Starts the DNS server and makes it the resolver of all machines. It resolves only the ACME server and the names
+   * that `publish` adds.
+   */
   async startDns(): Promise<void> {
     const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-keyout', this.#keyFile];
     const names = ['-subj', `/CN=${serverName}`, '-addext', `subjectAltName=DNS:${serverName}`];
@@ -41,7 +44,9 @@ export class Pebble {
     await this.#curl('--data', record, `http://${this.#machine.address}:8055/add-a`);
   }
 
-  /** Returns the root of the certificates that it will issue. Every order is validated over HTTP on port 80. */
+  /**
+   * Starts the ACME server and returns the root certificate of its CA. Every order is validated over HTTP on port 80.
+   */
   async startAcme(validitySeconds: number): Promise<string> {
     const pebble = {
       listenAddress: ':14000',

@@ -1,4 +1,6 @@
-/** A released version's sources, exported from the repository's history. A clone without history has none. */
+/**
+ * Exports a released version's sources from the repository's history. This is not possible in a clone without history.
+ */
 import { execFile, execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';

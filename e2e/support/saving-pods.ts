@@ -10,7 +10,7 @@ const container = (name: string, script: string, more: object = {}) => ({
 });
 const onTerm = (handler: string, then = ':') => `trap '${handler}; exit 0' TERM; ${then}; sleep infinity & wait`;
 
-/** What the log of pod `store` has after one graceful stop and the next start. */
+/** The expected log of the pod `store` after one graceful stop and the next start. */
 export const logAfterRestart = 'started\nhook\nsaved\nsidecar\nstarted\n';
 
 /** `store` needs two seconds to save, and runs as a user other than root. `job` exits with 0 on SIGTERM. */

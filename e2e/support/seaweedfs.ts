@@ -1,4 +1,4 @@
-/** SeaweedFS as the S3 server of a set of machines. It runs in their network, which leads nowhere else. */
+/** Runs SeaweedFS as the S3 server for a set of machines, inside their isolated network. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
@@ -12,8 +12,8 @@ export const s3Endpoint = `https://${gateway}:8333`;
 export const s3Keys = { AWS_ACCESS_KEY_ID: 'test-access-key', AWS_SECRET_ACCESS_KEY: 'test-secret-key' } as const;
 
 /**
- * Its CA is `ca.crt` in `folder`. `others` has the actions of more access key IDs, which share the secret. Resolves
- * once the bucket exists, to the function that stops the server.
+ * Starts the server, whose CA certificate is `ca.crt` in `folder`. `others` maps additional access key IDs, which share
+ * the same secret, to their allowed actions. Once the bucket exists, resolves to a function that stops the server.
  */
 export async function startSeaweed(
   machines: MachineSet,

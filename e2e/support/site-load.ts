@@ -9,7 +9,7 @@ export interface SiteReport {
   requests: number;
   slowestMs: number;
   answers: Record<string, number>;
-  /** `beganMs` is wall time. */
+  /** `beganMs` is the request's start time, from `Date.now()`. */
   failures: { beganMs: number; reason: string }[];
 }
 

@@ -17,7 +17,7 @@ export function findStockComponents(): string | undefined {
 }
 
 export interface StockComponents {
-  /** Errors and panics that the two have logged. */
+  /** Returns the errors and panics that the two programs have logged. */
   errors(): string[];
   /** Whether both programs are still running. */
   running(): boolean;
@@ -82,7 +82,7 @@ export async function stockFlags(name: (typeof programs)[number], cluster: Clust
   ];
 }
 
-/** A kubeconfig with a new certificate of this user. */
+/** Issues a certificate for the user, and returns the path of its kubeconfig. */
 export async function stockKubeconfig(user: string, cluster: Cluster): Promise<string> {
   const pki = join(cluster.dir, 'pki');
   await cluster.must('pki', 'issue-user', user, '--pki', pki, '--server', await serverOf(cluster));

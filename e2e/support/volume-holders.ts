@@ -10,11 +10,13 @@ export function holdersOf(folder: string): Set<string> {
   for (const pid of ['self', ...readdirSync('/proc').filter((name) => /^\d+$/.test(name))]) {
     const mountinfo = read(`/proc/${pid}/mountinfo`);
     if (!mountinfo.includes(folder)) continue;
-    // Other processes may have stale copies of the machine's mounts from when they started.
+    // Considers only this process and pod processes, because others may have stale copies of the machine's mounts from
+    // when they started.
     const pod = /\/trimast-[^/\n]*-(worker-\d+)\/kubepods/.exec(read(`/proc/${pid}/cgroup`))?.[1];
     if (pid !== 'self' && !pod) continue;
     for (const { root, target } of parseMounts(mountinfo)) {
-      // The root is a path on its file system, which may itself be mounted somewhere.
+      // Compares by suffix, because a mount's root is relative to its file system, which may itself be mounted
+      // anywhere.
       if (root === '/' || !folder.endsWith(root)) continue;
       const worker = pod ?? /\/data\/(worker-\d+)\//.exec(target)?.[1];
       if (worker) holders.add(worker);

@@ -56,7 +56,8 @@ export class SteadyWriter {
         this.history.acknowledgedAtMs.push(performance.now());
       },
       (error: unknown) => {
-        // A transport-level retry may conflict with its own first attempt, which was written but never acknowledged.
+        // Records every error as a failure, including a conflict between a transport-level retry and its own first
+        // attempt, which was written but never acknowledged.
         this.history.failures.push(
           `${name}: ${error instanceof ApiError ? `${error.reason}: ${error.message}` : String(error)}`,
         );

@@ -39,7 +39,7 @@ export class WrittenMaster {
   async start(change: Config = {}): Promise<void> {
     writeFileSync(this.#file, JSON.stringify({ ...this.config, ...change }));
     this.spawn(this.#file);
-    // `start` only registers a process that is already running.
+    // `trimast start` finds the process already running, and only registers it.
     await this.#cluster.must('start', this.name);
   }
 

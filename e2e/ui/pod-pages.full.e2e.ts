@@ -1,5 +1,5 @@
 /**
- * A page that a pod serves through the API server, in the browser of an administrator who is signed in to the
+ * Tests a page that a pod serves through the API server, in the browser of an administrator who is signed in to the
  * dashboard.
  */
 import { once } from 'node:events';

@@ -1,4 +1,4 @@
-/** Concurrent edits, drafts, actions on several rows, sorting and rule tables. */
+/** Tests the dashboard's concurrent edits, drafts, actions on several rows, sorting and rule tables. */
 import type { Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { barriersEverywhere, openBrowser, signIn } from '../support/browser.ts';
@@ -58,7 +58,7 @@ test('a key that someone else changed during the edit is not overwritten without
   expect(await button('Save', dialog()).isDisabled()).toBe(true);
   await look('conflict');
 
-  // A choice holds only for the value that the user saw.
+  // The choice to overwrite applies only to the value that the user saw, so another change resets it.
   await dialog().getByRole('radio', { name: 'Overwrite their values' }).check();
   await cluster.kubectl('patch configmap/app -p {"data":{"color":"black"}}');
   await dialog().getByText('color: black').waitFor();

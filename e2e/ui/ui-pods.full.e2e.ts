@@ -36,7 +36,10 @@ const signedIn = () => signIn(browser, cluster);
 /** Locates the terminal's visible rows. */
 const screenOf = (page: Page) => page.locator('.xterm-rows');
 
-/** BusyBox queries the terminal for the cursor position, and treats any input before the response as part of it. */
+/**
+ * Waits until the shell accepts input. BusyBox queries the terminal for the cursor position, and treats earlier input
+ * as part of the response.
+ */
 async function reachPrompt(page: Page): Promise<void> {
   const prompts = async () => (await screenOf(page).textContent())?.split('#').length ?? 0;
   await expect.poll(prompts).toBeGreaterThan(1);

@@ -1,4 +1,4 @@
-/** The dashboard explains real containers and broken workloads. */
+/** Tests how the dashboard explains the state of real containers and broken workloads. */
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { barriersEverywhere, openBrowser, signIn } from '../support/browser.ts';

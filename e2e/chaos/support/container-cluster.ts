@@ -30,7 +30,7 @@ interface Master {
   id: string;
 }
 
-/** testcontainers has no option for a fixed address. */
+/** A container with a fixed IP address, for which testcontainers has no option. */
 class MasterContainer extends GenericContainer {
   constructor(image: string, network: string, address: string) {
     super(image);
@@ -210,7 +210,9 @@ export class ContainerCluster implements ChaosTarget {
   }
 }
 
-/** testcontainers also removes a container that failed to start. If that removal is in progress, this waits for it. */
+/**
+ * Removes the container. If testcontainers is already removing it because it failed to start, waits for that removal.
+ */
 async function removeContainer(container: EngineContainer): Promise<void> {
   try {
     await container.remove({ force: true, v: true });

@@ -32,14 +32,14 @@ export async function engineUnavailable(): Promise<string | undefined> {
   }
 }
 
-/** Sets DOCKER_HOST for testcontainers. */
+/** Uses the running container engine, or starts a private one and sets DOCKER_HOST for testcontainers. */
 export async function startEngine(): Promise<DockerEngine> {
-  // Ryuk, the cleanup container of testcontainers, would have to be pulled.
+  // Disables Ryuk, the cleanup container of testcontainers, because its image would have to be pulled.
   process.env.TESTCONTAINERS_RYUK_DISABLED = 'true';
   if (process.env.DOCKER_HOST || (await answers(defaultSocket))) return { stop: async () => undefined };
   const engine = await startOwnEngine();
   process.env.DOCKER_HOST = engine.host;
-  // Otherwise testcontainers looks up the host's address in a network that this engine does not have.
+  // Without this override, testcontainers looks up the host's address in a network that this engine does not have.
   process.env.TESTCONTAINERS_HOST_OVERRIDE = '127.0.0.1';
   return {
     async stop() {
@@ -99,7 +99,7 @@ async function end(daemon: ChildProcess): Promise<void> {
   clearTimeout(timer);
 }
 
-/** Mounts that dockerd leaves behind would prevent the removal of its directory. */
+/** Unmounts everything below `folder`, because mounts that dockerd leaves behind would prevent its removal. */
 async function unmountWithin(folder: string): Promise<void> {
   const mounts = readFileSync('/proc/self/mounts', 'utf8')
     .split('\n')

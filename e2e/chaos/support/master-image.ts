@@ -18,7 +18,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { GenericContainer } from 'testcontainers';
 
 const root = resolve(import.meta.dirname, '../../..');
-/** The C library loads these at run time, so ldd does not list them. */
+/** The C library loads these libraries at run time, so ldd does not list them. */
 const nameServiceLibraries = ['libnss_files.so.2', 'libnss_dns.so.2', 'libresolv.so.2'];
 
 export const masterCommand = [

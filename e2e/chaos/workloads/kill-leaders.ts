@@ -73,7 +73,10 @@ export async function killLeaders(cluster: Cluster, kills: number, seed: number)
   return { findings, bindingsMs, seen: judge.seen };
 }
 
-/** `client` must be connected to a surviving master. */
+/**
+ * Kills the leader and returns the milliseconds until a new pod is bound. `client` must be connected to a surviving
+ * master.
+ */
 async function killAndBind(leader: Member, log: ObjectLog, client: HttpClient, kill: number): Promise<number> {
   // Opens the connections before the measurement, because each create that waits for a leader occupies one.
   await Promise.all(Array.from({ length: connections }, () => client.raw('/version')));

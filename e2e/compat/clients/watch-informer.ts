@@ -113,7 +113,10 @@ async function write(name: string, round: number): Promise<void> {
   written.put(name, value);
 }
 
-/** Unacknowledged writes may have been applied, so a final write fixes the expected end state. */
+/**
+ * Writes a final value until it is acknowledged. Unacknowledged writes may have been applied, so the end state would
+ * otherwise be unknown.
+ */
 async function writeLast(name: string): Promise<void> {
   const body = { metadata: { name }, data: { round: 'last' } };
   const done = await until(async () => {

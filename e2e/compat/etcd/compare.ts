@@ -25,7 +25,10 @@ export interface Comparison {
   readonly differences: readonly Difference[];
 }
 
-/** `access` holds etcdctl's environment variables for the cluster that is compared with etcd. */
+/**
+ * Runs the steps against a new etcd and against the Trimast cluster. `access` holds etcdctl's environment variables for
+ * that cluster.
+ */
 export async function compare(
   etcdctl: string,
   access: Readonly<Record<string, string>>,

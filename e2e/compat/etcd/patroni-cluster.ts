@@ -19,7 +19,7 @@ export class PatroniCluster {
     this.primaries = new Primaries([...servers.values()]);
   }
 
-  /** `folder` must be accessible to all users. */
+  /** Starts the three servers and waits for both replicas. `folder` must be accessible to all users. */
   static async start(tools: PatroniTools, folder: string, etcd: EtcdSection): Promise<PatroniCluster> {
     const servers = new Map<string, PatroniServer>();
     for (const name of names) servers.set(name, await PatroniServer.create(tools, folder, name, etcd));

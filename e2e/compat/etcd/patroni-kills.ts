@@ -18,14 +18,17 @@ export interface KillableStore {
   start(name: string): Promise<void>;
 }
 
-/** The repeating sequence of victims: store members and databases. Each is restarted before the next kill. */
+/**
+ * The repeating sequence of victims: etcd members (leader, follower) and databases (primary, replica). Each is
+ * restarted before the next kill.
+ */
 const turns = ['leader', 'primary', 'follower', 'primary', 'leader', 'replica'] as const;
 
 export interface Kill {
   readonly turn: (typeof turns)[number];
   /**
-   * The recovery time. For a primary, until another primary accepts writes. For a store member, until every Patroni has
-   * completed a healthy check of the store. For a replica, until a row is written.
+   * The recovery time. For a primary, until another primary accepts writes. For an etcd member, until every Patroni has
+   * completed a healthy check of etcd. For a replica, until a row is written.
    */
   readonly ms: number;
   /** The number of new timelines: one for each promotion, including that of a demoted primary. */

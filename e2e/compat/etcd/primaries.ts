@@ -4,7 +4,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as delay } from 'node:timers/promises';
 
 const pauseMs = 200;
-/** A database that does not respond within this time is not counted as a primary in that round. */
+/** A database that does not respond within this time is not counted as a primary in that poll. */
 const roundMs = 2_000;
 const queryMs = 20_000;
 
@@ -32,7 +32,8 @@ class Session {
     });
     psql.stdin.write(`${query};\n`);
     const found = await Promise.race([line, delay(timeoutMs)]);
-    // A late response would be mistaken for the response to the next query.
+    // Closes the connection after a timeout, because a late response would be mistaken for the response to the next
+    // query.
     if (found === undefined) this.close();
     return found ?? undefined;
   }
@@ -64,10 +65,13 @@ export class Primaries {
   readonly #sessions: ReadonlyMap<string, Session>;
   readonly #ending = new AbortController();
   readonly #done: Promise<void>;
-  /** The number of rounds. `conflicts` lists the rounds in which more than one database claimed to be primary. */
+  /**
+   * The number of polls. `conflicts` lists the primaries of each poll in which more than one database claimed to be
+   * primary.
+   */
   samples = 0;
   readonly conflicts: string[][] = [];
-  /** The primaries in the last round. */
+  /** The primaries found by the last poll. */
   current: readonly string[] = [];
 
   constructor(databases: readonly Database[]) {

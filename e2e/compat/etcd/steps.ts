@@ -7,7 +7,10 @@ export interface Step {
   readonly args: string;
   readonly program?: 'etcdctl' | 'etcdutl';
   readonly stdin?: string;
-  /** Marks a long-running command. These commands run while it is active, and then it gets SIGINT. */
+  /**
+   * Marks the step as long-running. The listed commands run while the step's command is active, and then it gets
+   * SIGINT.
+   */
   readonly meanwhile?: readonly string[];
   /** Stores the pattern's first capture group under a name. */
   readonly capture?: readonly [name: string, pattern: RegExp];
@@ -132,7 +135,7 @@ export const steps: readonly Step[] = [
   {
     name: 'member add again',
     args: 'member add new --peer-urls=https://127.0.0.1:59999 --learner',
-    // Within the same second, etcd generates the same member ID and reports that conflict instead.
+    // Waits, because within the same second etcd would generate the same member ID and report that conflict instead.
     pauseMs: 1_500,
   },
   { name: 'member add, no URL', args: 'member add new --peer-urls=nonsense --learner' },

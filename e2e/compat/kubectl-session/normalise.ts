@@ -48,7 +48,7 @@ const collapse = (line: string) => line.replace(/(?<=\S)[ \t]{2,}/g, '  ').trimE
 /** Matches field descriptions, which are indented lines without a type. */
 const description = /^ {4}(?! *enum: | *\S+\t<).*\n|^\s*\n/gm;
 
-/** `command` is the command that printed the text. */
+/** Returns the text without the parts that are not compared. `command` is the command that printed it. */
 export function normalise(printed: string, command = ''): string {
   const text = /^kubectl explain\b/.test(command) ? printed.replace(description, '') : printed;
   const replaced = [...left, ...rules].reduce((result, [pattern, word]) => result.replace(pattern, word), text);

@@ -15,7 +15,7 @@ export interface Step {
 
 const kinds = { $: 'compared', '%': 'settled', '-': 'unchecked' } as const;
 
-/** Throws for a line without one of these prefixes. */
+/** Parses a command list. Throws for a non-empty line that does not start with `#`, `$ `, `% ` or `- `. */
 export function parseSteps(file: string, text: string): Step[] {
   const steps: Step[] = [];
   for (const [index, line] of text.split('\n').entries()) {

@@ -22,8 +22,8 @@ const settleTimeoutMs = 60_000;
 export const inputs = join(import.meta.dirname, 'inputs');
 
 /**
- * `kubectlFolder` contains the `kubectl` binary. The output is normalized. A step that never settles returns its last
- * failure.
+ * Runs a step and returns its normalized output. A `%` step is retried until it succeeds or times out. `kubectlFolder`
+ * contains the `kubectl` binary.
  */
 export async function runStep(step: Step, side: Side, kubectlFolder: string): Promise<Result> {
   const deadlineMs = performance.now() + settleTimeoutMs;

@@ -150,7 +150,7 @@ export const live = list(
   },
 );
 
-/** The webhook matches no object, so any Service with a ready pod will do. */
+/** The webhook matches no object, so it can point at any Service with a ready pod. */
 const webhook = {
   name: 'check.example.test',
   admissionReviewVersions: ['v1'],
@@ -188,7 +188,9 @@ export const others = list(
   }),
 );
 
-/** Files that a careless copy gets wrong. */
+/**
+ * A script that creates files that are hard to copy correctly: sparse files, links, unusual names, owners and modes.
+ */
 export const makeFiles = `cd /data; mkdir -p private/empty 'with space'
 head -c 40000000 /dev/urandom >random; echo secret >private/key; echo a >$'latin\\xe9\\xff'; echo b >$'new\\nline'; echo c >./-rf
 truncate -s 300M sparse; echo middle | dd of=sparse bs=1M seek=200 conv=notrunc status=none

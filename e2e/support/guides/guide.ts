@@ -7,7 +7,7 @@ import { join, resolve } from 'node:path';
 
 const docs = resolve(import.meta.dirname, '../../../docs');
 const fence = /^( *)```(\w*)\n([\s\S]*?)^\1```$/gm;
-/** Other languages hold no commands. */
+/** Code blocks in these languages contain no commands and are skipped. */
 const otherLanguages = ['json', 'yaml', 'text'];
 const programs = /^(\.\/)?(trimast|kubectl|systemctl|apt|npm|tar) [a-z-]/;
 
@@ -50,7 +50,9 @@ export class Guide {
     }, block.text);
   }
 
-  /** Commands in blocks that `script` has returned, and in the others. */
+  /**
+   * Returns the commands in the blocks that `script` has returned (`taken`), and those in all other blocks (`left`).
+   */
   commands(): { readonly taken: string[]; readonly left: string[] } {
     const { taken = [], left = [] } = Object.groupBy(this.#blocks, (block) =>
       this.#taken.has(block) ? 'taken' : 'left',

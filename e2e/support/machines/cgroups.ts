@@ -32,7 +32,7 @@ export function makeCgroups(name: string): void {
       }
     }
     mkdirSync(folder, { recursive: true });
-    // A new v1 cpuset is empty and accepts no process.
+    // Copies the parent's cpuset, because a new v1 cpuset is empty and accepts no process.
     for (const file of ['cpuset.cpus', 'cpuset.mems']) {
       if (!existsSync(controllers) && existsSync(join(folder, file))) {
         writeFileSync(join(folder, file), readFileSync(join(place, file)));
@@ -49,7 +49,7 @@ export function entrances(name: string): string[] {
   });
 }
 
-/** Retries, because the machine's killed processes may still be exiting. */
+/** Removes the machine's cgroups. Retries, because its killed processes may still be exiting. */
 export async function removeCgroups(name: string): Promise<void> {
   for (const { folder } of machineCgroups(name)) {
     for (let attempt = 1; existsSync(folder); attempt++) {

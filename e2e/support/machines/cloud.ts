@@ -15,7 +15,7 @@ import { trimastCommand } from './masters.ts';
 const mebibyte = 2 ** 20;
 /** The memory that agents keep free by default (`housekeeping.evictionHard`). */
 const keptFreeBytes = 100 * mebibyte;
-/** Starting a machine occupies a CPU for seconds. */
+/** The number of machines that start concurrently. Each start occupies a CPU for seconds. */
 const startedAtOnce = Math.max(1, cpus().length);
 const agentFile = '/root/agent.json';
 const scheme = 'machines://';

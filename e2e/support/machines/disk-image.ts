@@ -6,15 +6,17 @@ import { readFileSync, renameSync, truncateSync, writeFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { must, run } from './run.ts';
 
-/** The file is sparse. */
+/** The size of the image, which is a sparse file. */
 const imageBytes = 32 * 2 ** 30;
 const releaseTimeoutMs = 60_000;
 
 /**
- * Arguments: PID DEVICE VOLUME_DEVICE... EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH drops the page cache and
- * the open journal transaction. It must precede the kill, because unmounting syncs. A frozen volume would outlive the
- * machine, and its writers could not die, so each gets FITHAW once nothing can reach the disk. Devices are checked on
- * the open descriptors, so the requests can reach no file system of the host.
+ * A Perl script that simulates the power cut. Arguments: PID DEVICE VOLUME_DEVICE...
+ *
+ * EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH drops the page cache and the open journal transaction. It must
+ * precede the kill, because unmounting syncs. Each volume then gets FITHAW, because a frozen volume would outlive the
+ * machine and its writers could not be killed. Device numbers are checked on the open descriptors, so that no ioctl can
+ * reach a file system of the host.
  */
 const cutPower = `
   my ($pid, $device, @volumeDevices) = @ARGV;
@@ -46,7 +48,10 @@ export async function cutDiskImage(image: string, firstPid: number): Promise<voi
     await must('perl', ['-e', cutPower, String(firstPid), device, ...(await devicesOn(device))]);
 }
 
-/** The machine is off. The loop devices of its volumes still hold its file system, so they are detached. */
+/**
+ * Detaches the loop devices of the machine's volumes, which keep the image's file system in use. The machine must be
+ * off.
+ */
 export async function releaseDiskImage(image: string): Promise<void> {
   const deadline = performance.now() + releaseTimeoutMs;
   for (let [device] = await devicesOf(image); device !== undefined; [device] = await devicesOf(image)) {

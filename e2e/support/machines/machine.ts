@@ -15,7 +15,8 @@ const environment = [
   'HOME=/root',
   'LANG=C.UTF-8',
   'NODE_COMPILE_CACHE=/var/cache/node-compile',
-  // These machines reach no registry. A test of add-ons loads their images and unsets this.
+  // Disables add-ons, because these machines reach no registry. A test of add-ons loads their images and unsets this
+  // variable.
   'TRIMAST_ADDONS=none',
 ];
 /** A script for `sh -c` that joins cgroups and runs a command. Arguments: CGROUP... -- COMMAND... */
@@ -142,7 +143,7 @@ export class Machine {
     return setCable(this.#options.set, this.name, 'up');
   }
 
-  /** Never rejects for an exit code. */
+  /** Runs a command in the machine. A non-zero exit code is returned, not thrown. */
   run(...command: string[]): Promise<Output> {
     return this.runWith('', ...command);
   }
@@ -245,7 +246,7 @@ export class Machine {
     const files = {
       hostname: name,
       hosts,
-      // No DNS server listens there, so lookups fail immediately.
+      // No DNS server listens at the gateway, so lookups fail immediately.
       'resolv.conf': `nameserver ${gateway}`,
       'machine-id': randomUUID().replaceAll('-', ''),
     };

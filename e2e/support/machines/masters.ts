@@ -32,15 +32,15 @@ export const makeWorkerRoot = (folder: string, morePackages: readonly string[] =
   makeHostRoot(folder, [...workerPackages, ...morePackages]);
 
 /**
- * The repository is read-only inside the machines, so this prepares the launcher's cache and the members' program
- * beforehand.
+ * The repository is read-only inside the machines, so this builds the launcher's cache and the program that masters and
+ * agents run beforehand.
  */
 export async function buildProgram(): Promise<void> {
   await promisify(execFile)(launcher, ['version']);
   const program = join(repository, 'src/cli/host/member-program.ts');
   const build = `import(${JSON.stringify(program)}).then((it) => it.memberProgram())`;
   await promisify(execFile)(process.execPath, ['-e', build]);
-  // Otherwise a master would try to build the dashboard at each start.
+  // Builds the dashboard too, because a master would otherwise try to build it at each start.
   const pages = JSON.stringify(join(repository, 'src/cli/dashboard/ensure-pages.ts'));
   await promisify(execFile)(process.execPath, ['-e', `import(${pages}).then((it) => it.ensurePages())`]);
 }
@@ -58,7 +58,7 @@ export async function makeMachines(
   return MachineSet.create(join(folder, 'set'), options);
 }
 
-/** `init` holds extra arguments for `trimast init`. */
+/** Runs `trimast init` with the extra arguments `init` on the first master, and joins the other masters. */
 export async function installMasters(machines: MachineSet, ...init: readonly string[]): Promise<void> {
   await buildProgram();
   const [first, ...others] = masters;

@@ -8,7 +8,10 @@ export interface Output {
   readonly stderr: string;
 }
 
-/** Never rejects for an exit code. @throws Error when the program cannot be started. */
+/**
+ * Runs a program. A non-zero exit code is returned, not thrown.
+ * @throws Error if the program cannot be started
+ */
 export function run(command: string, args: readonly string[], input = ''): Promise<Output> {
   return new Promise((resolve, reject) => {
     const child = spawn(command, args, { stdio: ['pipe', 'pipe', 'pipe'] });

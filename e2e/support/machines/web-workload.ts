@@ -1,5 +1,6 @@
 /**
- * A Deployment behind a Service, and a client pod on every node that logs the outcome of each request to it by name.
+ * A Deployment behind a Service, and a client pod on every node that requests the Service by name and logs each
+ * outcome.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { waitFor } from '../cluster.ts';
@@ -46,7 +47,9 @@ export async function clientResults(machine: Machine): Promise<string[]> {
   return stdout.match(/(web@\S+|failed)$/gm) ?? [];
 }
 
-/** Waits until the client on each machine has had new answers from all of them, ten or more without a failure. */
+/**
+ * Waits until the client on each machine has had at least ten new responses in a row, including one from every machine.
+ */
 export async function waitUntilServed(machines: readonly Machine[]): Promise<void> {
   const wait = async (machine: Machine) => {
     const before = (await clientResults(machine)).length;

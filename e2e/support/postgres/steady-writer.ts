@@ -9,7 +9,7 @@ export interface SteadyWriterOptions {
   /** PostgreSQL's installation directory. */
   readonly folder: string;
   readonly host: string;
-  /** The client runs in the network namespace of this process. */
+  /** The PID of the process in whose network namespace the client runs. */
   readonly pid: number;
 }
 
@@ -50,7 +50,7 @@ export class SteadyWriter {
   }
 }
 
-/** One query on a connection of its own. */
+/** Runs one query on a new connection, and returns its output lines. */
 export async function query(options: SteadyWriterOptions, text: string): Promise<string[]> {
   const psql = spawnPsql(options);
   const lines: string[] = [];
