@@ -177,7 +177,7 @@ test("the Raft port rejects an agent's certificate", async () => {
   expect(pidsOf(await cluster.status())).toEqual(pidsOf(started));
 });
 
-test('an agent may write only its own objects', async () => {
+test('an agent may not list Secrets, create a ConfigMap or label a namespace', async () => {
   const master = started.members.find((member) => member.kind === 'master')!;
   const pki = (name: string) => join(cluster.dir, 'pki', name);
   const asAgent = (args: string[]) =>

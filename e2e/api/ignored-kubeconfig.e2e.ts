@@ -42,7 +42,7 @@ test('on a terminal, a read only warns', () => {
   expect(stdout).not.toContain('yes/no');
 });
 
-test('another user of the same cluster gets the warning', async () => {
+test('a KUBECONFIG that names another user of the same cluster causes a warning', async () => {
   const viewer = join(cluster.dir, 'viewer.kubeconfig');
   const { clusters, contexts, users, ...rest } = await cluster.json<Record<string, object[]>>('config view --raw');
   writeFileSync(

@@ -54,7 +54,7 @@ describe.each([...kubectls])('kubectl 1.%s', (minor, binary) => {
     expect(await kubectl('get deployment web -o yaml --show-managed-fields')).toContain('managedFields');
   });
 
-  test('another manager gets a conflict that says what to do, and may force it', async () => {
+  test('another field manager gets a conflict that says what to do, and can override it with --force-conflicts', async () => {
     const args = 'apply --server-side --field-manager=robot -f -';
     const refused = await cluster.tryKubectl(words(args), manifest(3));
     expect(refused.code).toBe(1);

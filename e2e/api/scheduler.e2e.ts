@@ -74,7 +74,7 @@ test('explain shows why each node rejects a pending pod, and describe shows a on
   expect(explained.match(/NodeResourcesFit: /g)).toHaveLength(1);
 });
 
-test('pods that must be spread preempt only where all of them can run', async () => {
+test('pods with a topology spread constraint preempt only on nodes where all of them can then run', async () => {
   await cluster.kubectl('delete pod --all');
   await cluster.kubectl('label node -l zone!=2 hall=large');
   await cluster.kubectl('label node -l zone=2 hall=small');

@@ -15,7 +15,7 @@ test('writes resume under slow disks, link delay, one-way loss, an MTU black hol
   for (const fault of faults.split(',')) expect(stdout).toContain(`× ${fault}`);
 });
 
-test('a gap above the limit fails the run, and the report names a fault that there was no time for', async () => {
+test('a pause in writes above --max-gap fails the run, and the report lists the faults that did not fit into the duration', async () => {
   const { code, stdout } = await chaos('--duration 2s --seed 3 --max-gap 1ms --faults partition');
   expect(code).toBe(1);
   expect(stdout).toContain('FAILED: writes available.');

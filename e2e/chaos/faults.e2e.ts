@@ -103,7 +103,7 @@ test.skipIf(!isRoot)(
 );
 
 test.skipIf(!isRoot)(
-  'a master with a full disk exits and logs why, the others continue, and up restarts it once space is free',
+  'a master with a full disk exits and logs why, the others continue, and "trimast up" restarts it once space is free',
   async () => {
     const client = connect(cluster.kubeconfig);
     const write = (name: string) =>

@@ -14,7 +14,7 @@ const settleWrites = 50;
 beforeAll(() => cluster.up('--workers', '0', '--hollow', '1'));
 afterAll(() => cluster.destroy());
 
-test('restart all-masters under load fails no client call and loses no acknowledged write', async () => {
+test('"trimast restart all-masters" under load fails no client call and loses no acknowledged write', async () => {
   const before = (await cluster.status()).members.filter((member) => member.kind === 'master');
   const writer = new RetryingWriter(cluster.kubeconfig, 'default', 'rolling', 60);
   const client = connect(cluster.kubeconfig);

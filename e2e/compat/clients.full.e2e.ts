@@ -80,7 +80,7 @@ test.skipIf('missing' in python)(`Python: a watch that is resumed sees every eve
 });
 
 test.skipIf('missing' in goPrograms)(
-  `client-go: informers see everything, and one candidate leads${why(goPrograms)}`,
+  `client-go: informers see every acknowledged write, and two candidates never lead at once${why(goPrograms)}`,
   () => {
     const result = results.get('client-go');
     expect(result).toMatchObject({ same: true, missed: [], twoLeaders: false });

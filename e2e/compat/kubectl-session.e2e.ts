@@ -32,20 +32,23 @@ afterAll(async () => {
   if (chosen) await cluster.destroy();
 });
 
-test.skipIf(!chosen).each(lists)(`kubectl ${chosen?.version ?? ''} prints the same: %s${why}`, async (list) => {
-  const { binary, version } = chosen!;
-  const { differences } = await compareList({
-    list,
-    kubectl: binary,
-    version: recordedVersion,
-    except: reference ? undefined : clientDifferences[version],
-    ours: cluster.kubeconfig,
-    theirs: reference,
-  });
-  const told = differences.map(({ step, ours, theirs }) => ({
-    command: `${step.where} ${step.command}`,
-    ours,
-    theirs,
-  }));
-  expect(told).toEqual([]);
-});
+test.skipIf(!chosen).each(lists)(
+  `kubectl ${chosen?.version ?? ''} prints the same output as with kube-apiserver: %s${why}`,
+  async (list) => {
+    const { binary, version } = chosen!;
+    const { differences } = await compareList({
+      list,
+      kubectl: binary,
+      version: recordedVersion,
+      except: reference ? undefined : clientDifferences[version],
+      ours: cluster.kubeconfig,
+      theirs: reference,
+    });
+    const told = differences.map(({ step, ours, theirs }) => ({
+      command: `${step.where} ${step.command}`,
+      ours,
+      theirs,
+    }));
+    expect(told).toEqual([]);
+  },
+);

@@ -190,7 +190,7 @@ describe('delete', () => {
   test.each([
     ['', 0],
     [' --cascade=orphan', 1],
-  ])('delete job once%s leaves %i pods', async (option, count) => {
+  ])('"delete job once%s" leaves %i pods', async (option, count) => {
     const podsIn = async (namespace: string) =>
       (await client.list(resources.pods, { namespace, labelSelector: 'job-name=once' })).items.length;
     const counts = () => Promise.all([ours, theirs].map(podsIn));

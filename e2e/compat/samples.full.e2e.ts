@@ -82,7 +82,7 @@ describe('coordination.md', { timeout }, () => {
       expect(output).toMatch(/^locked at revision \d+\na letter\n$/);
   });
 
-  test('a partitioned holder is notified before the next holder starts with a higher revision', async () => {
+  test('a partitioned lock holder is notified of the loss before the next holder starts with a higher revision', async () => {
     const example = (name: string) => import(`../../examples/coordination/${name}.mjs`);
     const [{ Etcd }, { hold }, { lead }] = await Promise.all(['lease', 'lock', 'election'].map(example));
     const { address, ports } = await cluster.leader();

@@ -143,7 +143,7 @@ test('a master that moved and missed writes and an election is rebuilt once a qu
   expect(await masterLog('m3')).toMatch(/keeps its data until a quorum agrees.*moved aside.*serves again/s);
 });
 
-test('when all current data is lost, recover offers what that master has set aside', async () => {
+test('when all current data is lost, recover uses the outdated data that a master had set aside', async () => {
   await Promise.all(['m1', 'm2'].map((name) => machines.get(name).burn()));
   await reboot('m3', 53, `rm -r ${data}/log`);
   await until(() => shell('m3', `cat ${data}/REBUILD`), /"join"/);

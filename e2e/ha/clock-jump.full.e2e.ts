@@ -40,7 +40,7 @@ afterAll(async () => {
   await cluster.destroy();
 });
 
-test('running masters replace their certificates, and backups continue', async () => {
+test('after the clocks are corrected, running masters replace their future-dated certificates and backups continue', async () => {
   await jumpAhead([...masters, 'admin']);
   await waitFor('a backup from the future', async () => backupTimes().some((ms) => ms > Date.now()), timeoutMs);
   setClocks(0);
@@ -54,7 +54,7 @@ test('running masters replace their certificates, and backups continue', async (
   );
 });
 
-test('masters that start with certificates from the future form a quorum', async () => {
+test('masters that start with future-dated certificates form a quorum', async () => {
   const services = await masterServices(cluster);
   await jumpAhead([...masters, 'admin']);
   for (const master of masters) await cluster.must('kill', master);

@@ -97,7 +97,7 @@ test('creates are refused with the reason before memory runs out', { timeout }, 
   expect(refusal).toContain('give the masters more memory');
 });
 
-test('a follower takes over, and nodes keep their Leases', { timeout }, async () => {
+test('with the store full, a follower takes over and nodes keep renewing their Leases', { timeout }, async () => {
   await masters.restart((await cluster.leader()).name);
   const renewals = async () =>
     (await client.list<Lease>(resources.leases, { namespace: 'kube-node-lease' })).items.map(

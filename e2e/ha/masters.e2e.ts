@@ -140,7 +140,7 @@ test('SIGKILL of the leader under 100 writes/s: every acknowledged write is ther
   }
 });
 
-test('after SIGKILL of all masters and up, the state is intact, revisions keep increasing and pods are untouched', async () => {
+test('after SIGKILL of all masters and "trimast up", the state is intact, revisions keep increasing and pods are untouched', async () => {
   const before = await cluster.json<{ metadata: { uid: string; resourceVersion: string } }>('get deployment steady');
   const containers = await runningContainers();
   const revision = Math.max(...(await cluster.members()).map((member) => member.appliedRevision ?? 0));

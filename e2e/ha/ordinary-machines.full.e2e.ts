@@ -86,7 +86,7 @@ afterAll(async () => {
   rmSync(work, { recursive: true, force: true });
 });
 
-test('doctor finds the slow disks, the distance and the firewall, and no failure', async () => {
+test('doctor reports the slow disks, the network latency and the firewall, but no failure', async () => {
   const { reports } = JSON.parse(await machines.get('m1').must('trimast', 'doctor', '-o', 'json'));
   expect(reports).toHaveLength(6);
   for (const { role, address, disk, paths, firewall } of reports) {

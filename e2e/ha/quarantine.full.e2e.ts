@@ -74,7 +74,7 @@ describe.each([3, 1])('%i masters', { timeout: 300_000 }, (masters) => {
     },
   );
 
-  test('a changed spec releases an object, and a quarantined one can be deleted', async () => {
+  test('changing the spec releases an object from quarantine, and a quarantined object can be deleted', async () => {
     const before = restartCount();
     const patch = { metadata: { annotations: null }, spec: { replicas: 2 } };
     await client.patch(resources.statefulSets, { namespace, name: 'block' }, 'merge', patch);

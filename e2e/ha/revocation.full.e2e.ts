@@ -176,7 +176,7 @@ test('revocations survive a restart of all masters and of the agent', async () =
   await expectStillRevoked();
 });
 
-test('a removed master is refused by masters, Raft and agents, and one of the same name can be added', async () => {
+test('a removed master is rejected by the API, Raft and agents, and a new master with the same name can be added', async () => {
   const { name } = masters.at(-1)!;
   const identity = ports.identity(name);
   const raftSays = async (text: string, as: Credential) => {

@@ -55,7 +55,7 @@ async function statusOf(url: string): Promise<number> {
   return Number(await script(get, url));
 }
 
-test('1.1, 4.1: files are closed to other users, and masters are not root', async () => {
+test('1.1, 4.1: other users cannot access the files, and masters do not run as root', async () => {
   for (const machine of machines.machines) {
     const open = `find /etc/systemd/system/trimast-*.service -perm /077
       find /etc/trimast -type f ! -name '*.crt' -perm /037
@@ -131,7 +131,7 @@ test('1.2.9: a flood of Events is refused', async () => {
   expect(await script(flood, `https://${second.address}:6443`)).toContain('on type Namespace for key kube-public');
 }, 300_000);
 
-test('1.2.30, 4.2.5, 4.2.13, 4.2.14: a restricted pod runs with seccomp and a token for an hour', async () => {
+test('1.2.30, 4.2.5, 4.2.13, 4.2.14: a restricted pod runs with seccomp and a token that is valid for one hour', async () => {
   const print =
     'grep Seccomp: /proc/self/status; cut -d. -f2 /var/run/secrets/kubernetes.io/serviceaccount/token; echo; sleep 3600';
   const container = {

@@ -117,20 +117,24 @@ test('the certificate is renewed before it expires, without a failed request', s
   expect(report.failures.slice(0, 10)).toEqual([]);
 });
 
-test('an unreachable or untrusted ACME server gives one message, and the site stays up', slow, async () => {
-  const server = pebble.directoryUrl.replace('14000', '14001');
-  const message = `cannot reach the ACME server ${server} (dial tcp`;
-  const failed = await machines
-    .get('m1')
-    .run('trimast', 'addon', 'enable', 'certificates', '--set', `server=${server}`);
-  expect(failed).toMatchObject({ code: 1, stderr: expect.stringContaining(message) });
-  const rows = (await trimast('addon', 'list')).split('\n').filter((row) => row.includes(message));
-  expect(rows).toEqual([expect.stringMatching(/^certificates +built-in +Failed /)]);
-  await visit();
-  const untrusted = await machines.get('m1').run('trimast', ...enable().slice(0, -2), '--set', 'ca=');
-  expect(untrusted.stderr).toMatch(/is not trusted .*x509.*--set-file ca=FILE/);
-  expect(await trimast(...enable())).toContain('certificates is ready');
-});
+test(
+  'an unreachable or untrusted ACME server is reported in one error message, and the site stays up',
+  slow,
+  async () => {
+    const server = pebble.directoryUrl.replace('14000', '14001');
+    const message = `cannot reach the ACME server ${server} (dial tcp`;
+    const failed = await machines
+      .get('m1')
+      .run('trimast', 'addon', 'enable', 'certificates', '--set', `server=${server}`);
+    expect(failed).toMatchObject({ code: 1, stderr: expect.stringContaining(message) });
+    const rows = (await trimast('addon', 'list')).split('\n').filter((row) => row.includes(message));
+    expect(rows).toEqual([expect.stringMatching(/^certificates +built-in +Failed /)]);
+    await visit();
+    const untrusted = await machines.get('m1').run('trimast', ...enable().slice(0, -2), '--set', 'ca=');
+    expect(untrusted.stderr).toMatch(/is not trusted .*x509.*--set-file ca=FILE/);
+    expect(await trimast(...enable())).toContain('certificates is ready');
+  },
+);
 
 test('an annotated Gateway gets a certificate, although HTTP is redirected', slow, async () => {
   const redirect = '--entryPoints.web.http.redirections.entryPoint.to=websecure --entryPoints.web.allowACMEByPass=true';

@@ -120,7 +120,7 @@ test('doctor gets a report from every member and finds all paths open', async ()
   expect(stdout).toMatch(/5 members reported[\s\S]*ok +ports[\s\S]*ok +mtu[\s\S]*ok +certificates/);
 });
 
-test('misplaced commands are refused with an explanation', async () => {
+test('commands run on the wrong machine or at the wrong time are refused with an explanation', async () => {
   const line = (await run('m1', 'token', 'create')).trim().split(' ').slice(1);
   expect(await refusal('w1', ...line)).toContain('a worker already');
   expect(await refusal('m2', 'init')).toContain('a master already');

@@ -42,7 +42,7 @@ async function editConfig(change: object): Promise<void> {
 }
 
 test(
-  'a master that could not write its backups as its own user runs as root, and says so',
+  'init runs the master as root and says why, if the user "trimast" cannot write to the backup directory',
   async () => {
     await sh('mkdir -p /srv/shared; touch /srv/shared/other');
     const output = await trimast('init', '--worker', '--backup-to', '/srv/shared');
@@ -57,7 +57,7 @@ test(
 );
 
 test(
-  "a master installed by an earlier version moves to the user, and survives restarts of the worker's services",
+  'a master installed by an earlier version switches to the user "trimast", and survives restarts of the worker\'s services',
   async () => {
     await editConfig({ user: undefined, backup: { schedule: '1h', to: '/srv/own/backups' } });
     await sh(`sed -i 's/^RestartSec=.*/&\\nStateDirectory=trimast\\nStateDirectoryMode=0700/' /etc/systemd/system/trimast-*.service
@@ -139,7 +139,7 @@ test(
 );
 
 test(
-  'data that the user cannot access is never mistaken for a lost disk',
+  "data that the master's user cannot access is never mistaken for a lost disk",
   async () => {
     await sh(`systemctl stop trimast-master; cd /var/lib/trimast/master
     mkdir -m 700 /srv/disk; mv log /srv/disk; ln -s /srv/disk/log log; systemctl start trimast-master`);
@@ -158,7 +158,7 @@ test(
 );
 
 test(
-  'a virtual address from "config set" survives a change of the user',
+  'a virtual address from "config set" survives a change of the master\'s user',
   async () => {
     const { virtualAddress, ...network } = JSON.parse(await sh(`cat ${config}`)).network;
     await editConfig({ network });

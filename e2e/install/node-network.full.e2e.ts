@@ -41,7 +41,9 @@ test('join refuses a machine without wg', async () => {
   expect(code).toBe(1);
 });
 
-test('a machine that joins encrypts too, and doctor names the closed port', { timeout: timeoutMs }, async () => {
+test('a machine that joins also encrypts pod traffic, and doctor reports its closed WireGuard port', {
+  timeout: timeoutMs,
+}, async () => {
   await sh('m2', 'for tool in "" -save -restore; do ln -s iptables-nft$tool /usr/sbin/iptables$tool; done');
   await sh(
     'm2',
@@ -54,7 +56,7 @@ test('a machine that joins encrypts too, and doctor names the closed port', { ti
   expect(await sh('m2', 'ls /var/lib/kubelet/')).toContain('plugins_registry');
 });
 
-test('reset removes the device, the rules, the key and the kubelet link', { timeout: timeoutMs }, async () => {
+test('reset removes the WireGuard device, rules and key, and the kubelet symlink', { timeout: timeoutMs }, async () => {
   const traces = `ip link; ip rule; nft list tables; find /var/lib -maxdepth 4 -name private.key -o -name kubelet -type l
     cat /proc/[0-9]*/comm || true`;
   const patterns = [

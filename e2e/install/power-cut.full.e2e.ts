@@ -90,7 +90,7 @@ test('the disk loses a file that was not synced, and keeps one that was', async 
   expect((await m1.run('cat', '/root/kept', '/root/lost')).stdout).toBe('kept\n');
 });
 
-test('keys, units and a Secret survive a cut right after init and join, and pods start', async () => {
+test('keys, systemd units and a Secret survive a power cut right after init and join, and pods start', async () => {
   const output = await trimast(m1, 'init');
   await apply('Secret', 'kept', { stringData: { word: 'kept' } });
   await cut(m1);
@@ -103,7 +103,7 @@ test('keys, units and a Secret survive a cut right after init and join, and pods
   await runPod('first', m2);
 }, 600_000);
 
-test('pods start and end after a cut right after a pod start, and after the sandbox image was removed', async () => {
+test('pods start and stop after a power cut that follows a pod start, and after the sandbox image was removed', async () => {
   await trimast(m1, 'init', '--worker');
   await runPod('first', m1);
   // Syncs an unrelated file, which commits the names of all new files but not their content.
@@ -136,7 +136,7 @@ const masterSteps = [
 ];
 const workerSteps = ['[ -S /run/trimast/containerd.sock ]', '[ -e /etc/trimast/agent.json ]'];
 
-test('init completes when it is run again after cuts', async () => {
+test('init completes when it is run again after power cuts', async () => {
   const args = ['init', '--worker'];
   for (const condition of [...masterSteps, ...workerSteps]) await cutWhen(m1, condition, args);
   expect(await trimast(m1, ...args)).toContain('trimast join');
@@ -145,7 +145,7 @@ test('init completes when it is run again after cuts', async () => {
   expect((await m1.run(...trimastCommand, ...args)).stderr).toContain('is a master already');
 }, 600_000);
 
-test('join completes when it is run again after cuts, for a worker and then for a master', async () => {
+test('join completes when it is run again after power cuts, for a worker and then for a master', async () => {
   const output = await trimast(m1, 'init');
   for (const condition of workerSteps) await cutWhen(m2, condition, workerLine(output));
   await trimast(m2, ...workerLine(output));

@@ -32,7 +32,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test('a node pulls by the virtual address, an API name and a master that joined after it', async () => {
+test('a node pulls images through the virtual address, an API name, and the address of a master that joined later', async () => {
   expect(await run('m2', 'image', 'push', archive)).toContain(`--image=${virtualAddress}:6443/default/app:1`);
   const items = [virtualAddress, 'api.example', '192.168.50.12'].map((host, index) => ({
     apiVersion: 'v1',
@@ -50,7 +50,7 @@ test('a node pulls by the virtual address, an API name and a master that joined 
   await waitFor('the pods to run', running, 180_000);
 }, 360_000);
 
-test("image load imports into this machine's node, and refers to image push where there is none", async () => {
+test("image load imports into this machine's node, and suggests image push on a machine that is not a node", async () => {
   expect(await run('m1', 'image', 'load', archive)).toContain('m1: example.test/app:1');
   await expect(run('m2', 'image', 'load', archive)).rejects.toThrow('trimast image push');
 });

@@ -48,7 +48,7 @@ test('API names and the virtual address change on every master, and the certific
   expect(await run('m1', 'token', 'create')).toContain(`join ${virtual} `);
 }, 600_000);
 
-test('a pool is used at once, also by a Service that was waiting', async () => {
+test('a new load balancer pool is used at once, also by a Service that was waiting for an address', async () => {
   const service = { apiVersion: 'v1', kind: 'Service', metadata: { name: 'web' } };
   const spec = { type: 'LoadBalancer', ports: [{ port: 80 }], loadBalancerIP: '192.168.50.201' };
   await machines.get('m1').writeFile('/root/web.json', JSON.stringify({ ...service, spec }));
@@ -61,7 +61,7 @@ test('a pool is used at once, also by a Service that was waiting', async () => {
   await waitFor('the address', async () => (await run('m1', 'get', 'services')).includes(spec.loadBalancerIP));
 }, 600_000);
 
-test('one master that cannot use a destination stops the change', async () => {
+test('a change of backup.to is refused if one master cannot use the destination', async () => {
   await machines.get('m3').must('sh', '-c', `mkdir -p ${dirname(backups)} && touch ${backups}`);
   const { stderr } = await attempt('m1', 'config', 'set', `backup.to=${backups}`);
   expect(stderr).toContain(`nothing was changed: m3: backup.to ${backups} cannot be used`);

@@ -124,7 +124,7 @@ test("pods leave the endpoints and get their grace period at shutdown, and survi
   await waitFor('the endpoint to return', async () => (await endpointsReady()) === 'true', 120_000);
 }, 480_000);
 
-test('the agent turns forwarding back on, and forwards to a resolver that the host gets later', async () => {
+test('the agent re-enables IP forwarding, and forwards DNS queries to a resolver that is configured on the host later', async () => {
   const forwarding = '/proc/sys/net/ipv4/ip_forward';
   await machine.writeFile(forwarding, '0');
   await waitFor('forwarding', async () => (await machine.readFile(forwarding)) === '1\n');

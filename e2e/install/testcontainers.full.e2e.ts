@@ -66,7 +66,7 @@ afterAll(async () => {
   rmSync(work, { recursive: true, force: true });
 });
 
-test("the manual's sample starts a cluster, reads through a leader kill, and leaves nothing", async () => {
+test("the manual's sample starts a cluster, reads after the leader is killed, and leaves no Docker volume behind", async () => {
   const page = readFileSync(join(repository, 'docs/integrate/testcontainers.md'), 'utf8');
   const volumes = await docker('volume', 'ls', '--quiet');
   expect(await runScript(/```js\n(.*?)```/s.exec(page)![1]!)).toMatch(/^before /m);
@@ -97,7 +97,7 @@ test('a worker in the container runs real pods', async () => {
   expect(existsSync(`/sys/fs/cgroup/pids/docker/${id}`)).toBe(false);
 }, 600_000);
 
-test('as root without privileges, the container says what to do', async () => {
+test('an unprivileged container that runs as root fails and suggests --privileged', async () => {
   await expect(docker('run', '--rm', '--network=none', image)).rejects.toThrow('--privileged');
   expect(await docker('run', '--rm', '--network=none', image, 'version')).toContain(`trimast ${version}`);
 }, 120_000);

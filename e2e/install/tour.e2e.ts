@@ -43,7 +43,7 @@ afterAll(async () => {
   await cluster.destroy();
 });
 
-test('up starts three masters and two Ready workers, and prints the next steps', async () => {
+test('"trimast up" starts three masters and two Ready workers, and prints the next steps', async () => {
   expect(cluster.upOutput).toContain('kubectl');
   const { members } = await cluster.status();
   expect(members.filter((member) => member.kind === 'master')).toHaveLength(3);
@@ -57,7 +57,7 @@ test('up starts three masters and two Ready workers, and prints the next steps',
   expect(ready).toEqual(['True', 'True']);
 });
 
-test('up again starts nothing and changes nothing', async () => {
+test('a second "trimast up" starts nothing and changes nothing', async () => {
   const before = (await cluster.status()).members.map((member) => [member.name, member.pid]);
   await cluster.up();
   expect((await cluster.status()).members.map((member) => [member.name, member.pid])).toEqual(before);
@@ -102,7 +102,7 @@ test('a command for an unknown member fails and names the member', async () => {
   expect(output.stdout + output.stderr).toContain('master-9');
 });
 
-test('up restores the cluster from disk after SIGKILL of all its processes and containers', async () => {
+test('"trimast up" restores the cluster from disk after SIGKILL of all its processes and containers', async () => {
   const before = await cluster.json<{ metadata: { uid: string } }>('get deployment hello');
   const pids = shell('ps -eo pid,args')
     .filter((line) => line.includes(cluster.dir) && !line.includes('vitest'))
@@ -116,7 +116,7 @@ test('up restores the cluster from disk after SIGKILL of all its processes and c
   await allReady(20);
 });
 
-test('down leaves no process, namespace, mount, mount directory, bridge, nftables table or cgroup', async () => {
+test('"trimast down" leaves no process, namespace, mount, mount directory, bridge, nftables table or cgroup', async () => {
   const id = createHash('sha256').update(realpathSync(cluster.dir)).digest('hex').slice(0, 6);
   const traces = () => ({
     processes: shell('ps -eo args').filter((line) => line.includes(cluster.dir) && !line.includes('vitest')),
@@ -135,7 +135,7 @@ test('down leaves no process, namespace, mount, mount directory, bridge, nftable
   for (const [what, left] of Object.entries(traces())) expect(left, what).toEqual([]);
 });
 
-test('up after down brings the same cluster back from disk', async () => {
+test('"trimast up" after "trimast down" brings the same cluster back from disk', async () => {
   await cluster.up();
   expect((await cluster.json<{ spec: { replicas: number } }>('get deployment hello')).spec.replicas).toBe(20);
 });

@@ -158,7 +158,7 @@ describe.skipIf(!hasRelease(released))(`an upgrade from ${released}`, () => {
     });
   }, 400_000);
 
-  test('afterwards the new kinds work, every object is intact, and nothing was rolled out or restarted', async () => {
+  test('after the upgrade, the new kinds work, every object is intact, and nothing was rolled out or restarted', async () => {
     await cluster.must('upgrade');
     const client = clientOf(masters[0]!);
     await client.create(taintRules, taintRule);

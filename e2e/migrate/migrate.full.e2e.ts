@@ -183,7 +183,7 @@ test(
 );
 
 test(
-  'after kills during the copy, no workload is in the target yet',
+  'when the migration is killed while it copies volumes, the target has no workloads yet',
   async () => {
     for (const line of [
       /starting helper pods/,
@@ -199,7 +199,7 @@ test(
 );
 
 test(
-  'a kind that the target lacks gives one message, and the rest is copied',
+  'a kind that the target lacks is reported once, and all other objects are copied',
   async () => {
     // The source changes after this volume was verified.
     writeFileSync(join(folder, 'outgrown/late'), 'late');
@@ -216,7 +216,7 @@ test(
 );
 
 test(
-  'the rows and files are equal',
+  'the database rows and files in the target equal those in the source',
   async () => {
     expect(rows).toMatch(/^100000\|/);
     expect(await sql(target, rowsQuery)).toBe(rows);
@@ -246,7 +246,7 @@ test('objects keep their status, owners, field managers and ports', async () => 
 });
 
 test(
-  'the source is unchanged',
+  'the migration leaves the source cluster unchanged',
   async () => {
     expect(await readSource()).toEqual(sourceObjects);
     await source.kubectl(`-n shop scale --replicas=1 ${apps.join(' ')}`);
@@ -272,7 +272,7 @@ test(
 );
 
 test(
-  'a later run adds the missing kind and hands over the CronJob, but overwrites nothing',
+  'a later run copies the objects of the missing kind and resumes the CronJob in the target, but overwrites nothing',
   async () => {
     const isSuspended = async () => (await get<CronJob>(target, 'cronjob yearly')).spec?.suspend;
     expect(await isSuspended()).toBe(true);
@@ -332,7 +332,7 @@ function staticVolume(name: string, storageClassName: string, path: string): obj
 }
 
 test(
-  "a target volume that is the source's directory is refused, by its path or by its files",
+  "a target volume that uses the source's directory is refused, whether by the same path or through a symlink",
   async () => {
     const path = await addClaim('nas', 'nas');
     const command = [...migrate, '--yes', '-n', 'nas'];

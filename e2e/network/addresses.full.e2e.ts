@@ -112,14 +112,14 @@ async function suffer(fault: Fault, cutMs: number) {
 }
 
 test.runIf(longRun === 0).each(Object.keys(faults) as Fault[])(
-  'a holder cut off from %s releases its addresses',
+  'a node that is cut off from %s releases its load balancer addresses',
   async (fault) => {
     const { bothMs, noneMs } = await suffer(fault, 500);
     console.log(`cut off from ${fault}: two answers for ${bothMs} ms, none for ${noneMs} ms`);
   },
 );
 
-test.runIf(longRun === 0)('the address stays with its holder while all masters are down', async () => {
+test.runIf(longRun === 0)('a load balancer address stays on its node while all masters are down', async () => {
   const holder = await waitFor('one holder', async () => holderNow());
   await cluster.must('kill', 'master-1');
   const killedMs = Date.now();
@@ -152,7 +152,7 @@ test.runIf(longRun > 0)(
   longRun * 60_000,
 );
 
-test('the agents’ logs have no failed change of addresses', () => {
+test('no agent logged a failure to set load balancer addresses', () => {
   for (const { name } of workers) {
     const log = readFileSync(join(cluster.dir, 'logs', `${name}.log`), 'utf8');
     expect(log.split('\n').filter((line) => line.includes('cannot set load balancer addresses'))).toEqual([]);

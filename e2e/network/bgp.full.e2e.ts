@@ -141,17 +141,20 @@ afterAll(async () => {
   await cluster.destroy();
 });
 
-test.runIf(isThere)('the router sends connections to all nodes, or to those with endpoints', async () => {
-  for (const [name, count] of [
-    ['front', 2],
-    ['near', 1],
-  ] as const) {
-    const addresses = await addressesOf(name);
-    for (const address of addresses)
-      await waitFor(`${count} ways to ${address}`, async () => waysTo(address).length === count, 60_000);
-    for (const address of addresses) expect(get(address)).toContain(name);
-  }
-});
+test.runIf(isThere)(
+  'the router has a route to every node for the Cluster policy, and only to nodes with endpoints for Local',
+  async () => {
+    for (const [name, count] of [
+      ['front', 2],
+      ['near', 1],
+    ] as const) {
+      const addresses = await addressesOf(name);
+      for (const address of addresses)
+        await waitFor(`${count} ways to ${address}`, async () => waysTo(address).length === count, 60_000);
+      for (const address of addresses) expect(get(address)).toContain(name);
+    }
+  },
+);
 
 test.runIf(isThere)('a cordon and the exclusion label withdraw routes', async () => {
   const [[front], [near]] = [await addressesOf('front'), await addressesOf('near')];

@@ -102,7 +102,7 @@ describe.skipIf(!existsSync(root) && !existsSync('/usr/sbin/debootstrap'))('host
     await expect.poll(() => trimast('docker', 'doctor'), slowly).toMatch(/only this worker[\s\S]*accepted by iptables/);
   });
 
-  test('the rules return after a reload and a flush', async () => {
+  test("Trimast's rules are restored after a firewall reload and after a flush", async () => {
     await sh('ufw', 'ufw default reject routed; ufw default reject incoming; ufw reload');
     await sh('firewalld', 'rm /etc/firewalld/policies/*; firewall-cmd --reload');
     await sh('docker', 'iptables-legacy -F; iptables-legacy -X');

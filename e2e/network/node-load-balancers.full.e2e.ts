@@ -92,7 +92,7 @@ test('a new cluster serves a Service on every node and on the virtual address', 
   for (const address of [virtual, ...Object.values(addresses)]) expect(await answers(address, 8000)).toMatch(/^pod@m2/);
 }, 600_000);
 
-test("the policy Local keeps the client's address, and source ranges are enforced", async () => {
+test("externalTrafficPolicy Local keeps the client's address, and source ranges are enforced", async () => {
   const closed = service('closed', 8002, { loadBalancerSourceRanges: ['198.51.100.0/24'] });
   const open = service('open', 8003, { loadBalancerSourceRanges: ['192.168.50.0/24'], sessionAffinity: 'ClientIP' });
   await apply(service('local', 8001, { externalTrafficPolicy: 'Local' }), closed, open);
@@ -106,7 +106,7 @@ test("the policy Local keeps the client's address, and source ranges are enforce
   expect(await ask(addresses.m3, 8002)).toBe('');
 }, 600_000);
 
-test('a taken port stays with its owner, and each conflict is one event', async () => {
+test('a Service does not take over a port that is in use, and each conflict causes one event', async () => {
   const m3 = machines.get('m3');
   await m3.must('sh', '-c', 'mkdir -p /srv/w && echo host >/srv/w/index.html');
   await m3.daemon('httpd', 'busybox', 'httpd', '-f', '-p', '22', '-h', '/srv/w');
@@ -131,7 +131,7 @@ test('a taken port stays with its owner, and each conflict is one event', async 
   });
 }, 600_000);
 
-test('trimast config disables and enables the feature, and BGP peers from it reach the agents', async () => {
+test('trimast config disables and enables node load balancers, and its BGP peers reach the agents', async () => {
   await run('m1', 'config', 'set', 'network.nodeLoadBalancers=false', '--force');
   await listed('web', []);
   await waitFor('the port to close', async () => (await ask(addresses.m2, 8000)) === '');

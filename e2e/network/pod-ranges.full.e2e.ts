@@ -25,7 +25,9 @@ const ask = async (from: string, address: string) =>
 beforeAll(() => cluster.up('--masters', '1', '--workers', '2'), timeout);
 afterAll(() => cluster.destroy());
 
-test('a node without a range gets an event with advice, and a range once one is added', { timeout }, async () => {
+test('a node without a pod range gets an event with advice, and gets a range once the cluster has another one', {
+  timeout,
+}, async () => {
   await cluster.must('kill', 'worker-2');
   await cluster.kubectl('delete node worker-2');
   const absent = (index: number) => ({ apiVersion: 'v1', kind: 'Node', metadata: { name: `absent-${index}` } });
@@ -42,7 +44,9 @@ test('a node without a range gets an event with advice, and a range once one is 
   expect(refusal.stdout + refusal.stderr).toContain('uses 172.30.0.0/24');
 });
 
-test('pods of both ranges reach each other without masquerading, and policies apply', { timeout }, async () => {
+test('pods of the original and the added range reach each other without masquerading, and policies apply', {
+  timeout,
+}, async () => {
   await cluster.must('start', 'worker-2');
   await waitFor('the node', () => cluster.kubectl('get node worker-2'), timeout);
   await create([server('first', 'worker-1'), server('added', 'worker-2')]);

@@ -182,7 +182,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.destroy());
 
-test('no path between the nodes shows planted text', async () => {
+test("no path between the nodes carries the test's marker strings in clear text", async () => {
   const seen = await plantedTexts('worker-2', async () => {
     await useEveryPath();
     expect(await cluster.kubectl('get --raw /api/v1/namespaces/default/services/web:80/proxy/')).toContain('planted');
@@ -255,7 +255,7 @@ async function sendToSecondWorker(): Promise<void> {
     await sendDatagram('client', address, 'planted-datagram');
 }
 
-test('nothing is sent in clear to a node without a key, and doctor names it', async () => {
+test('nothing is sent in clear text to a node without a key, and doctor names that node', async () => {
   await cluster.must('stop', 'worker-2');
   await cluster.kubectl(`annotate node worker-2 ${keyAnnotation}-`);
   const device = (await deviceOf('worker-1'))!;
@@ -266,7 +266,7 @@ test('nothing is sent in clear to a node without a key, and doctor names it', as
   await reachesWeb();
 });
 
-test('nothing is sent in clear when the device is lost while the agent is down', async () => {
+test('nothing is sent in clear text when the WireGuard device is deleted while the agent is down', async () => {
   await cluster.must('stop', 'worker-1');
   await inside('worker-1', 'ip', 'link', 'delete', (await deviceOf('worker-1'))!);
   expect(await plantedTexts('worker-1', sendToSecondWorker)).toEqual([]);
@@ -284,7 +284,7 @@ async function setEncryption(encryption: 'wireguard' | 'none'): Promise<void> {
   await reachesWeb();
 }
 
-test('with encryption turned off, every path shows its planted text', async () => {
+test("with encryption turned off, every path carries the test's marker strings in clear text", async () => {
   const report = await withConnection(() => setEncryption('none'));
   expect(report.ended).toBeUndefined();
   let planted: string[] = [];
@@ -309,7 +309,7 @@ test('enabling encryption in a running cluster covers open connections and pods 
     );
 });
 
-test('down leaves no wireguard-go behind', async () => {
+test('"trimast down" leaves no wireguard-go process behind', async () => {
   const devices = [await deviceOf('worker-1'), await deviceOf('worker-2')];
   expect(devices).not.toContain(undefined);
   await cluster.must('down', '--grace-period', '0');

@@ -157,7 +157,7 @@ async function settle(before: ReturnType<typeof held>, runsBefore: readonly stri
 }
 
 test(
-  `${agentKills} SIGKILLs of the agent at random moments (seed ${seed}): all adopted, none restarted, nothing leaked`,
+  `${agentKills} SIGKILLs of the agent at random moments (seed ${seed}) restart no container and leak nothing`,
   async () => {
     const before = held();
     const runsBefore = runs(await pods('steady'));

@@ -109,7 +109,7 @@ describe.skipIf(drivers === undefined || containerd === undefined)('devices', ()
     await cluster.kubectl('delete pod extended');
   });
 
-  test('pods keep their devices when the agent restarts, and new pods get theirs', async () => {
+  test('pods keep their devices when the agent restarts, and new pods get devices', async () => {
     const before = [await sampleDeviceOf('a'), await sampleDeviceOf('b')];
     const { containerID } = await containerOf('b');
     await cluster.must('restart', 'worker-1');

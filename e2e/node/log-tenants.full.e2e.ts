@@ -62,7 +62,7 @@ test("a namespace's pipeline cannot reach a node, and reaches a pod only if Netw
   expect(await receivedBy('on-node')).toBe('');
 }, 300_000);
 
-test("a pipeline's drop count survives an agent restart, and its status does not quote the receiver", async () => {
+test("a pipeline's drop count survives an agent restart, and its status does not include the receiver's response body", async () => {
   const receiver = createServer((request, response) =>
     request.resume().on('end', () => response.writeHead(413).end('PLANTED')),
   );

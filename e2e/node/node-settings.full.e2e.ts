@@ -66,7 +66,7 @@ test('the node registers with its taints, labels and features', async () => {
   expect(status?.allocatable?.cpu).toBe(String(allCpus.length - 1));
 });
 
-test('a rule restarts all containers, init containers included', async () => {
+test('a RestartAllContainers rule restarts all containers, including init containers', async () => {
   const volumeMounts = [{ name: 'data', mountPath: '/data' }];
   const rule = { action: 'RestartAllContainers', exitCodes: { operator: 'In', values: [42] } };
   const script = 'test $(wc -l </data/log) = 2 || exit 42; trap exit TERM; sleep infinity & wait';
@@ -128,7 +128,7 @@ test('a Guaranteed pod keeps an exclusive CPU across an agent restart, until the
   await cluster.kubectl('delete pod pinned shared');
 });
 
-test('a soft threshold evicts a pod, and gives it time to stop', async () => {
+test('a soft eviction threshold evicts a pod, and gives it time to stop', async () => {
   const script = 'trap "sleep 4; exit 7" TERM; sleep infinity & wait';
   await run('slow', { containers: [container('app', {}, script)] });
   await restartAgentWith({

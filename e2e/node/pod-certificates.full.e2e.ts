@@ -70,7 +70,7 @@ test('a pod waits for its certificate, and gets it with its key on tmpfs', async
   expect(await cluster.kubectl('exec web -- cat /proc/mounts')).toContain(' /tls tmpfs ro,');
 });
 
-test('a denial is an event of the pod, which does not start', async () => {
+test('a pod whose certificate request is denied gets an event and does not start', async () => {
   await applyPod('denied');
   await answer(await pendingRequest('denied'), deniedStatus('not this pod'));
   await waitFor('the event', async () => /Denied .*Policy: not this pod/.test(await cluster.kubectl('get events')));

@@ -148,7 +148,7 @@ test('missing blobs are reported while their disk is gone, and the images work a
   await waitFor('the image', () => pull('default/before:1').then(() => true), limitMs);
 }, 300_000);
 
-test('containerd pulls through the cache from a registry with tokens, no scope and no lengths', async () => {
+test('containerd pulls through the cache from a token-authenticated registry that sends neither a scope nor Content-Length', async () => {
   const layout = join(folder, 'upstream');
   await run('skopeo', ['copy', '--insecure-policy', archiveOf('cached'), `oci:${layout}:1`]);
   const [{ digest, mediaType }] = JSON.parse(readFileSync(join(layout, 'index.json'), 'utf8')).manifests;

@@ -74,7 +74,7 @@ describe.skipIf(!hasRelease(released))(`volumeDevices after an upgrade from ${re
     }
   });
 
-  test('a stored pod gets no device, an event says why, and a new one is refused', async () => {
+  test('a stored pod with a directory as its device gets an event that says why it is unusable, and a new such pod is rejected', async () => {
     const events = () => cluster.kubectl('get events --field-selector involvedObject.name=stored');
     await expect.poll(events, patience).toContain('cannot use volume "data" as a device');
     await expect(apply(podWith('new', { emptyDir: {} }))).rejects.toThrow('volumeDevices[0].name: Invalid value');

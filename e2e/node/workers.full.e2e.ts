@@ -72,7 +72,7 @@ afterAll(async () => {
   await cluster.destroy();
 });
 
-test('SIGKILL of an agent, then up: its pods are adopted, none restarted', async () => {
+test('after SIGKILL of an agent and "trimast up", the agent adopts its pods without restarting them', async () => {
   const before = containers(await pods());
   expect(before).toHaveLength(6);
   await cluster.must('kill', 'worker-1');

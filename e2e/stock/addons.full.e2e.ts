@@ -177,7 +177,7 @@ test('ingress delivers a request whole and at most once, or fails visibly', asyn
   expect(await cluster.kubectl('exec up -- cat /tmp/calls')).toBe('call\n');
 }, 900_000);
 
-test('a HelmChart is installed, survives a broken upgrade, and is uninstalled without its volumes', async () => {
+test('a HelmChart is installed, survives a broken upgrade, and keeps its volumes when it is uninstalled', async () => {
   write('chart/Chart.yaml', 'apiVersion: v2\nname: shop\nversion: 1.0.0\n');
   write(
     'chart/templates/all.yaml',

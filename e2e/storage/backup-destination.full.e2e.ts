@@ -98,7 +98,7 @@ afterAll(async () => {
 });
 
 test(
-  "keys in the environment keep the cluster's endpoint and CA, and enable warns that nodes get them",
+  '"volume backup enable" with S3 keys from the environment keeps the cluster\'s endpoint and CA, and warns that nodes get the keys',
   async () => {
     const machine = machines.get('m1');
     await machine.writeFile('/root/ca.crt', readFileSync(join(folder, 's3/ca.crt'), 'utf8'));
@@ -116,7 +116,7 @@ test(
 );
 
 test(
-  'shared keys follow the settings, and limited keys replace them',
+  'volume backups follow a change of the shared S3 keys, and can be given their own limited keys',
   async () => {
     await production.must('config set backup.s3.credentials=@/root/second');
     await waitFor('the new keys', async () => (await volumeKeyId()) === 'second', 90_000);
@@ -142,7 +142,7 @@ test(
 );
 
 test(
-  'after a key change, status asks for an export, and the old keys file opens no new backup',
+  'after an encryption key change, status asks for a new export of the keys, and the old keys file cannot open new backups',
   async () => {
     const machine = machines.get('m1');
     await machines.get('n1').writeFile('/root/old.keys', await production.must('backup keys -'));
@@ -162,7 +162,7 @@ test(
 );
 
 test(
-  "an interrupted rehearsal with write credentials restores the data and leaves production's bucket unchanged",
+  'an interrupted restore rehearsal with write credentials restores the data and leaves the production bucket unchanged',
   async () => {
     await machines.get('m1').powerOff();
     const before = await listBucket();

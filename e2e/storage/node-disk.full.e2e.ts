@@ -77,7 +77,7 @@ afterAll(async () => {
   }
 });
 
-test('down gives pods their grace period, and an interrupted job has not succeeded', async () => {
+test('"trimast down" gives pods their grace period, and an interrupted job is reported as failed', async () => {
   await kubectl('apply -f -', savingPods());
   await Promise.all(['store', 'job'].map(ready));
   await cluster.must('restart', 'worker-1');
@@ -92,7 +92,7 @@ test('down gives pods their grace period, and an interrupted job has not succeed
   await kubectl('delete pod/store pod/job pvc/store --timeout=120s');
 }, 300_000);
 
-test('volumes that are newer than a restored backup can be adopted or deleted, and older claims have no data', async () => {
+test('after a restore, volumes newer than the backup can be adopted or deleted, and a claim deleted since then shows DataMissing', async () => {
   const create = async (name: string) => {
     await apply(claim(name, '16Mi'), user(name));
     await ready(name);
@@ -161,7 +161,7 @@ async function serveHugeImage(): Promise<{ image: string; close(): void }> {
   return { image: `${at}/huge:1`, close: () => void server.close().closeAllConnections() };
 }
 
-test('a claim takes all its writes while an emptyDir, the host and image pulls fill the disk', async () => {
+test('all writes to a claim succeed while an emptyDir, the host and image pulls fill the disk', async () => {
   await apply(claim('writer', '128Mi'), user('writer'), pod('filler', { emptyDir: {} }));
   await Promise.all(['writer', 'filler'].map(ready));
   // On a full disk no command can be started in a container, so one shell stays open.

@@ -99,7 +99,7 @@ test('a volume is backed up to a directory and restored into a new claim', async
   expect([await read('back'), await read('copy')]).toEqual(['new\n', 'newer\n']);
 });
 
-test('deleting snapshots also deletes their contents', async () => {
+test('deleting VolumeSnapshots also deletes their VolumeSnapshotContents', async () => {
   await kubectl('delete vs --all --timeout=120s');
   expect((await cluster.json<{ items: VolumeSnapshotContent[] }>('get vsc')).items).toEqual([]);
 });

@@ -75,7 +75,7 @@ async function inPhase(phase: string, start: () => void): Promise<void> {
 
 const images = () => globSync('data/*/disk/*/*/image', { cwd: cluster.dir });
 
-test('a volume thaws, and the backup resumes, when the agent and its copy are killed during the snapshot', async () => {
+test('a volume is unfrozen and the backup resumes when the agent and its helper processes are killed during the snapshot', async () => {
   rmSync(join(shims, 'pids'), { force: true });
   writeFileSync(join(shims, 'hold'), '');
   const command = cluster.must('volume', 'backup', 'create');

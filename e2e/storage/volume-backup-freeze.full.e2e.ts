@@ -95,7 +95,7 @@ test('a hook that times out is killed with its pipeline before the post hook run
   expect(await app.sh('rm /tmp/hang; cat /tmp/seen-by-post')).toBe('');
 });
 
-test("what a hook prints is in the claim's status, and not in the logs", async () => {
+test("a failing hook's output appears in the VolumeBackup's status, but not in the logs", async () => {
   await app.sh('touch /tmp/leak');
   await cluster.trimast('volume', 'backup', 'create');
   expect(await cluster.kubectl(`get volumebackup ${app.claim} -o jsonpath={.status.problem}`)).toContain('-pcanary');

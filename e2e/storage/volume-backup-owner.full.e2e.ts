@@ -43,7 +43,7 @@ test('a trial restore shows in status, and a new destination gets a backup at on
   expect(await cluster.must('status')).toMatch(/last good check: \d{4}-/);
 }, 400_000);
 
-test('a restored cluster only reads until it takes over', async () => {
+test('a restored cluster only reads the backup repository until "volume backup take-over"', async () => {
   await waitFor('the maintenance', async () => (await policyStatus()).node === undefined);
   const states = join(cluster.dir, 'states');
   await cluster.must('backup', 'create', '--to', states);

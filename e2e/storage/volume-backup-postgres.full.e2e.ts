@@ -164,14 +164,14 @@ describe.skipIf(!postgres)(`PostgreSQL on ${volumeMib} MiB of a disk of ${diskMi
     rmSync(folder, { recursive: true });
   }, 300_000);
 
-  test('a snapshot does not fit, and the claim says so', async () => {
+  test('a backup fails with advice and an event when the disk has no space for a snapshot', async () => {
     const { stdout, stderr } = await cluster.trimast('volume', 'backup', 'create', 'db');
     expect(stdout + stderr).toMatch(/no room for a snapshot.*consistency=live/s);
     await waitFor('the warning', async () => (await cluster.kubectl('get events')).includes('NoRoomForSnapshot'));
   });
 
   test(
-    'a dump by a hook is backed up live',
+    'a dump written by a hook is backed up without a snapshot, and can be restored',
     async () => {
       await cluster.kubectl(`annotate pvc db ${recipe.annotations}`);
       const restoreDump = async () => {
@@ -184,7 +184,7 @@ describe.skipIf(!postgres)(`PostgreSQL on ${volumeMib} MiB of a disk of ${diskMi
   );
 
   test(
-    'a snapshot goes to a second disk',
+    "a snapshot is stored on a second disk when the volume's own disk has no space",
     async () => {
       await cluster.kubectl('annotate pvc db backup.trimast.io/consistency- backup.trimast.io/live-directory-');
       await backUpAndRestore('snapshot', 'recovered', async () => undefined);

@@ -99,7 +99,7 @@ function useReleasedCluster(): void {
 describe.skipIf(!hasRelease(released))(`an upgrade from ${released}, masters first`, { timeout: timeoutMs }, () => {
   useReleasedCluster();
 
-  test('a new leader takes unverified backups with an old agent, expires none, and says so', async () => {
+  test('with a new leader and an old agent, backups are unverified, none expires, and status says so', async () => {
     await runNew('restart', 'master-1');
     await backUp(runNew);
     await expectListed([0, 1, 2], []);
@@ -150,7 +150,7 @@ describe.skipIf(!hasRelease(released))(`an upgrade from ${released}, agents firs
     await expectRestored(runOld, taken[2]!);
   });
 
-  test('the upgraded leader owns the repository, and counts those records', async () => {
+  test('the upgraded leader owns the repository, and accepts the completion records written under the old leader', async () => {
     await runNew('restart', 'master-1');
     await expectRestored(runNew, taken[2]!);
     await backUp(runNew);

@@ -72,7 +72,7 @@ test('volumes move without any backup settings, and the source is deleted', asyn
   expect(String(left)).toBe('');
 }, 400_000);
 
-test('--from empties a node', async () => {
+test('"volume move --from" moves all volumes off a node', async () => {
   const { node } = await files.volume();
   await cluster.must('volume', 'move', '--from', node);
   expect([await files.running(), await device.running()]).toEqual([node, node].map(otherThan));
@@ -93,7 +93,7 @@ test('a move waits for a disruption budget, and canceling it leaves the claim us
   expect(await files.volume()).toEqual(before);
 }, 300_000);
 
-test('hooks surround the snapshot, and failures show in status and metrics until a success', async () => {
+test('hooks run before and after the snapshot, and a failure shows in status and metrics until a backup succeeds', async () => {
   expect(await refusal('backup', 'enable', '--to', place)).toContain('every node must have the same directory');
   mkdirSync(place);
   await backup('enable', '--to', place, '--keep', '2');
@@ -190,7 +190,7 @@ test('a tenant sees the state of its own backups and nothing else; the password 
   expect([objects, ...logs].join()).not.toContain(password);
 });
 
-test('down leaves no loop device of a block volume attached', async () => {
+test('"trimast down" leaves no loop device of a block volume attached', async () => {
   const { id } = await device.volume();
   const attached = () => String(execFileSync('losetup', ['--list']));
   expect(attached()).toContain(id);

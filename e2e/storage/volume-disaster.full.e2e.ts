@@ -97,7 +97,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test('two commands switch on both kinds of backup, and a database is backed up while it commits', async () => {
+test('two commands enable state and volume backups, and a database is backed up while it commits', async () => {
   const first = machines.get('m1');
   const credentials = Object.entries(s3Keys).map(([name, value]) => `${name}=${value}\n`);
   await first.writeFile('/root/s3-ca.crt', readFileSync(join(folder, 's3/ca.crt'), 'utf8'));

@@ -34,7 +34,7 @@ afterAll(async () => {
   await cluster.destroy();
 });
 
-test('the overview and the claim follow the status of volume backups', async () => {
+test("the overview and the claim's page show the current status of volume backups", async () => {
   const page = await signIn(browser, cluster);
   await page.getByRole('heading', { name: 'No problems' }).waitFor();
   // No node runs backups here, so the test writes the statuses. The finalizer keeps the controller from removing them.

@@ -46,7 +46,7 @@ afterAll(async () => {
   await cluster.destroy();
 });
 
-test('a key that someone else changed during the edit is not overwritten without a choice', async () => {
+test('a key that another user changed during the edit is not overwritten until the user chooses which value to keep', async () => {
   await apply(configMap('app', { color: 'red', size: 'S' }));
   await open('object/configmaps/default/app');
   await textbox('color').fill('green');
@@ -69,7 +69,7 @@ test('a key that someone else changed during the edit is not overwritten without
   expect(JSON.parse(await read('configmap/app', '.data'))).toEqual({ color: 'black', size: 'L' });
 });
 
-test('a hidden value survives a typo, and its draft is detected as a conflict but never stored', async () => {
+test('a hidden Secret value survives an undone keystroke, and its draft detects conflicts but is never saved in browser storage', async () => {
   await cluster.kubectl('create secret generic db --from-literal=password=tiger');
   await open('object/secrets/default/db');
   await textbox('password').press('x');
@@ -94,7 +94,7 @@ test('a hidden value survives a typo, and its draft is detected as a conflict bu
   expect(atob(await read('secret/db', '.data.password'))).toBe('lion');
 });
 
-test('Scale and Roll back notice a change that happens while they are open', async () => {
+test('the Scale and Roll back dialogs detect a change that happens while they are open', async () => {
   await cluster.kubectl('set image deployment/web main=shop:2');
   await cluster.kubectl('rollout status deployment/web');
   await open('object/deployments.apps/default/web');
@@ -151,7 +151,7 @@ test('a YAML draft survives other tabs and a reload, and still detects conflicts
   expect(await stored()).not.toContain('shop:7');
 });
 
-test('Escape keeps the input of Create, and the browser asks before a reload loses it', async () => {
+test('Escape keeps the input of the Create dialog, and the browser asks before a reload discards it', async () => {
   await button('Create').click();
   await dialog().getByRole('radio', { name: 'YAML' }).check();
   const text = JSON.stringify(configMap('drafted'));

@@ -75,7 +75,7 @@ async function latest(log: Locator): Promise<number> {
 
 const numberOf = (line: string | null | undefined) => Number(/^line (\d+)$/.exec(line ?? '')?.[1]);
 
-test('the log from before a crash is three steps away', async () => {
+test('the log from before a crash can be reached in three steps', async () => {
   const page = await signedIn();
   await page.getByRole('link', { name: 'crashing' }).first().click({ timeout: 120_000 });
   await page.getByText('Container main keeps crashing, most recently with exit code 3.').waitFor({ timeout: 120_000 });
@@ -86,7 +86,7 @@ test('the log from before a crash is three steps away', async () => {
   await page.context().close();
 });
 
-test('a shell is three steps away, and its output is rendered as text', async () => {
+test('a shell can be opened in three steps, and its output is rendered as text', async () => {
   const page = await signedIn();
   await page.getByRole('link', { name: 'Pods', exact: true }).click();
   await page.getByRole('link', { name: 'counter' }).click();

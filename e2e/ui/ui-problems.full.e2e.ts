@@ -88,7 +88,7 @@ test.each([
   await expect.poll(() => problems().getByRole('listitem').allTextContents()).toEqual([expect.stringContaining(text)]);
 });
 
-test('a waiting init container is named, and Logs opens it', async () => {
+test("a workload's page names its unfinished init container, and the Logs tab shows that container's log", async () => {
   await page.goto(`${ui}object/deployments.apps/default/init`);
   await problems().getByText('Init container wait has not finished.').waitFor(patience);
   await look('init');
@@ -129,7 +129,7 @@ test('the overview has one row per broken workload', async () => {
   await look('problems');
 });
 
-test('the cause disappears once it is fixed', async () => {
+test("a workload's page stops showing a problem once its cause is fixed", async () => {
   await page.goto(`${ui}object/deployments.apps/default/mount`);
   await problems().waitFor();
   await cluster.kubectl('create configmap absent');
