@@ -202,7 +202,7 @@ class Keeper {
     this.#options.logger.error(
       { certFile, until: certificate.validTo, reason },
       ended
-        ? 'the certificate of this member has expired: run "trimast certs enrol MASTER --token TOKEN" on this host'
+        ? 'the certificate of this member has expired: get a new one with a join token; on a worker, run "trimast certs enrol"'
         : 'the certificate of this member expires soon, and no master renews it',
     );
   }
