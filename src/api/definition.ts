@@ -1,6 +1,6 @@
 /**
- * A kind is defined by data and a strategy. The generic request path in `src/apiserver` depends only on these
- * interfaces, never on a specific kind.
+ * A kind is defined by data and a strategy. The generic request path in `src/apiserver` depends on these
+ * interfaces, apart from a few special cases such as namespaces.
  */
 import type { CustomKind } from './custom-resources/custom-kind.ts';
 import type { StatusCause } from './status.ts';

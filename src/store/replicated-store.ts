@@ -276,8 +276,8 @@ export class ReplicatedStore implements Store {
 
   #encode(command: Command): Uint8Array {
     const bytes = encodeCommand(command);
-    // Refuses a format that some member does not support. Only a long key can need one, because compaction checks the
-    // supported format itself.
+    // Refuses a command whose format some member cannot read. Only long keys fail here: compaction, the other user of
+    // format 3, checks for support beforehand.
     if (bytes[0]! > 2 && bytes[0]! > this.#knownFormat())
       throw new StoreError(
         'too-large',

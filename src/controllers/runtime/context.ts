@@ -9,7 +9,8 @@ import type { Logger } from '../../lib/logger.ts';
 
 export interface ControllerContext {
   /**
-   * The controller's name in the `disable` setting, which also scopes its quarantines. Defaults to its event source.
+   * The controller's name, used in the `disable` setting and in the records of the objects that it has quarantined.
+   * Defaults to the component name in its Events.
    */
   readonly name?: string;
   readonly client: ApiClient;

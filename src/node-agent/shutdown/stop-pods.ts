@@ -10,7 +10,7 @@ import { markInterrupted } from './interrupted.ts';
 import { stopOrder, stopTermsOf } from './stop-terms.ts';
 
 const progressMs = 5_000;
-/** Critical pods get up to this much grace, however long the other pods took. */
+/** The least time that is allowed for critical pods, however long the other pods took. */
 const criticalGraceMs = 30_000;
 
 export interface StopPodsOptions {

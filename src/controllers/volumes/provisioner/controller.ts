@@ -377,8 +377,8 @@ class Provisioner {
   }
 
   /**
-   * Records the node that holds the source data on the claim, if it is already known, so that the scheduler can choose
-   * that node.
+   * Annotates the claim with the node that holds its source data, if known, so that the scheduler can choose that
+   * node.
    */
   async #recordContentNode(claim: PersistentVolumeClaim, driver: string): Promise<void> {
     const content = await contentOf(claim, driver, this.#sources).catch((error: unknown) => {
