@@ -461,19 +461,19 @@ describe('write validation', () => {
   });
 
   it.each<[string, Operation[], boolean]>([
-    ['the same key twice', [one('a'), one('a')], false],
-    ['a put and a delete of it', [gone('a'), one('a')], false],
+    ['two puts of one key', [one('a'), one('a')], false],
+    ['a put and a delete of one key', [gone('a'), one('a')], false],
     ['a put in a range that is deleted', [one('ab'), gone('a', 'b')], false],
     ['a put where everything from a key on is deleted', [one('z'), gone('a', '')], false],
     ['a put here and in a nested transaction', [one('a'), nested([one('a')])], false],
     ['puts in two nested transactions', [nested([one('a')]), nested([], [one('a')])], false],
-    ['a put nested in what is deleted here', [gone('a'), nested([nested([one('a')])])], false],
-    ['a put here of what is deleted in a nested one', [one('a'), nested([], [gone('a')])], false],
-    ['a put in one branch of what the other deletes', [nested([one('a')], [gone('a')])], false],
-    ['a delete in an earlier nested one', [nested([gone('a')]), nested([one('a')])], false],
-    ['puts of both branches of one', [nested([one('a')], [one('a')])], true],
-    ['a delete in a later nested one', [nested([one('a')]), nested([gone('a')])], true],
-    ['deletes of the same', [gone('a'), gone('a', 'b')], true],
+    ['a nested put of a key that the outer transaction deletes', [gone('a'), nested([nested([one('a')])])], false],
+    ['a put of a key that a nested transaction deletes', [one('a'), nested([], [gone('a')])], false],
+    ['a put in one branch of a key that the other deletes', [nested([one('a')], [gone('a')])], false],
+    ['a put after a delete in an earlier nested transaction', [nested([gone('a')]), nested([one('a')])], false],
+    ['allows a put of one key in both branches of a nested transaction', [nested([one('a')], [one('a')])], true],
+    ['allows a delete in a later nested transaction', [nested([one('a')]), nested([gone('a')])], true],
+    ['allows two deletes of one key', [gone('a'), gone('a', 'b')], true],
   ])('detects duplicate keys as etcd does: %s', async (_name, success, allowed) => {
     const { store, proposer } = createMemoryStore();
     const code = await store.transact({ compare: [], success }).then(

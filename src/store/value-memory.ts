@@ -112,7 +112,7 @@ export class ValueMemory {
   }
 
   release(version: Version): void {
-    assert(version.held, 'a value is released once', { key: version.key, revision: version.modRevision });
+    assert(version.held, 'a value that is not held was released', { key: version.key, revision: version.modRevision });
     version.held = false;
     const { slab, length } = version;
     if (length === 0) return;

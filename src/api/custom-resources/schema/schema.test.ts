@@ -120,7 +120,7 @@ it('rejects duplicate items in set lists and duplicate keys in map lists', () =>
   ]);
 });
 
-it('each string format accepts a valid value and rejects an invalid one', () => {
+it('common string formats accept a valid value and reject an invalid one', () => {
   const right = {
     'date-time': '2024-02-29T12:00:00Z',
     date: '2024-02-29',
