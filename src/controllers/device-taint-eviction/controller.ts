@@ -126,7 +126,7 @@ class DeviceTaintEviction implements Runnable {
     const timers = this.#advanceTimers(claim, sources);
     if (!timers) return undefined;
     const waitMs = (source: TaintSource) => {
-      const startMs = nowMs - (timers.runningMs(source.taint) ?? 0);
+      const startMs = nowMs - (timers.runningMs(source.taint) ?? 0) - backdatedMs(source);
       const counted = { ...source.taint, timeAdded: new Date(startMs).toISOString() };
       return evictionTimeMs(claim, (device) => (isSameDevice(device, source.device) ? [counted] : [])) - nowMs;
     };
@@ -273,6 +273,14 @@ class DeviceTaintEviction implements Runnable {
 }
 
 const uidOf = ({ metadata }: Pod | DeviceTaintRule) => metadata?.uid ?? '';
+
+/**
+ * How far a rule's `timeAdded` is before the rule's creation. That time counts against tolerations, because it is an
+ * administrator's choice and not time in which the cluster could not evict.
+ */
+function backdatedMs({ rule, taint }: TaintSource): number {
+  return Math.max(0, Date.parse(rule?.metadata?.creationTimestamp ?? '') - Date.parse(taint.timeAdded ?? '')) || 0;
+}
 
 function isSameDevice(a: DeviceName, b: DeviceName): boolean {
   return a.driver === b.driver && a.pool === b.pool && a.device === b.device;
