@@ -87,7 +87,9 @@ test('the Debian package installs a master and upgrades while it runs; removal k
   const volume = '/var/lib/trimast/agent/disk/volumes/a';
   await machine.must('mkdir', '-p', volume);
   await machine.writeFile(`${volume}/image`, 'data');
-  await machine.must('trimast', 'backup', 'create');
+  // The unit is active before the master listens.
+  const backUp = () => machine.must('trimast', 'backup', 'create');
+  await expect.poll(backUp, { interval: 1_000, timeout: 120_000 }).toBeTruthy();
   const keys = await machine.must('trimast', 'backup', 'keys', '-');
   expect(await apt('purge', 'trimast')).toContain('volumes and registry layers in /var/lib/trimast stay');
   expect(await machine.must('sh', '-c', 'cat /var/lib/trimast/backups/keys-*/cluster.keys')).toBe(keys);
