@@ -53,7 +53,7 @@ test('a volume is listed, explained, snapshotted and restored', async () => {
   expect(table).toMatch(new RegExp(`data-db-0 +64Mi +\\S*\\d\\S* +${node} +db-0 +local +Bound +\\d+s ago`));
   const [row] = JSON.parse(await volume('list -o json'));
   expect(row).toMatchObject({ claim: 'data-db-0', pods: ['db-0'], newestSnapshot: { name: 'monday' } });
-  expect(await volume('explain data-db-0')).toContain(`is on the disk of node ${node}`);
+  expect(await volume('explain data-db-0')).toContain(`lies on the disk of node ${node}`);
   await volume('restore monday again');
   expect(await volume('explain again')).toContain('It gets its volume as soon as a pod uses it');
   const reader = {
@@ -109,7 +109,7 @@ test('give-up abandons the volumes of a lost node, and the StatefulSet continues
   // There is no terminal to confirm on, so nothing is deleted.
   const asked = await cluster.trimast('volume', 'give-up', lost);
   expect(asked.stdout).toMatch(
-    new RegExp(`The disks of node "${lost}" hold:[\\s\\S]*data-db-0[\\s\\S]*snapshot default/monday`),
+    new RegExp(`On the disks of node "${lost}" lie:[\\s\\S]*data-db-0[\\s\\S]*snapshot default/monday`),
   );
   expect(asked.code).toBe(2);
   expect(await volume(`give-up ${lost} --yes`)).toContain('default/data-db-0');

@@ -47,8 +47,7 @@ export class ClusterTarget implements ChaosTarget {
   unavailable(kind: FaultKind): string | undefined {
     const alone = !this.#cluster.network.bridge;
     if (networkFaults.includes(kind)) {
-      if (alone)
-        return 'its masters share one network (only a cluster created by root on Linux has a network namespace for each)';
+      if (alone) return 'its masters share one network (a cluster of root on Linux has a network namespace for each)';
       if (!findProgram('nft')) return 'nft is missing (Debian package nftables)';
       if (delayFaults.includes(kind) && !hasCompiler())
         return 'it may need a C compiler, and cc is missing (Debian package gcc)';
@@ -57,7 +56,7 @@ export class ClusterTarget implements ChaosTarget {
       if (process.platform !== 'linux') return 'it needs Linux';
       if (!hasCompiler()) return 'it needs a C compiler, and cc is missing (Debian package gcc)';
     }
-    if (this.masters.length === 1 && peerFaults.includes(kind)) return 'the cluster has only one master';
+    if (this.masters.length === 1 && peerFaults.includes(kind)) return 'there is one master only';
     return undefined;
   }
 
@@ -188,6 +187,6 @@ export class ClusterTarget implements ChaosTarget {
     if (!this.#shouldRun.has(master) || runningProcess(this.#paths.runDir, master)) return;
     this.#shouldRun.delete(master);
     const [last = ''] = lastLines(this.#paths.logFile(master), 1);
-    this.#ends.push(`${master} exited unexpectedly: ${readable(last)}`);
+    this.#ends.push(`${master} ended by itself: ${readable(last)}`);
   }
 }

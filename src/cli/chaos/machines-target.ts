@@ -11,7 +11,7 @@ import { type Restarted, reasonToWait } from '../upgrade/order.ts';
 import { restartMaster } from '../upgrade/upgrade-masters.ts';
 
 const reason =
-  'its masters run on separate machines, so inject this fault yourself during the run, one master at a time, and undo it before the end';
+  'its masters are on machines of their own, where only you can do that: do it meanwhile, one at a time, and heal it before the end';
 const possible: readonly FaultKind[] = ['restart', 'rolling-restart'];
 const pollMs = 100;
 const wellTimeoutMs = 90_000;
@@ -44,10 +44,10 @@ export class MachinesTarget implements ChaosTarget {
 
   /** Restarts the master and waits until the cluster is healthy, so `start` has nothing to do. */
   async stop(master: string): Promise<void> {
-    await this.#untilWell(`${master} was not restarted`);
+    await this.#untilWell(`${master} was left alone`);
     const beganMs = (await this.#questions.ask(master))?.beganMs;
     await restartMaster({ identity: this.#identity }, this.#masters.find(({ name }) => name === master)!, false);
-    await this.#untilWell(`${master} was told to restart`, { name: master, beganMs });
+    await this.#untilWell(`${master} was told to begin again`, { name: master, beganMs });
   }
 
   async start(): Promise<void> {}

@@ -110,11 +110,8 @@ export async function backupCreate(
         'It holds no volume data, and a restore needs the keys too: export them once with "trimast backup keys FILE".',
       );
     const written = await keys.writeKeys(target, name, config);
-    progress.line(
-      `Keys ${written.name}\n  anyone who has this file can take over the cluster: keep it as you keep passwords`,
-    );
-    for (const file of written.elsewhere)
-      progress.line(`  not included, because it is outside the configuration directory: ${file}`);
+    progress.line(`Keys ${written.name}\n  who has this file can take over the cluster: keep it as you keep passwords`);
+    for (const file of written.elsewhere) progress.line(`  not in it, for it lies elsewhere: ${file}`);
   });
 }
 

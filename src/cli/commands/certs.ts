@@ -42,7 +42,7 @@ export async function certsRenew(options: ClusterOptions): Promise<void> {
   const reached = reachCluster(options);
   await ask(reached, '/renew-all', {});
   process.stdout.write(
-    'Every member gets a new certificate within two minutes, and uses it for new connections. "trimast certs" shows the progress.\n',
+    'Every member gets a new certificate within two minutes, and uses it for new connections. "trimast certs" shows how far that is.\n',
   );
 }
 
@@ -84,7 +84,7 @@ export async function authorityTakeBack(options: ClusterOptions): Promise<void> 
 export async function authoritySkip(names: readonly string[], options: ClusterOptions): Promise<void> {
   await order(options, { action: 'skip', names });
   process.stdout.write(
-    `The CA replacement no longer waits for ${names.join(', ')}. To rejoin, run "trimast certs enrol MASTER --token TOKEN" on that host.\n`,
+    `Nobody waits for ${names.join(', ')} any more. It comes back with a token: see docs/security/certificates.md\n`,
   );
 }
 
@@ -93,9 +93,9 @@ async function order(options: ClusterOptions, question: AuthorityOrder): Promise
 }
 
 const meanings: Readonly<Record<string, string>> = {
-  trust: 'all members start to trust the new CA in addition to the old one',
-  issue: 'all members get a certificate from the new CA',
-  drop: 'all members stop trusting the old CA',
+  trust: 'everybody learns to trust the new authority beside the old one',
+  issue: 'everybody gets a certificate of the new authority',
+  drop: 'everybody forgets the old authority',
 };
 
 /**
@@ -126,7 +126,7 @@ async function follow(options: ClusterOptions): Promise<void> {
     tell(`${change.step}: ${meanings[change.step]}${waiting}`);
     if (change.step === 'issue' && change.keepOld && change.waitingFor.length === 0) {
       process.stdout.write(
-        'The old authority is still trusted, as requested. "trimast certs authority drop-old" ends that.\n',
+        'The old authority is still trusted, as you wished. "trimast certs authority drop-old" ends that.\n',
       );
       return;
     }

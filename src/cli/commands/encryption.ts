@@ -22,8 +22,8 @@ export async function encryptionRotate(options: ClusterOptions): Promise<void> {
     client.unary(rotateDataKey, {}, { deadline: Date.now() + callTimeoutMs }),
   );
   process.stdout.write(
-    `Data key ${id} writes from now on. Existing data is re-encrypted in the background, and the old key is dropped ` +
-      'once no stored revision needs it (about 10 minutes): see "trimast encryption status".\n',
+    `Data key ${id} writes from now on. Everything is encrypted anew in the background, and the old key goes ` +
+      'when history does not need it any more (about 10 minutes): see "trimast encryption status".\n',
   );
   printWarnings(warnings);
 }

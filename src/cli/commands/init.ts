@@ -282,10 +282,10 @@ async function nextSteps(
   const join = (role: JoinRole) => `  trimast join ${virtualAddress ?? address} --token ${tokens.get(role)}`;
   return [
     '',
-    'On each further worker (this line is valid for 24 hours):',
+    'On each further worker (this line is good for 24 hours):',
     join('worker'),
     '',
-    'On each further master, ideally three in total (valid for 2 hours; anyone who has this line can take over the cluster):',
+    'On each further master, best until there are three (good for 2 hours; who has this line can take over the cluster):',
     `${join('master')}${paths.isWorker ? ' --worker' : ''}`,
     '',
     `Here: export KUBECONFIG=${paths.kubeconfig}; trimast status`,

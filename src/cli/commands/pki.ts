@@ -99,7 +99,7 @@ async function issue(name: string, request: CertificateRequest, options: PkiOpti
   process.stdout.write(
     isNew
       ? `Wrote ${certFile} and its key for ${request.commonName}.\n`
-      : `${certFile} exists and is not about to expire; nothing was changed (--force reissues it).\n`,
+      : `${certFile} exists and is not about to expire; nothing was changed (--force makes it anew).\n`,
   );
   return pki;
 }

@@ -43,7 +43,7 @@ export async function reset(options: ResetOptions): Promise<void> {
     return removeMachine(paths, machineServices(paths), { deleteData, note: (step) => progress.done(step) });
   });
   await returnFilesToRoot(paths);
-  for (const point of kept) progress.line(`  ${point} is a separate file system and was left alone.`);
+  for (const point of kept) progress.line(`  ${point} is a file system of its own and was left alone.`);
   if (!deleteData && data.length > 0) {
     progress.line(`Kept:\n${describeUserData(data)}`);
     progress.line(
@@ -57,7 +57,7 @@ export async function reset(options: ResetOptions): Promise<void> {
 async function resetMaster(paths: MachinePaths, options: ResetOptions, progress: Progress): Promise<void> {
   if (options.deleteData) throw new CliError('--master-only deletes no data: leave out --delete-data', { exitCode: 2 });
   await withLock(paths.lockFile, async () => {
-    if (!paths.isMaster) return progress.line('This machine is not a master: nothing was changed.');
+    if (!paths.isMaster) return progress.line('This machine is no master: nothing was changed.');
     const config = loadMasterConfig(paths.masterConfig);
     const isReplaced = await askIfReplaced(config);
     refuse(

@@ -65,7 +65,7 @@ async function start(cluster: Cluster, paths: ClusterPaths, progress: Progress):
   progress.done(`masters answer, ${leader.name} leads (term ${leader.term})`);
   if (cluster.disable?.some((part) => part === 'controllers' || part === 'node-ipam')) {
     await Promise.all([waitForNodes(cluster, paths, ensured, []), imported]);
-    progress.done('nodes are Ready once they are assigned pod CIDRs');
+    progress.done('nodes are Ready once somebody gives them ranges for their pods');
     return;
   }
   if (cluster.agent?.podNetwork === false) {

@@ -92,7 +92,7 @@ export async function volumeBackupRestore(claims: readonly string[], options: Re
     const lost = silent.filter((name) => restores.some(({ from }) => from === name));
     if (lost.length > 0) printLine(`These nodes have the present volumes and do not answer: ${lost.join(', ')}`);
     if (options.dryRun) return;
-    const question = 'Are their machines permanently gone? The nodes and their pods are then deleted from the cluster.';
+    const question = 'Are their machines gone for good? The nodes and their pods are then deleted from the cluster.';
     if (lost.length > 0 && !options.yes && !(await confirmRecovery(question)))
       throw new CliError('nothing was changed');
     for (const name of lost) await orMissing(client.delete(resources.nodes, { name }));

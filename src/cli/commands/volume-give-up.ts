@@ -26,7 +26,7 @@ export async function volumeGiveUp(node: string, options: ApiOptions & { yes?: b
       print('Restore those first: this command recreates the claims EMPTY, and their pods start without the data.\n');
     const question = loss.isReachable
       ? 'Delete the pods of the claims above, and recreate the claims empty?'
-      : `Is the machine of node "${node}" permanently gone, and may all data above be lost?`;
+      : `Is the machine of node "${node}" gone for good, and may all data above be lost?`;
     if (!options.yes && !(await confirmRecovery(question))) throw new CliError('nothing was changed');
     await giveUp(client, loss, (line) => print(`${line}\n`));
     if (!loss.isReachable && facts.nodes.some(({ metadata }) => metadata?.name === node))
@@ -38,12 +38,12 @@ function describeLoss({ node, isReachable, volumes, claims, snapshots, contents 
   const rows = tableOf(rowsOf({ ...facts, claims }), facts.nowMs, true);
   const unclaimed = volumes.filter(({ metadata }) => !claims.some(({ spec }) => spec?.volumeName === metadata?.name));
   const parts = [
-    isReachable ? `No disk of node "${node}" has the data of:\n` : `The disks of node "${node}" hold:\n`,
+    isReachable ? `No disk of node "${node}" has the data of:\n` : `On the disks of node "${node}" lie:\n`,
     claims.length > 0 ? renderTable(rows) : '',
-    ...unclaimed.map(({ metadata }) => `volume ${metadata?.name}, which belongs to no claim\n`),
+    ...unclaimed.map(({ metadata }) => `volume ${metadata?.name}, which no claim has\n`),
     ...snapshots.map(({ metadata }) => `snapshot ${metadata?.namespace}/${metadata?.name}\n`),
     contents.length > snapshots.length
-      ? `${contents.length - snapshots.length} snapshots that no VolumeSnapshot refers to\n`
+      ? `${contents.length - snapshots.length} snapshots that nobody names any more\n`
       : '',
   ];
   return `${parts.join('')}\n`;

@@ -44,10 +44,10 @@ export async function volumeSnapshot(
     const name = made.metadata!.name!;
     const { status } = await untilTaken(client, made);
     if (status?.readyToUse) {
-      print(`volumesnapshot/${name} is there: "trimast volume restore ${name} NEW-CLAIM" creates a volume from it\n`);
+      print(`volumesnapshot/${name} is there: "trimast volume restore ${name} NEW-CLAIM" makes a volume of it\n`);
       return;
     }
-    const why = status?.error?.message ?? 'its driver has not reported it as ready yet';
+    const why = status?.error?.message ?? 'its driver has not said yet that it is there';
     throw new CliError(
       `snapshot "${name}" is not ready, and the cluster keeps trying until you run "kubectl delete vs ${name}": ${why}`,
     );

@@ -15,6 +15,6 @@ test("sums an index over its platforms' blobs, and reports missing copies", () =
   expect(keptText(images, blobs, 'index', 2)).toBe(
     "The cluster's registry keeps it: 2.0 MiB in 2 blobs, copies of each: 2. Nodes: n1, n2, n3",
   );
-  expect(keptText(images, blobs, 'two', 2)).toContain('copies of each: 1; 2 are configured');
+  expect(keptText(images, blobs, 'two', 2)).toContain('copies of each: 1; 2 are wanted');
   expect(keptText(images, blobs, 'none', 2)).toBeUndefined();
 });

@@ -55,8 +55,7 @@ export function keptText(
   const bytes = own.reduce((sum, { spec }) => sum + spec.sizeBytes, 0);
   const nodes = [...new Set(own.flatMap(({ spec }) => spec.nodes))].sort();
   const fewest = Math.min(...own.map(({ spec }) => spec.nodes.length));
-  const few =
-    fewest < copies ? `; ${copies} are configured, and the rest are created once enough nodes are available` : '';
+  const few = fewest < copies ? `; ${copies} are wanted, and made as soon as there are nodes for them` : '';
   const size = `${(bytes / 1024 / 1024).toFixed(1)} MiB in ${own.length} blobs`;
   return `The cluster's registry keeps it: ${size}, copies of each: ${fewest}${few}. Nodes: ${nodes.join(', ')}`;
 }

@@ -54,7 +54,7 @@ export async function joinAsMaster(request: NewMaster): Promise<void> {
     const answer = await contact.ask<MasterAnswer>('/trimast/join/master', { ...place, machineId: readMachineId() });
     for (const file of answer.elsewhere)
       progress.line(
-        `  Copy ${file} from another master: its configuration names it, and it is outside ${paths.configDir}.`,
+        `  Copy ${file} from another master: its configuration names it, and it lies outside of ${paths.configDir}.`,
       );
     writeFiles(paths, answer);
     config = configOf(paths, answer, listen);
@@ -81,7 +81,7 @@ export async function finishJoinAsMaster(
   const voters = await waitForVote(config, services);
   progress.done(`${name} has caught up and votes`);
   if (voters % 2 === 0)
-    progress.line(`  ${voters} masters tolerate no more failures than ${voters - 1}: let one more join.`);
+    progress.line(`  ${voters} masters survive no more losses than ${voters - 1}: let one more join.`);
   progress.line(backupAdvice(config.backup));
   if (!worker) return;
   noteHostSettings(paths);

@@ -56,6 +56,6 @@ export async function choosePlace(
 export function sayWhereItListens({ place, listen }: ChosenPlace, { master }: Roles, progress: Progress): void {
   if (master && listen !== everywhere)
     progress.line(
-      `  Another process listens on a master's ports at another address of this machine: this master listens at ${place.address} only.`,
+      `  Somebody listens on a master's ports at another address of this machine: this master listens at ${place.address} only.`,
     );
 }

@@ -46,7 +46,7 @@ export async function replaceRemote(cluster: Elsewhere, name: string, by: string
     say(`${record!.name} is no member any more.`);
   }
   say(rotationAdvice(record!.name));
-  say('Run this on the new machine, as root. It replaces the old member as soon as it has caught up:');
+  say('Run this on the new machine, as root. It takes the place as soon as it has caught up:');
   say(await joinLine(cluster, by ?? record!.name));
 }
 

@@ -47,7 +47,7 @@ export async function sayHowOthersJoin(reached: MachineCluster, progress: Progre
   const line = (await joinLine(reached, undefined)).trim();
   progress.line(
     [
-      'The cluster has a single master, so its disk holds the only copy of the data. Bring the others back, as root on each machine.',
+      'One master alone: its disk is the only one with the data. Bring the others back, as root on each machine.',
       'Pods and volumes there are not touched:',
       '',
       '  trimast reset --master-only',

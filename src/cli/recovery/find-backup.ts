@@ -37,7 +37,7 @@ interface BackupSearch {
 }
 
 export const afterRestoreAdvice =
-  'Only the cluster state was restored; volumes and images on the nodes are as they were. Once the nodes are Ready, ' +
+  'Only the cluster state went back; volumes and images on the nodes are as they were. Once the nodes are Ready, ' +
   'compare them with "trimast volume list -A" and "trimast image check".';
 
 /** Advice for a restore that finishes before the API serves, and so cannot read the volume backup settings. */

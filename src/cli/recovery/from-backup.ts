@@ -92,7 +92,7 @@ export async function readFromBackup(
   requireKeys(state, keys ? keysForSecrets(keys) : [], file, key);
   progress.done(
     keys
-      ? 'read its keys: settings, certificates, kubeconfigs and tokens of the old cluster stay valid'
+      ? 'read its keys: settings, certificates, kubeconfigs and tokens of the old cluster stay good'
       : 'no keys file (--keys): the cluster gets new keys and default settings, and rejects old workers and kubeconfigs',
   );
   const stored = storedSettingsOf(state);

@@ -74,10 +74,10 @@ export function planOnMachine({ name, raftClusterId, report, others }: Omit<Mach
         : []),
       ...(gone.length > 0
         ? [
-            `Writes that were acknowledged by ${gone.join(' and ')} and had not reached ${name} are lost; their number is unknown. ` +
+            `Writes that were acknowledged by ${gone.join(' and ')} and had not reached ${name} are lost; nobody can tell how many. ` +
               `${name} ends at log entry ${report.lastIndex} of term ${report.lastTerm}.`,
             `${gone.join(' and ')} must not start again with the data that ${gone.length === 1 ? 'it has' : 'they have'}: ` +
-              'together they could keep running as the old cluster alongside this one. Run "trimast reset --master-only" there before they join again.',
+              'together they could go on as the old cluster beside this one. Run "trimast reset --master-only" there before they join again.',
           ]
         : []),
       ...(uncertain > 0

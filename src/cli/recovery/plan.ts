@@ -92,7 +92,7 @@ export function planRecovery(all: readonly Candidate[], raftClusterId: string, f
 function describeLosses(from: Candidate, unused: readonly Candidate[], discarded: readonly Candidate[]): string[] {
   const gone = discarded.filter((one) => !unused.includes(one)).map(({ name }) => name);
   const losses = [
-    `Writes that were acknowledged by ${gone.join(' and ')} and had not reached ${from.name} are lost; their number is unknown. ` +
+    `Writes that were acknowledged by ${gone.join(' and ')} and had not reached ${from.name} are lost; nobody can tell how many. ` +
       `${from.name} ends at log entry ${from.lastIndex} of term ${from.lastTerm}.`,
   ];
   const uncertain = from.lastIndex - from.commitIndex;

@@ -55,7 +55,7 @@ function whereItLies(claim: PersistentVolumeClaim, volume: PersistentVolume, fac
   const usage = facts.usage.get(keyOf(claim));
   const size = String(claim.status?.capacity?.storage ?? volume.spec?.capacity?.storage);
   const used = usage ? `, ${sizeText(usage.usedBytes)} of ${size} used` : `, ${size} large`;
-  return `The data of claim "${claim.metadata?.name}" is ${place}${used}.`;
+  return `The data of claim "${claim.metadata?.name}" lies ${place}${used}.`;
 }
 
 function whoUsesIt(users: readonly Pod[]): string {
@@ -81,7 +81,7 @@ function endingProblem(
         `It is being deleted and stays until snapshot "${open.metadata?.name}" is taken; delete that snapshot if you do not need it.`,
       ];
   }
-  const why = users.length > 0 ? 'stays until no pod uses it: delete these pods, or their controller' : 'goes soon';
+  const why = users.length > 0 ? 'stays until no pod uses it: delete these pods, or what makes them' : 'goes soon';
   return [`It is being deleted and ${why}.`];
 }
 
@@ -104,7 +104,7 @@ function boundProblems(
     sentences.push(`It is ${Math.round((100 * usage.usedBytes) / usage.capacityBytes)} % full: ${advice}.`);
   }
   for (const { type, message } of claim.status?.conditions ?? [])
-    if (type !== 'Unused') sentences.push(`A change is pending (${type})${message ? `: ${sentence(message)}` : '.'}`);
+    if (type !== 'Unused') sentences.push(`It is to change (${type})${message ? `: ${sentence(message)}` : '.'}`);
   for (const pod of users) {
     const reasons = pod.spec?.nodeName
       ? ['FailedMount', 'FailedAttachVolume', 'VolumeConditionAbnormal']
@@ -112,56 +112,55 @@ function boundProblems(
     const event = lastWarning(pod, facts, reasons);
     if (event) sentences.push(`Pod ${pod.metadata?.name} says: ${sentence(event.message)}`);
   }
-  return sentences.length > 0 ? sentences : ['It has no known problems.'];
+  return sentences.length > 0 ? sentences : ['Nothing is known to be wrong with it.'];
 }
 
 function unreachable({ node, problem }: Home, mayHaveBackups = false): string {
   const state = problem === 'gone' ? `Node ${node} is not in the cluster any more` : `Node ${node} does not answer`;
   const restore = mayHaveBackups ? 'restore its backups, and only then ' : '';
-  return `${state}, so the data is unreachable: start the machine again, or, if it is permanently gone, ${restore}give its volumes up with "trimast volume give-up ${node}".`;
+  return `${state}, so nobody reaches the data: start the machine again, or, if it is gone for good, ${restore}give its volumes up with "trimast volume give-up ${node}".`;
 }
 
 function whyItWaits(claim: PersistentVolumeClaim, users: readonly Pod[], facts: VolumeFacts): string {
   if (findOrphans(facts).some(({ name }) => name === claim.spec?.volumeName))
     return `Its PersistentVolume is gone, but the data is not: run "trimast volume adopt ${claim.spec?.volumeName} ${claim.metadata?.name} -n ${claim.metadata?.namespace}".`;
   if (claim.status?.phase === 'Lost')
-    return `Its volume ${claim.spec?.volumeName} is gone, and the data with it. ${backupAdvice(claim, facts.backups, facts.policy)} Without a backup, delete the claim and recreate it.`;
+    return `Its volume ${claim.spec?.volumeName} is gone, and the data with it. ${backupAdvice(claim, facts.backups, facts.policy)} Without a backup, delete the claim and make it anew.`;
   if (claim.spec?.volumeName) return `It waits for volume ${claim.spec.volumeName}: see "kubectl describe pvc".`;
   const className = claimClass(claim);
   const storageClass = facts.classes.find(({ metadata }) => metadata?.name === className);
   if (className === '' && claim.spec?.storageClassName === undefined) {
     const found = defaultStorageClassOf(facts.classes);
     if (found === undefined)
-      return 'It names no StorageClass, and there is no default class: mark one as the default, or create a matching PersistentVolume.';
+      return 'It names no StorageClass, and none is the default one: make one the default, or a volume that fits.';
   }
   if (className !== '' && !storageClass)
-    return `StorageClass "${className}" does not exist: create it, or delete the claim and name another one.`;
+    return `StorageClass "${className}" does not exist: make it, or delete the claim and name another one.`;
   const source = claim.spec?.dataSourceRef ?? claim.spec?.dataSource;
   if (source?.kind === 'VolumeSnapshot') {
     const snapshot = facts.snapshots.find(
       ({ metadata }) => metadata?.name === source.name && metadata.namespace === claim.metadata?.namespace,
     );
     if (!snapshot)
-      return `Its data source is snapshot "${source.name}", which does not exist: take it, or delete the claim.`;
+      return `It is to begin with snapshot "${source.name}", which does not exist: take it, or delete the claim.`;
     if (snapshot.status?.readyToUse !== true)
       return `It waits for snapshot "${source.name}", which is not ready: see "trimast volume explain ${source.name}".`;
   }
   const isDelayed = storageClass?.volumeBindingMode === 'WaitForFirstConsumer';
   if (isDelayed && users.length === 0) return 'It gets its volume as soon as a pod uses it; nothing has to be done.';
   const event = lastWarning(claim, facts);
-  if (event) return `The last attempt reported: ${sentence(event.message)}`;
+  if (event) return `The last try said: ${sentence(event.message)}`;
   for (const pod of users) {
     const refusal = pod.spec?.nodeName ? undefined : lastWarning(pod, facts, ['FailedScheduling']);
     if (refusal)
-      return `Pod ${pod.metadata?.name} cannot be scheduled: ${sentence(refusal.message)} "trimast explain ${pod.metadata?.name}" shows the reason for each node.`;
+      return `Pod ${pod.metadata?.name} finds no node: ${sentence(refusal.message)} "trimast explain ${pod.metadata?.name}" says it for each node.`;
   }
-  if (!storageClass) return 'It waits for a matching PersistentVolume without a class: create one.';
+  if (!storageClass) return 'It waits for a volume without a class that fits: make one.';
   const { provisioner } = storageClass;
-  if (provisioner === 'kubernetes.io/no-provisioner')
-    return `It waits for a volume of class "${className}": create one.`;
+  if (provisioner === 'kubernetes.io/no-provisioner') return `It waits for a volume of class "${className}": make one.`;
   if (!facts.csiNodes.some(({ spec }) => spec.drivers?.some(({ name }) => name === provisioner)))
-    return `Driver ${provisioner} is not registered on any node: install it, or see why its pods do not run.`;
-  return `Driver ${provisioner} is provisioning its volume.`;
+    return `Driver ${provisioner} is on no node: install it, or see why its pods do not run.`;
+  return `Driver ${provisioner} is making its volume.`;
 }
 
 function snapshotSentence(
@@ -190,17 +189,17 @@ export function explainSnapshot(snapshot: VolumeSnapshot, facts: VolumeFacts): s
   if (status?.readyToUse !== true) {
     const why = status?.error?.message;
     const state = why
-      ? `${sentence(why)} Once that is fixed, the snapshot continues automatically`
-      : 'Its driver is taking it; nothing has to be done';
-    return [`Snapshot "${metadata?.name}"${of} is not ready yet.`, `${state}.`, ...ending];
+      ? `${sentence(why)} When that is put right, it goes on by itself`
+      : 'Its driver is at it; nothing has to be done';
+    return [`Snapshot "${metadata?.name}"${of} is not there yet.`, `${state}.`, ...ending];
   }
   const place = home ? `on the disk of node ${home.node}` : `in the storage of driver ${content?.spec.driver}`;
   const age = humanDuration(nowMs - Date.parse(takenAt(snapshot)));
   return [
-    `Snapshot "${metadata?.name}"${of} is ${age} old and is stored ${place}.`,
+    `Snapshot "${metadata?.name}"${of} is ${age} old and lies ${place}.`,
     home?.problem
       ? unreachable(home)
-      : `"trimast volume restore ${metadata?.name} NEW-CLAIM" creates a volume from it, ${status.restoreSize} or larger.`,
+      : `"trimast volume restore ${metadata?.name} NEW-CLAIM" makes a volume of it, ${status.restoreSize} or larger.`,
     ...ending,
   ];
 }

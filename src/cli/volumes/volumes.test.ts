@@ -104,15 +104,15 @@ it("the table shows a volume's usage, node, pods and the age of its newest snaps
 
 it('explains a healthy volume in four sentences', () => {
   expect(explainClaim(claim, facts())).toEqual([
-    'The data of claim "data" is on the disk of node a, 2Gi of 10Gi used.',
+    'The data of claim "data" lies on the disk of node a, 2Gi of 10Gi used.',
     'It is used by pod web-0 (on a).',
-    'It has no known problems.',
+    'Nothing is known to be wrong with it.',
     'Its newest snapshot, "monday", is 3h old.',
   ]);
 });
 
 const problems: readonly (readonly [string, PersistentVolumeClaim, Partial<VolumeFacts>])[] = [
-  ['Node a does not answer, so the data is unreachable', claim, { nodes: [node('a', false), node('b')] }],
+  ['Node a does not answer, so nobody reaches the data', claim, { nodes: [node('a', false), node('b')] }],
   ['It is 95 % full: raise', claim, { usage: new Map([['shop/data', { usedBytes: 95, capacityBytes: 100 }]]) }],
   [
     'Pod web-0 says: Volume v: a disk is missing.',
@@ -120,9 +120,9 @@ const problems: readonly (readonly [string, PersistentVolumeClaim, Partial<Volum
     { events: [warningOf('p1', 'VolumeConditionAbnormal', 'Volume v: a disk is missing')] },
   ],
   ['as soon as a pod uses it; nothing has to be done', waiting, { pods: [] }],
-  ['StorageClass "local" does not exist: create it', waiting, { classes: [] }],
-  ['The last attempt reported: no room.', waiting, { events: [warningOf('c1', 'ProvisioningFailed', 'no room')] }],
-  ['Driver local.trimast.io is not registered on any node', waiting, {}],
+  ['StorageClass "local" does not exist: make it', waiting, { classes: [] }],
+  ['The last try said: no room.', waiting, { events: [warningOf('c1', 'ProvisioningFailed', 'no room')] }],
+  ['Driver local.trimast.io is on no node', waiting, {}],
   ['stays until no pod uses it', { ...claim, metadata: { ...claim.metadata, deletionTimestamp: 'now' } }, {}],
 ];
 it.each(problems)('explain says: %s', (text, one, more) => {
@@ -131,8 +131,8 @@ it.each(problems)('explain says: %s', (text, one, more) => {
 
 it('explains why a snapshot failed, and how to use a ready one', () => {
   expect(explainSnapshot(snapshot, facts())).toEqual([
-    'Snapshot "monday" of claim "data" is 3h old and is stored on the disk of node a.',
-    '"trimast volume restore monday NEW-CLAIM" creates a volume from it, 10Gi or larger.',
+    'Snapshot "monday" of claim "data" is 3h old and lies on the disk of node a.',
+    '"trimast volume restore monday NEW-CLAIM" makes a volume of it, 10Gi or larger.',
   ]);
   const dataSource = { apiGroup: 'snapshot.storage.k8s.io', kind: 'VolumeSnapshot', name: 'monday' };
   const restored = { ...waiting, metadata: { namespace: 'shop', name: 'copy' }, spec: { dataSource } };
@@ -141,9 +141,7 @@ it('explains why a snapshot failed, and how to use a ready one', () => {
     'stays until claim "copy" has its volume',
   );
   const failed = { ...snapshot, status: { readyToUse: false, error: { message: 'no such class' } } };
-  expect(explainSnapshot(failed, facts())[1]).toBe(
-    'no such class. Once that is fixed, the snapshot continues automatically.',
-  );
+  expect(explainSnapshot(failed, facts())[1]).toBe('no such class. When that is put right, it goes on by itself.');
 });
 
 it('giving up a lost node affects only its own volumes and snapshots, and recreates its claims with the same request', () => {

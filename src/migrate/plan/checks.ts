@@ -32,10 +32,10 @@ export function checkCopies(copies: readonly Copy[], context: PlanContext): void
         );
     }
     if (specOf(item.object).replicas && scalableTypes.includes(item.type))
-      warn('Workloads will run in both clusters. In the source, scale down those that must not run twice');
+      warn('Workloads will run in both clusters. Scale down those in the source that must not');
     if (item.type === 'ingresses.networking.k8s.io') checkIngress(object, copies, context, warn);
     for (const { uid } of item.object.metadata?.ownerReferences ?? [])
-      if (!willExist(source.withUid(uid)?.id ?? '')) warn('Objects are copied without their owner, which stays behind');
+      if (!willExist(source.withUid(uid)?.id ?? '')) warn('Objects are copied without an owner that stays behind');
   }
 }
 
@@ -62,7 +62,7 @@ function checkPodSpec(
   if (spec.runtimeClassName && !willExist(`runtimeclasses.node.k8s.io/${spec.runtimeClassName}`))
     warn(`The target lacks the RuntimeClass ${spec.runtimeClassName}`);
   if ([...spec.containers, ...(spec.initContainers ?? [])].some(({ imagePullPolicy }) => imagePullPolicy === 'Never'))
-    warn('Images are not copied, and these have imagePullPolicy Never. Import them with "trimast image load"');
+    warn('Images are not copied, and these never pull theirs. Import them with "trimast image load"');
 }
 
 function checkIngress(

@@ -85,7 +85,7 @@ export function planMigration(
       return [];
     }
     if (present && ['configmaps', 'secrets'].includes(item.type) && hasOtherData(item.object, present))
-      findings.add('warning', 'These differ from their earlier copies. Delete a copy to have it copied again', item.id);
+      findings.add('warning', 'These differ from their earlier copies. Delete a copy to have it made again', item.id);
     const transformed = transform(item, context);
     if (item.type === 'services' && !present) fitAddresses(item.id, transformed.object as Service);
     const stage = stageOf(item, transformed.object, backendNamespaces, context);

@@ -109,7 +109,7 @@ function checkWriters(pending: ReadonlySet<string>, storage: StoragePlan, contex
       const text = 'The source writes to claims that have moved already. Those writes do not reach the target';
       if (storage.copied.has(id)) findings.add('warning', text, id);
     } else if (options.copyLive) {
-      findings.add('warning', 'Volumes are copied while they are in use. A database may be damaged in the target', id);
+      findings.add('warning', 'Volumes are taken while they are in use. A database may be damaged in the target', id);
     } else if (!options.checkVolumes) {
       const text = 'Volumes are in use. Stop their writers in the source and migrate again, or pass --copy-live';
       for (const advice of writers.map((writer) => howToStop(writer, source))) {
