@@ -16,7 +16,7 @@ import type { LeaderContext } from '../client/types.ts';
 import { type Clock, isFromFuture } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { metrics } from '../lib/metrics/registry.ts';
-import { expiredDamaged, isOwnBackup, type LineBackup, placeWarning, readEpochs } from './backup-lines.ts';
+import { destinationWarning, type EpochBackup, expiredDamaged, isOwnBackup, readEpochs } from './backup-epochs.ts';
 import { addBackupMetrics } from './backup-metrics.ts';
 import { type SnapshotSource, takeSnapshot } from './cluster/snapshot-source.ts';
 import { writeBackup } from './cluster/write-backup.ts';
@@ -69,7 +69,7 @@ export function startBackupLoop(
    * Backups dated in the future count for neither schedule nor retention. They are kept, because this clock may be
    * wrong.
    */
-  const withoutFuture = (stored: readonly LineBackup[]) => {
+  const withoutFuture = (stored: readonly EpochBackup[]) => {
     const future = stored.filter(({ takenAt }) => isFromFuture(Date.parse(takenAt), clock.nowMs()));
     if (future.length > 0 && !hasWarned)
       logger.warn(
@@ -84,7 +84,7 @@ export function startBackupLoop(
     const named = (await options.target.list()).flatMap(({ name }) => parseBackupName(name) ?? []);
     const ofCluster = named.filter((backup) => backup.clusterId === clusterId);
     const all = await readEpochs(target, ofCluster, epochs, counted);
-    const warning = placeWarning(all, epoch, target.description);
+    const warning = destinationWarning(all, epoch, target.description);
     if (warning === undefined) delete status.warning;
     else status.warning = warning;
     const { revision } = source.store.stateHash();
@@ -106,7 +106,7 @@ export function startBackupLoop(
       await target.remove(surplus);
   };
   /** The wait doubles with each damaged backup since the last good one, until it reaches the schedule's interval. */
-  const earliestRetryMs = (damaged: readonly LineBackup[], lastMs = 0): number => {
+  const earliestRetryMs = (damaged: readonly EpochBackup[], lastMs = 0): number => {
     const timesMs = damaged.map(({ takenAt }) => Date.parse(takenAt)).filter((takenMs) => takenMs > lastMs);
     if (timesMs.length === 0) return 0;
     const newestMs = timesMs.reduce((a, b) => Math.max(a, b));

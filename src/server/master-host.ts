@@ -4,7 +4,7 @@ import type { Node } from '../api/generated/types/core-v1.ts';
 import { openTarget, parseBackupName } from '../backup/index.ts';
 import { readBackups } from '../doctor/checks/backups.ts';
 import { type Host, nodeTargets, targetAt } from '../doctor/inspect-host.ts';
-import { placeWarning, readEpochs } from './backup-lines.ts';
+import { destinationWarning, readEpochs } from './backup-epochs.ts';
 import { knownMembers } from './cluster/member-directory.ts';
 import type { MasterConfig } from './config.ts';
 
@@ -36,7 +36,7 @@ export function masterHost(config: MasterConfig, nodes: () => Promise<readonly N
       return {
         ...(await readBackups(target, clusterId, backup?.schedule, new Set(ignored.map((one) => one.name)))),
         notBefore: backup?.notBefore,
-        warning: placeWarning(all, epoch, target.description),
+        warning: destinationWarning(all, epoch, target.description),
       };
     },
   };

@@ -14,12 +14,12 @@ import {
   parseBackupName,
   type S3Access,
 } from '../../backup/index.ts';
-import { readEpochs } from '../../server/backup-lines.ts';
+import { readEpochs } from '../../server/backup-epochs.ts';
 import { markRestored } from '../../server/offline/restore-id.ts';
 import { type OfflineState, stateOfBackup } from '../../server/offline/state-folder.ts';
 import type { Progress } from '../progress.ts';
 import { isBucket } from './backup-schedule.ts';
-import { checkLine } from './choose-line.ts';
+import { checkEpoch } from './check-epoch.ts';
 
 export interface FoundBackup {
   /** A path or `s3://bucket/prefix/NAME`. */
@@ -84,7 +84,7 @@ export async function findBackup(
     for (const [index, candidate] of backups.entries()) {
       try {
         const found = await readBackupFile(`${place.replace(/\/+$/, '')}/${candidate.name}`, s3);
-        const warning = checkLine(
+        const warning = checkEpoch(
           { ...candidate, epoch: found.manifest.epoch },
           backups.slice(index + 1),
           place,

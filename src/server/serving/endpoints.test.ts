@@ -8,7 +8,7 @@ import { FakeApiClient } from '../../client/testing/fake-api-client.ts';
 import { ManualClock } from '../../lib/clock.ts';
 import { silentLogger } from '../../lib/logger.ts';
 import { ensureKubernetesService, keepKubernetesService, planKubernetesService } from '../kubernetes-service.ts';
-import { inactiveLimitMs, judgeEndpoint, type MasterObservation } from './judge-endpoint.ts';
+import { endpointReadiness, inactiveLimitMs, type MasterObservation } from './endpoint-readiness.ts';
 import { awaitWithdrawal, propagationMs, withdrawalTimeoutMs, withdrawEndpoint } from './withdrawal.ts';
 
 const network = { podCidr: '10.128.0.0/16', nodeCidrMaskSize: 24, serviceCidr: '10.96.0.0/16', clusterDomain: 'local' };
@@ -32,7 +32,7 @@ test.each<[string, MasterObservation, boolean | undefined]>([
   ['whose API port refuses only the leader', { health: health('unreachable') }, undefined],
   ['that was not checked yet', {}, undefined],
 ])('judges the readiness of a master %s', (_, observation, ready) => {
-  expect(judgeEndpoint(observation)?.ready).toBe(ready);
+  expect(endpointReadiness(observation)?.ready).toBe(ready);
 });
 
 test('a withdrawn master stays listed, and a new leader keeps it withdrawn until it has a verdict', async () => {

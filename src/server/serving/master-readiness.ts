@@ -10,7 +10,7 @@ import type { ReloadingCertificates } from '../../lib/tls/reloading-certificates
 import type { RaftNode } from '../../raft/types.ts';
 import type { MemberDirectory } from '../cluster/member-directory.ts';
 import { splitAddress } from '../load-config.ts';
-import { judgeEndpoint } from './judge-endpoint.ts';
+import { endpointReadiness } from './endpoint-readiness.ts';
 
 const raftIntervalMs = 250;
 /**
@@ -124,7 +124,7 @@ export class MasterReadinessWatch implements MasterReadiness {
     const { clock, logger } = this.#options;
     const { name: master, health, inactiveSinceMs } = peer;
     const inactiveMs = inactiveSinceMs === undefined ? undefined : clock.monotonicMs() - inactiveSinceMs;
-    const verdict = judgeEndpoint({ health, inactiveMs });
+    const verdict = endpointReadiness({ health, inactiveMs });
     if (!verdict || verdict.ready === peer.ready) return;
     if (!verdict.ready) logger.warn({ master, reason: verdict.reason }, 'master withdrawn from the Service kubernetes');
     else if (peer.ready === false) logger.info({ master }, 'master restored to the Service kubernetes');

@@ -3,7 +3,7 @@
  * original cluster's. Pure.
  */
 import { BackupError } from '../../backup/index.ts';
-import { describeLine, type LineBackup, newestOfLines, rivalLines } from '../../server/backup-lines.ts';
+import { type EpochBackup, nameWithEpoch, newestOfEpochs, rivalEpochs } from '../../server/backup-epochs.ts';
 
 /**
  * Checks the backup `candidate` against `others`, which have lower revisions. `ownEpoch` is the epoch of the masters
@@ -12,9 +12,9 @@ import { describeLine, type LineBackup, newestOfLines, rivalLines } from '../../
  *
  * @throws BackupError invalid if the user must choose
  */
-export function checkLine(
-  candidate: LineBackup & { readonly epoch: number },
-  others: readonly LineBackup[],
+export function checkEpoch(
+  candidate: EpochBackup & { readonly epoch: number },
+  others: readonly EpochBackup[],
   place: string,
   ownEpoch?: number,
 ): string | undefined {
@@ -23,25 +23,25 @@ export function checkLine(
     ({ epoch, takenAt }) => (epoch === 'denied' || epoch === 'unavailable') && takenAt > candidate.takenAt,
   );
   const { epoch } = candidate;
-  const lines = newestOfLines(backups);
+  const newest = newestOfEpochs(backups);
   const choose = (why: string) =>
     new BackupError(
       'invalid',
       `${why}. Name the backup to restore. The newest of each epoch (a copy has a higher one than its original):\n` +
-        lines.map((one) => `  ${place.replace(/\/+$/, '')}/${describeLine(one)}`).join('\n'),
+        newest.map((one) => `  ${place.replace(/\/+$/, '')}/${nameWithEpoch(one)}`).join('\n'),
     );
-  if (rivalLines(backups, epoch).length > 0)
+  if (rivalEpochs(backups, epoch).length > 0)
     throw choose(`copies of the cluster wrote to ${place} at the same time, as in a rehearsal`);
   if (ownEpoch !== undefined && epoch > ownEpoch)
     throw choose(`this cluster has epoch ${ownEpoch}, and a restored or recovered copy of it wrote to ${place}`);
   if (unread) throw choose(`${unread.name} has a later date than ${candidate.name}, and cannot be read`);
-  if (lines.length === 1 || epoch === ownEpoch) return undefined;
-  const older = lines[1]!;
+  if (newest.length === 1 || epoch === ownEpoch) return undefined;
+  const older = newest[1]!;
   const hours = (Date.parse(candidate.takenAt) - Date.parse(older.takenAt)) / 3_600_000;
   const gap = hours < 48 ? `${hours.toFixed(1)} hours` : `${Math.round(hours / 24)} days`;
   return (
-    `${describeLine(candidate)} was written after a restore or recovery. If that was a rehearsal, restore ` +
-    `${describeLine(older)} instead, which was taken ${older.takenAt}, ${gap} earlier, and lacks all later changes. ` +
+    `${nameWithEpoch(candidate)} was written after a restore or recovery. If that was a rehearsal, restore ` +
+    `${nameWithEpoch(older)} instead, which was taken ${older.takenAt}, ${gap} earlier, and lacks all later changes. ` +
     'After a real recovery, ignore this warning'
   );
 }

@@ -1,6 +1,6 @@
 /**
  * Distinguishes a cluster's state backups from those of its copies, which have the same cluster ID. Every restore and
- * recovery starts a new epoch, which each backup's manifest records. The backups of one epoch are called a line.
+ * recovery starts a new epoch, which each backup's manifest records.
  */
 import { BackupError, type BackupTarget, type NamedBackup, openBackup } from '../backup/index.ts';
 import { isDenied } from '../backup/s3/s3-client.ts';
@@ -14,7 +14,7 @@ const concurrentReads = 8;
  */
 const clockEpochGap = 1_000;
 
-export interface LineBackup extends NamedBackup {
+export interface EpochBackup extends NamedBackup {
   /** The epoch in the backup's manifest, or a string that says why the manifest could not be read. */
   readonly epoch: number | 'damaged' | 'denied' | 'unavailable';
 }
@@ -29,14 +29,14 @@ export async function readEpochs(
   backups: readonly NamedBackup[],
   known = new Map<string, number>(),
   reread: ReadonlySet<string> = new Set(),
-): Promise<LineBackup[]> {
-  const read = async (backup: NamedBackup): Promise<LineBackup> => {
+): Promise<EpochBackup[]> {
+  const read = async (backup: NamedBackup): Promise<EpochBackup> => {
     const cached = known.get(backup.name);
     if (cached !== undefined && !reread.has(backup.name)) return { ...backup, epoch: cached };
     const epoch = await readEpoch(target, backup.name);
     return { ...backup, epoch: epoch === 'damaged' ? epoch : (cached ?? epoch) };
   };
-  const all: LineBackup[] = [];
+  const all: EpochBackup[] = [];
   for (let from = 0; from < backups.length; from += concurrentReads)
     all.push(...(await Promise.all(backups.slice(from, from + concurrentReads).map(read))));
   known.clear();
@@ -44,7 +44,7 @@ export async function readEpochs(
   return all;
 }
 
-async function readEpoch(target: Pick<BackupTarget, 'read'>, name: string): Promise<LineBackup['epoch']> {
+async function readEpoch(target: Pick<BackupTarget, 'read'>, name: string): Promise<EpochBackup['epoch']> {
   async function* pieces(): AsyncGenerator<Uint8Array> {
     yield* await target.read(name);
   }
@@ -58,7 +58,7 @@ async function readEpoch(target: Pick<BackupTarget, 'read'>, name: string): Prom
 }
 
 /** Whether the backup counts for the schedule and retention of the cluster whose epoch and revision are `own`. Pure. */
-export function isOwnBackup(backup: LineBackup, own: { readonly epoch: number; readonly revision: number }): boolean {
+export function isOwnBackup(backup: EpochBackup, own: { readonly epoch: number; readonly revision: number }): boolean {
   // Backups must expire even if the credentials cannot read them, so the revision decides. A restore raises the
   // revision by at least `revisionBump`.
   if (backup.epoch === 'denied')
@@ -70,13 +70,13 @@ export function isOwnBackup(backup: LineBackup, own: { readonly epoch: number; r
  * Returns the names of the damaged backups that are older than the newest `keep` backups in `own`. Returns none if
  * `own` has fewer than `keep`. Pure.
  */
-export function expiredDamaged(damaged: readonly LineBackup[], own: readonly LineBackup[], keep: number): string[] {
+export function expiredDamaged(damaged: readonly EpochBackup[], own: readonly EpochBackup[], keep: number): string[] {
   const oldestKeptAt = own.map(({ takenAt }) => takenAt).sort()[own.length - keep];
   return damaged.flatMap(({ name, takenAt }) => (oldestKeptAt !== undefined && takenAt < oldestKeptAt ? name : []));
 }
 
 /** Returns the backup with the highest revision of each epoch, in descending order of revision. Pure. */
-export function newestOfLines(backups: readonly LineBackup[]): LineBackup[] {
+export function newestOfEpochs(backups: readonly EpochBackup[]): EpochBackup[] {
   const sorted = backups
     .filter(({ epoch }) => typeof epoch === 'number')
     .sort((a, b) => b.revision - a.revision || b.takenAt.localeCompare(a.takenAt));
@@ -87,28 +87,28 @@ export function newestOfLines(backups: readonly LineBackup[]): LineBackup[] {
  * Returns the newest backup of each epoch that competes with `epoch`: a later epoch, or an earlier one that still wrote
  * backups after `epoch` began. Pure.
  */
-export function rivalLines(backups: readonly LineBackup[], epoch: number): LineBackup[] {
+export function rivalEpochs(backups: readonly EpochBackup[], epoch: number): EpochBackup[] {
   const lower = backups.flatMap((one) => (typeof one.epoch === 'number' && one.epoch < epoch ? one.epoch : []));
   const isFromClock = lower.every((one) => epoch - one > clockEpochGap);
   const [firstAt] = backups.flatMap((one) => (one.epoch === epoch ? one.takenAt : [])).sort();
   // The first backups of `epoch` may have expired, so an epoch that was derived from the clock also serves as its start
   // time.
-  const isAfterStart = ({ takenAt }: LineBackup) =>
+  const isAfterStart = ({ takenAt }: EpochBackup) =>
     (firstAt !== undefined && takenAt > firstAt) || (isFromClock && laterEpoch(Date.parse(takenAt)) > epoch);
-  const isRival = (one: LineBackup) =>
+  const isRival = (one: EpochBackup) =>
     typeof one.epoch === 'number' && (one.epoch > epoch || (one.epoch < epoch && isAfterStart(one)));
-  return newestOfLines(backups.filter(isRival));
+  return newestOfEpochs(backups.filter(isRival));
 }
 
-export const describeLine = ({ name, epoch }: LineBackup): string => `${name} (epoch ${epoch})`;
+export const nameWithEpoch = ({ name, epoch }: EpochBackup): string => `${name} (epoch ${epoch})`;
 
 /** Returns the warning about damaged, foreign or unreadable backups in the destination `place`. Pure. */
-export function placeWarning(backups: readonly LineBackup[], epoch: number, place: string): string | undefined {
-  const warnings = [damageWarning(backups, place), otherLinesWarning(backups, epoch, place)];
+export function destinationWarning(backups: readonly EpochBackup[], epoch: number, place: string): string | undefined {
+  const warnings = [damageWarning(backups, place), otherEpochsWarning(backups, epoch, place)];
   return warnings.filter((text) => text !== undefined).join('; ') || undefined;
 }
 
-function damageWarning(backups: readonly LineBackup[], place: string): string | undefined {
+function damageWarning(backups: readonly EpochBackup[], place: string): string | undefined {
   const [newest, ...older] = backups
     .filter(({ epoch }) => epoch === 'damaged')
     .sort((a, b) => b.takenAt.localeCompare(a.takenAt));
@@ -117,12 +117,12 @@ function damageWarning(backups: readonly LineBackup[], place: string): string | 
   return `the state backup ${newest.name} in ${place} is damaged${more}. Check the storage, and delete the file`;
 }
 
-function otherLinesWarning(backups: readonly LineBackup[], epoch: number, place: string): string | undefined {
-  const rivals = rivalLines(backups, epoch);
+function otherEpochsWarning(backups: readonly EpochBackup[], epoch: number, place: string): string | undefined {
+  const rivals = rivalEpochs(backups, epoch);
   if (rivals.length > 0)
     return (
       `another copy of this cluster has written state backups to ${place}, the newest being ` +
-      `${rivals.map(describeLine).join(' and ')}. This cluster has epoch ${epoch}. Stop the copy's backups and ` +
+      `${rivals.map(nameWithEpoch).join(' and ')}. This cluster has epoch ${epoch}. Stop the copy's backups and ` +
       'remove them; until then, restore a backup by its name'
     );
   const unread = backups.find((one) => one.epoch === 'unavailable');

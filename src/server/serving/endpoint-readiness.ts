@@ -17,7 +17,7 @@ export type EndpointVerdict = { readonly ready: true } | { readonly ready: false
  * Returns undefined if the endpoint must stay as it is. In particular, a master that takes part in Raft is not
  * withdrawn for a late or failed check, because it may be busy, or a firewall may block only the leader.
  */
-export function judgeEndpoint({ health, inactiveMs }: MasterObservation): EndpointVerdict | undefined {
+export function endpointReadiness({ health, inactiveMs }: MasterObservation): EndpointVerdict | undefined {
   if (health?.state === 'unready') return { ready: false, reason: health.reason };
   if (inactiveMs === undefined) return health?.state === 'ready' ? { ready: true } : undefined;
   if (health?.state === 'unreachable') return { ready: false, reason: health.reason };
