@@ -44,7 +44,7 @@ export interface StormOptions {
 const chanceOfCrash = 0.08;
 const stormyStepMs = 1_000;
 const calmStepMs = 5_000;
-const writes = new Set<string>(['create', 'update', 'patch', 'delete', 'deleteCollection']);
+const writes = new Set<string>(['create', 'update', 'patch', 'delete', 'deleteCollection', 'createCopies']);
 
 export async function storm(options: StormOptions): Promise<FakeApiClient> {
   const {
