@@ -66,7 +66,9 @@ const policy: Kind = {
       ),
       limitPause: { type: 'boolean', description: 'Fails a backup that would pause writes for more than 5 s.' },
       suspend: { type: 'boolean', description: 'Stops backups and their expiry. Restores still work.' },
-      requestedAt: time('Any change of the spec has the repository checked, and created if it is missing.'),
+      requestedAt: time(
+        'Set this to request a check of the repository. Any change of the spec checks it, and creates it if missing.',
+      ),
       takeOver: record(
         'Has a cluster take the repository over from its owner.',
         { cluster: text('Its identity, from status.cluster.'), requestedAt: time('Each value is tried once.') },
