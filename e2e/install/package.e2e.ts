@@ -107,5 +107,6 @@ test('the archive runs from any directory', async () => {
     `mkdir -p '/srv/a b' && tar -C '/srv/a b' --strip-components=1 -xzf ${file(/\.tar\.gz$/)}`,
   );
   expect(await machine.must('/srv/a b/trimast', 'version')).toMatch(/^trimast \d/);
+  expect(await machine.must('ls', '/srv/a b/docs/security')).toContain('revocation.md');
   expect(await machine.must('/srv/a b/trimast', 'pki', 'init', '--pki', '/tmp/pki')).toContain('ca.crt');
 });

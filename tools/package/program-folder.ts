@@ -47,7 +47,9 @@ export async function makeProgramFolder(folder: string, architecture: Architectu
   checkSymbolVersions(readFileSync(program), 'Node.js');
   cpSync(join(node, 'LICENSE'), join(folder, 'node/LICENSE'));
   rmSync(join(folder, 'node/package'), { recursive: true, force: true });
-  for (const file of ['trimast', 'LICENSE', 'README.md', 'examples/hello.yaml', 'examples/systemd']) {
+  // Some messages name pages of the manual.
+  const manual = ['README.md', 'CHANGELOG.md', 'docs'];
+  for (const file of ['trimast', 'LICENSE', ...manual, 'examples/hello.yaml', 'examples/systemd']) {
     cpSync(join(repository, file), join(folder, file), { recursive: true });
   }
 }
