@@ -9,7 +9,11 @@ export interface AllowedSkip {
 const toolchains = 'needs grpcio-tools, Go or Maven, which --full sets up';
 
 export const allowedSkips: readonly AllowedSkip[] = [
-  { file: 'src/apiserver/grpc/example-clients.test.ts', test: /^(python|go|java) /, reason: toolchains },
+  {
+    file: 'src/apiserver/grpc/example-clients.test.ts',
+    test: /^the (python|go|java) example client /,
+    reason: toolchains,
+  },
   { file: 'e2e/api/grpc.e2e.ts', test: /> (python|go|java)$/, reason: toolchains },
   {
     file: 'e2e/network/addresses.full.e2e.ts',
