@@ -171,3 +171,26 @@ test('if the destination damages every new backup, the intact ones are kept and 
   expect(await writtenInDay()).toBe(4);
   expect(removed).toEqual([]);
 });
+
+test('a damaged newest backup counts as a failure, which drives the alert, until an intact one follows', async () => {
+  const { Cluster, pass } = createWorld();
+  const cluster = new Cluster(false);
+  expect((await cluster.lead()).problem).toBeUndefined();
+  cluster.damagesWrites = true;
+  pass(6);
+  expect((await cluster.lead()).problem).toContain('is damaged');
+  cluster.damagesWrites = false;
+  pass(1);
+  expect((await cluster.lead()).problem).toBeUndefined();
+});
+
+test('without read permission, revisions of several epochs cause a warning', async () => {
+  const { Cluster, pass } = createWorld();
+  const original = new Cluster(false);
+  original.readError = Object.assign(new Error('denied'), { code: 'EACCES' });
+  await original.lead();
+  expect((await original.lead()).warning).toBeUndefined();
+  pass(1);
+  await new Cluster(true).lead();
+  expect((await original.lead()).warning).toContain('several epochs');
+});

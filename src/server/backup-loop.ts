@@ -57,13 +57,12 @@ export function startBackupLoop(
   const status: BackupLoopStatus = {};
   const { clusterId, epoch = 1 } = source.identity;
   const epochs = new Map<string, number>();
-  /**
-   * The names of the backups that count for the schedule and retention. Each survey rereads their manifests to detect
-   * damage.
-   */
-  let counted = new Set<string>();
+  /** The names of the backups that count for the schedule and retention, the newest last. */
+  let counted: string[] = [];
   let cancel = () => {};
   let hasWarned = false;
+  /** Set while a damaged backup is newer than the last intact one. */
+  let damageProblem: string | undefined;
 
   /**
    * Backups dated in the future count for neither schedule nor retention. They are kept, because this clock may be
@@ -79,29 +78,31 @@ export function startBackupLoop(
     hasWarned = future.length > 0;
     return stored.filter((backup) => !future.includes(backup));
   };
-  /** Lists the destination. `own` holds the backups that count for the schedule and for retention. */
-  const survey = async () => {
+  /**
+   * Lists the destination, and reads the manifests of `reread` again to detect damage. `own` holds the backups that
+   * count for the schedule and for retention.
+   */
+  const survey = async (reread: readonly string[]) => {
     const named = (await options.target.list()).flatMap(({ name }) => parseBackupName(name) ?? []);
     const ofCluster = named.filter((backup) => backup.clusterId === clusterId);
-    const all = await readEpochs(target, ofCluster, epochs, counted);
+    const all = await readEpochs(target, ofCluster, epochs, new Set(reread));
     const warning = destinationWarning(all, epoch, target.description);
     if (warning === undefined) delete status.warning;
     else status.warning = warning;
     const { revision } = source.store.stateHash();
     const past = withoutFuture(all.filter(({ scheduled }) => scheduled || !options.keepManual));
     const own = past.filter((backup) => isOwnBackup(backup, { epoch, revision }));
-    counted = new Set(own.map(({ name }) => name));
+    counted = own.toSorted((a, b) => a.takenAt.localeCompare(b.takenAt)).map(({ name }) => name);
     return { past, own, damaged: past.filter((backup) => backup.epoch === 'damaged') };
   };
   const makeOne = async (): Promise<void> => {
     const { name: plainName, manifest, trailer } = await writeBackup(target, await takeSnapshot(source), compression);
     const name = target.storedName(plainName);
     epochs.set(name, epoch);
-    counted.add(name);
     status.lastName = name;
     status.lastAt = manifest.takenAt;
     logger.info({ backup: name, target: target.description, bytes: trailer.storedBytes }, 'backup made');
-    const { own, damaged } = await survey();
+    const { own, damaged } = await survey([...counted, name]);
     for (const surplus of [...surplusBackups(own, clusterId, keep), ...expiredDamaged(damaged, own, keep)])
       await target.remove(surplus);
   };
@@ -114,7 +115,7 @@ export function startBackupLoop(
   };
   /** Returns the time at which the next backup is due. It is in the past if the backup is late. */
   const plan = async (): Promise<number> => {
-    const { past, own, damaged } = await survey();
+    const { past, own, damaged } = await survey(counted.slice(-1));
     const lastMs = own.length === 0 ? undefined : Math.max(...own.map(({ takenAt }) => Date.parse(takenAt)));
     // `notBefore` applies only while the destination has no backups of this cluster, because a restored cluster may
     // have inherited it from the original.
@@ -122,6 +123,8 @@ export function startBackupLoop(
     if (lastMs !== undefined) status.lastAt = new Date(lastMs).toISOString();
     else if (damaged.length > 0) delete status.lastAt;
     if (damaged.some(({ name }) => name === status.lastName)) delete status.lastName;
+    const isNewestDamaged = damaged.some(({ takenAt }) => Date.parse(takenAt) > (lastMs ?? 0));
+    damageProblem = isNewestDamaged ? 'the newest backup is damaged' : undefined;
     const dueMs = lastMs === undefined ? firstDueMs(notBefore, clock.nowMs()) : nextDueMs(schedule, lastMs, lastMs);
     const nextMs = Math.max(dueMs, earliestRetryMs(damaged, lastMs));
     if (!Number.isFinite(nextMs)) throw new Error(`the schedule "${options.schedule}" names no day that exists`);
@@ -140,7 +143,8 @@ export function startBackupLoop(
         if (nextMs <= clock.nowMs()) nextMs = nextDueMs(schedule, clock.nowMs(), clock.nowMs());
       }
       waitMs = Math.min(Math.max(1_000, nextMs - clock.nowMs()), longestTimerMs);
-      delete status.problem;
+      if (damageProblem === undefined) delete status.problem;
+      else status.problem = damageProblem;
     } catch (error) {
       status.problem = error instanceof Error ? error.message : String(error);
       if (!signal.aborted)

@@ -63,7 +63,9 @@ export function healthOf({ policy, backups }: BackupObjects, nowMs: number): Vol
   const here = backups.filter((backup) => isInRepository(backup, policy));
   const verifiedAt = here.flatMap(({ status }) => status?.verifiedAt ?? []).sort();
   const notes = [
-    ...(here.length < backups.length && isRestored(policy.status?.cluster ?? '') ? [unrecordedNote] : []),
+    ...(here.length < backups.length && !isOwner(policy) && isRestored(policy.status?.cluster ?? '')
+      ? [unrecordedNote]
+      : []),
     ...(hasOutdatedLeader(policy) ? [outdatedLeaderNote] : []),
     ...(isOwner(policy) && policy.status?.isInherited ? [inheritedNote] : []),
     ...(policy.status?.removed ? [`${removedNote}: ${policy.status.removed}`] : []),
