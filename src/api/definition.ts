@@ -63,8 +63,8 @@ export interface SubresourceStrategy {
 }
 
 /**
- * The kind-specific behavior. Arguments are private copies, which the methods documented as "in place" may mutate.
- * Otherwise all methods are pure, and receive the time as an argument.
+ * The kind-specific behavior. The methods documented as "in place" mutate their first argument, which is a private
+ * copy. All other methods are pure. Methods that need the time receive it as an argument.
  */
 export interface Strategy {
   /** Applies the Kubernetes defaults in place. Runs on create, update and patch, before validation. */
@@ -78,7 +78,10 @@ export interface Strategy {
   prepareForUpdate?(object: KubernetesObject, old: KubernetesObject, context: StrategyContext): void;
   /** Prepares a write to the status subresource: restores everything except the status from `old`, in place. */
   prepareForStatusUpdate?(object: KubernetesObject, old: KubernetesObject, context: StrategyContext): void;
-  /** Kind-specific validation. The generic request path checks the schema and ObjectMeta. */
+  /**
+   * Kind-specific validation, on create and on update. On update, errors that the stored object also has are ignored.
+   * The generic request path checks the schema and ObjectMeta.
+   */
   validate?(object: KubernetesObject): FieldError[];
   /** Validation that applies only on create, in addition to `validate`. */
   validateCreate?(object: KubernetesObject): FieldError[];
@@ -94,8 +97,8 @@ export interface Strategy {
   /** Adds finalizers or conditions, in place, when deletion is first requested. */
   prepareForDeletion?(object: KubernetesObject, nowMs: number): void;
   /**
-   * Whether the `prepareFor…` methods never mutate data taken from the old object, so that it can be shared with
-   * readers.
+   * Set if `prepareForUpdate` and `prepareForStatusUpdate` never mutate data taken from the old object. The old object
+   * is then passed to them without being copied.
    */
   readonly leavesOld?: boolean;
   /**

@@ -1,6 +1,6 @@
 /** Splits gRPC list responses so that each message stays within the default size limit of clients. */
 
-/** Clients reject messages over 4 MiB by default. The remaining 1 MiB is reserved for the list's metadata. */
+/** gRPC clients reject messages over 4 MiB by default. This limit leaves 1 MiB for the list's metadata. */
 export const maxPageBytes = 3 * 1024 * 1024;
 
 /**

@@ -14,7 +14,10 @@ export function headerSwitch(name: 'dry-run' | 'force', value: string | undefine
   );
 }
 
-/** Whether a call's metadata asks for a dry run. A misspelt header name is an error too. @throws ApiError BadRequest */
+/**
+ * Whether a call's metadata requests a dry run. The misspelt header names `dryrun` and `dry_run` are errors. @throws
+ * ApiError BadRequest
+ */
 export function asksForDryRun(headers: Readonly<Record<string, unknown>>): boolean {
   for (const name of ['dryrun', 'dry_run']) {
     if (headers[name] !== undefined) throw new ApiError('BadRequest', `${name}: unknown header: use "dry-run"`);

@@ -9,8 +9,8 @@ const maxPodBytes = 16 << 10;
 type Container = Record<string | number, unknown>;
 
 /**
- * The pods whose parts are reused. Holds the latest pod per phase and owner (or namespace, if it has no owner), and one
- * pod per phase for the first pod of a new owner.
+ * The pods whose parts are reused. Holds the latest pod per phase and owner (or namespace, if it has no owner). It also
+ * holds one fallback per phase, which is used when a pod's owner has no entry yet.
  */
 const models = new Map<string, KubernetesObject>();
 

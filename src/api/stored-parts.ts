@@ -26,7 +26,10 @@ const curly = 0x20;
 const opening = 0x7b;
 const closing = 0x7d;
 
-/** `revision` is 0 if the object was not written. `omitted` names lists and objects in `spec` to skip. */
+/**
+ * Splits the stored bytes. `revision` is 0 for an object that was not written, which gets no resource version.
+ * `omitted` names lists and objects in `spec` to skip.
+ */
 export function splitStored(bytes: Uint8Array, revision: number, omitted: readonly string[] = []): StoredParts {
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString();
   const start = text.indexOf(metadataName) + metadataName.length;

@@ -35,7 +35,7 @@ export function apiVersionOf(gv: { readonly group: string; readonly version: str
   return gv.group === '' ? gv.version : `${gv.group}/${gv.version}`;
 }
 
-/** The resources that Trimast's own controllers use, by short name. */
+/** The group, version and name of commonly used built-in resources. */
 export const resources = {
   namespaces: { group: '', version: 'v1', resource: 'namespaces' },
   nodes: { group: '', version: 'v1', resource: 'nodes' },

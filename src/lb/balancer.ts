@@ -13,11 +13,11 @@ export interface BackendState {
 interface Entry {
   readonly name: string;
   healthy: boolean;
-  /** The backend's health check is overdue, because it is busy or frozen. */
+  /** Whether the backend's health check is overdue, for example because it is busy or frozen. */
   slow: boolean;
   spare: boolean;
   connections: number;
-  /** When it was last chosen, as a count of choices. */
+  /** The value of the choice counter when the backend was last chosen. */
   chosenAt: number;
 }
 

@@ -27,7 +27,7 @@ export interface HealthCheckOptions {
   /** Default `/readyz`. */
   readonly path?: string | undefined;
   readonly intervalMs: number;
-  /** The backend is reported as `late` each time that this much time passes without a response. */
+  /** The backend is reported as `late` whenever another `timeoutMs` passes without a response. */
   readonly timeoutMs: number;
   readonly onResult: (health: Health) => void;
 }
@@ -35,8 +35,8 @@ export interface HealthCheckOptions {
 /** The delay before an early check, so that a backend that closes every connection at once causes no busy loop. */
 const minimumPauseMs = 20;
 /**
- * A check is abandoned only after this many timeouts, because a new TLS connection costs a slow backend more than the
- * response.
+ * A check is abandoned only after this many timeouts, because a new TLS connection would cost a slow backend more work
+ * than responding on the existing one.
  */
 const patience = 10;
 const unauthorized = 401;

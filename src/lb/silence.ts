@@ -9,7 +9,10 @@ export class Silence {
     this.#sinceMs = undefined;
   }
 
-  /** Records a health check without a response. Returns the milliseconds since the first such check in a row. */
+  /**
+   * Records a health check without a response. Returns the milliseconds since the first such check after the backend
+   * was last heard from.
+   */
   unanswered(nowMs: number): number {
     this.#sinceMs ??= nowMs;
     return nowMs - this.#sinceMs;

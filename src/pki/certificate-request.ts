@@ -18,7 +18,7 @@ export interface ParsedCertificateRequest {
 const backdateMs = 5 * 60 * 1000;
 
 const flags = x509.KeyUsageFlags;
-/** `usages` of a CertificateSigningRequest that are bits of KeyUsage. */
+/** The `usages` of a CertificateSigningRequest that map to KeyUsage bits. */
 const keyUsages: Readonly<Record<string, number>> = {
   signing: flags.digitalSignature,
   'digital signature': flags.digitalSignature,

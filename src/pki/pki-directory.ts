@@ -1,7 +1,7 @@
 /**
  * A directory of PEM files: `ca.crt`, `ca.key`, `NAME.crt`, `NAME.key`, `service-account.key`. Keys have mode 0600.
- * Files are written by atomic rename, so readers never see a partial file. This class never replaces the CA or the
- * service account key.
+ * Files are written by atomic rename, so readers never see a partial file. This class creates a CA only if `ca.crt` is
+ * missing, and never replaces the service account key.
  */
 
 import { X509Certificate } from 'node:crypto';
@@ -60,7 +60,7 @@ export class PkiDirectory {
     return this.initAuthority(`trimast-ca-${clusterName}`);
   }
 
-  /** Creates the CA if it is missing. Returns true if it was created. */
+  /** Creates the CA if `ca.crt` is missing, replacing any `ca.key`. Returns true if the CA was created. */
   async initAuthority(commonName: string): Promise<boolean> {
     makeDirectorySync(this.path);
     if (this.exists) return false;

@@ -50,7 +50,11 @@ export function admissionEnvironment(options: AdmissionVariables): CelEnvironmen
   return kubernetesEnvironment(declared, options.structs);
 }
 
-/** @throws ExpressionError */
+/**
+ * Compiles an expression and, if `returns` is given, checks that its result has one of those types.
+ *
+ * @throws ExpressionError
+ */
 export function compileAdmission(
   expression: string,
   environment: CelEnvironment,

@@ -110,7 +110,7 @@ function kindsOf(
   return [...found.values()].sort((a, b) => (order(a) < order(b) ? -1 : 1));
 }
 
-/** Returns an empty list if there is a wildcard, because the types are then unknown. */
+/** Returns the names sorted, or an empty list if there is a wildcard, because the types are then unknown. */
 function named(list: readonly string[] | undefined): string[] {
   return list?.includes('*') || list?.includes('*/*') ? [] : [...(list ?? [])].sort();
 }

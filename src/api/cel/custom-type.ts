@@ -6,7 +6,10 @@ import type { CustomResourceDefinition } from '../generated/types/apiextensions-
 import type { SchemaSet } from '../schema/schema.ts';
 import { typeOfSchema } from './schema-type.ts';
 
-/** Undefined if the version is not served. `schemas` provides ObjectMeta. */
+/**
+ * Returns the CEL type of one version of a CRD, or undefined if that version is not served or has no schema. `schemas`
+ * provides ObjectMeta.
+ */
 export function typeOfCustomKind(
   schemas: SchemaSet,
   { spec }: CustomResourceDefinition,

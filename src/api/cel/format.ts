@@ -14,7 +14,7 @@ export class FormatValue extends OpaqueValue {
   readonly typeName = 'kubernetes.NamedFormat';
   readonly name: string;
   readonly rule: Rule;
-  /** The length in characters of the equivalent regular expression, used to compute the cost. */
+  /** The approximate length in characters of an equivalent regular expression, used to compute the cost. */
   readonly patternLength: number;
 
   constructor(name: string, rule: Rule, patternLength: number) {

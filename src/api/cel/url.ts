@@ -34,7 +34,10 @@ const pattern = /^(?:([a-zA-Z][a-zA-Z0-9+.-]*):\/\/(?:[^/?#@]*@)?([^/?#]*)|)((?:
 const unescapable = /[\s<>"{}|\\^`]|%(?![0-9a-fA-F]{2})/;
 const unprintable = /[\p{Cc} ]/u;
 
-/** Returns undefined if Go's ParseRequestURI would reject the text. */
+/**
+ * Splits an absolute URL or an absolute path into its parts. Returns undefined for any other text. The rules follow
+ * Go's ParseRequestURI.
+ */
 export function parseUrl(text: string): Parts | undefined {
   const match = pattern.exec(text);
   if (!match || text === '' || unprintable.test(text)) return undefined;

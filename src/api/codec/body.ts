@@ -18,7 +18,7 @@ export type FieldValidation = 'Ignore' | 'Warn' | 'Strict';
 
 export interface ParsedBody {
   readonly value: unknown;
-  /** The paths of duplicate JSON keys. Empty unless requested. */
+  /** The paths of duplicate JSON keys. Empty unless `parseBody` was called with `findDuplicates`. */
   readonly duplicates: readonly string[];
   /** Duplicate YAML keys, as messages with line numbers. */
   readonly duplicateLines?: readonly string[] | undefined;

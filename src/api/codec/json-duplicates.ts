@@ -4,8 +4,8 @@
 const maxReported = 100;
 
 /**
- * Paths (`spec.replicas`, `spec.containers[1].name`) of repeated keys, each once, in document order.
- * `text` must be valid JSON: this scan checks nothing.
+ * Returns the paths (`spec.replicas`, `spec.containers[1].name`) of up to `maxReported` repeated keys, in document
+ * order. `text` must be valid JSON, because this scan does not check the syntax.
  */
 export function findDuplicateJsonFields(text: string): string[] {
   const scanner = new Scanner(text);

@@ -11,7 +11,11 @@ export interface ParsedYaml {
 /** The maximum number of duplicate keys reported. */
 const maxReported = 100;
 
-/** @throws Error with the line and column in its message. */
+/**
+ * Parses the first document of the text.
+ *
+ * @throws Error for invalid YAML or excessive alias expansion
+ */
 export function parseYaml(text: string): ParsedYaml {
   const { value, contents } = readDocuments(text)[0] ?? { value: null, contents: null };
   const duplicateLines: string[] = [];

@@ -25,7 +25,7 @@ export interface CustomKind {
   readonly schema: StructuralSchema;
   /** The `apiVersion` in which objects are stored. */
   readonly storageVersion: string;
-  /** Absent if versions differ only in `apiVersion`. */
+  /** Calls the conversion webhook. Absent if the CRD has none, in which case versions differ only in `apiVersion`. */
   readonly convert?: ConvertObjects | undefined;
   readonly scale: ScalePaths | undefined;
   /** Whether the CustomResourceDefinition is being deleted, in which case new objects are rejected. */

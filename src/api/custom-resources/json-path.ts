@@ -1,6 +1,7 @@
 /**
  * The JSONPath subset that CustomResourceDefinitions use: `.spec.a`, `.spec['a.b']`, `.items[0]`, `.items[*].name`,
- * `.conditions[?(@.type=="Ready")].status`, `..name`. Scale paths and selectable fields allow only the first two forms.
+ * `.conditions[?(@.type=="Ready")].status`, `..name`. Scale paths support only the first two forms, and selectable
+ * fields only the first.
  */
 
 type Step =
@@ -25,7 +26,7 @@ const quoted = /\[\s*(?:'((?:[^'\\]|\\.)*)'|"((?:[^"\\]|\\.)*)")\s*\]/y;
 const bracket = /\[\s*(\*|-?\d+|-?\d*:-?\d*)\s*\]/y;
 const filter = /\[\?\(\s*@([^=<>!]*?)\s*(?:(==|!=|<=|>=|<|>)\s*(.*?))?\s*\)\]/y;
 
-/** A leading dot may be missing. @throws JsonPathError */
+/** Parses a JSONPath. The leading dot is optional. @throws JsonPathError */
 export function parseJsonPath(text: string): JsonPath {
   const source = text.replace(/^\{(.*)\}$/s, '$1').replace(/^[$@]/, '');
   const steps: Step[] = [];
@@ -96,7 +97,10 @@ function literal(text: string): unknown {
   }
 }
 
-/** Returns undefined for an invalid path, so that a stored definition cannot crash the server. */
+/**
+ * Parses the path and returns the result of `use`. Returns undefined for an invalid path, so that a stored definition
+ * cannot crash the server.
+ */
 export function safeJsonPath<T>(text: string, use: (path: JsonPath) => T): T | undefined {
   try {
     return use(parseJsonPath(text));

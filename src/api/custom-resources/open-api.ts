@@ -33,7 +33,8 @@ export function openApiSchema(gvk: GroupVersionKind, schema: StructuralSchema, v
   const extension = {
     'x-kubernetes-group-version-kind': [{ group: gvk.group, kind: gvk.kind, version: gvk.version }],
   };
-  // Publish no properties, because OpenAPI v2 clients would reject all unlisted fields.
+  // A schema that preserves unknown fields is published without properties, because OpenAPI v2 clients would reject all
+  // unlisted fields.
   if (version === 2 && schema[preserve]) return { type: 'object', ...extension } as unknown as Schema;
   const published = publish(schema, version);
   const properties = { ...(published.properties as object), apiVersion, kind, metadata };

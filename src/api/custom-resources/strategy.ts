@@ -40,7 +40,7 @@ export function customStrategy(
   const hasStatus = version.subresources?.status !== undefined;
   const rules = ruleTree(schema);
   const whole: SchemaCheck = (value, before) => validateBySchema(value, schema, before);
-  /** Validates only the status, because a status update changes nothing else. */
+  /** Checks only the status against its schema, because a status update changes nothing else. */
   const statusOnly: SchemaCheck = ({ status }, before) =>
     validateBySchema(status, schema.properties?.status ?? {}, before && { value: before.value.status }).map(
       (error) => ({
@@ -62,7 +62,8 @@ export function customStrategy(
       ...validateScale(object, scale),
     ];
     if (!rules) return found;
-    // Skip the CEL rules after a type, size, enum or required-field error, because the rules rely on those constraints.
+    // Skip the CEL rules after a type, format, maximum-size, enum or required-field error, because the rules rely on
+    // those constraints.
     if (found.some(({ reason }) => blocking.has(reason))) return [...found, notChecked];
     return [...found, ...validateRules(value, schema, rules, before)];
   };
@@ -95,7 +96,7 @@ export function customStrategy(
     },
     warnings: finalizerWarnings,
     validateCreate: (object) => checked(object, validate(object, undefined)),
-    // Skip `check` if the spec is unchanged, so that a stored object can always be labeled and deleted.
+    // Skip `check` if the spec is unchanged, so that a stored object that fails it can still be labeled and deleted.
     validateUpdate: (object, old) => {
       const errors = validate(object, old);
       return sameJson(spec(object, hasStatus), spec(old, hasStatus)) ? errors : checked(object, errors);

@@ -1,6 +1,7 @@
 /**
  * The names of the built-in registry, as HOST:PORT. The leader publishes them in an annotation of the EndpointSlice
- * `default/kubernetes`, which every agent follows and caches. The default roles cannot write EndpointSlices. Pure.
+ * `default/kubernetes`, which every agent watches and caches. The `edit` and `admin` roles cannot write EndpointSlices,
+ * so their users cannot change the names. Pure.
  */
 import type { EndpointSlice } from '../generated/types/discovery-v1.ts';
 import { registryGroup } from './types.ts';

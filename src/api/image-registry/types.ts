@@ -59,7 +59,10 @@ export interface ImageRegistry extends RegistryObject {
 export interface RegistryCache {
   /** The host as it appears in image names: `docker.io`, `registry.example:5000`. */
   registry: string;
-  /** The registry's URL. Defaults to `https://` and its host. */
+  /**
+   * The registry's URL. Defaults to `https://` followed by `registry`, or to `https://registry-1.docker.io` for
+   * docker.io.
+   */
   server?: string;
   /**
    * A Secret in `kube-system`, as created by `kubectl create secret docker-registry`. If absent, pulls are anonymous.

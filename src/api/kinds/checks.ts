@@ -118,7 +118,7 @@ export function notNegativeFields(path: string, object: object | undefined, name
   return names.flatMap((name) => notNegative(`${path}.${name}`, record[name]));
 }
 
-/** Names of the members that are present. */
+/** Returns those of `names` that are set in the object. */
 export function present(object: object, names: readonly string[]): string[] {
   const record = object as Record<string, unknown>;
   return names.filter((name) => record[name] !== undefined && record[name] !== null);

@@ -15,12 +15,12 @@ export interface KindOptions {
   readonly namespaced: boolean;
   readonly shortNames?: readonly string[];
   readonly categories?: readonly string[];
-  /** Default: all. */
+  /** Defaults to `allVerbs`. */
   readonly verbs?: readonly string[];
   readonly subresources?: readonly SubresourceDefinition[];
   /** The columns between Name and Age. Defaults to none. */
   readonly columns?: readonly Column[];
-  /** The complete column list, for kinds where Age is absent or not last. */
+  /** The complete column list, for kinds whose columns do not start with the standard Name column and end with Age. */
   readonly allColumns?: readonly Column[];
   readonly unshown?: ResourceDefinition['unshown'];
   readonly rowOrder?: ResourceDefinition['rowOrder'];

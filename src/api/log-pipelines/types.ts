@@ -69,7 +69,7 @@ export interface LogPipelineSpec {
   /** The pod annotations to attach to events. */
   readonly annotations?: readonly string[];
   readonly rules?: readonly LogRule[];
-  /** `type` names the protocol; the rest depends on it. */
+  /** The destination. `type` names the protocol and determines the other settings. */
   readonly output: LogPipelineOutput;
 }
 

@@ -122,7 +122,7 @@ function prune(
     const gone = difference(named(type, fieldsOf(type, whole.object)), keep);
     pruned = toStored(withoutFields(type, whole.object, gone), version);
   }
-  // Keep items that still contain fields owned by another manager.
+  // Remove only the paths that this applier owned before, so that fields without an owner, such as defaults, are kept.
   const part = versions.convert(pruned, last.apiVersion)!;
   const gone = difference(
     named(seen.type, fieldsOf(seen.type, seen.object)),

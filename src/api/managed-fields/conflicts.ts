@@ -8,7 +8,7 @@ export interface Conflict {
   readonly path: readonly string[];
 }
 
-/** Further conflicts are counted but not listed. */
+/** The maximum number of conflicts listed in the error. Further conflicts are only counted. */
 const maxListedConflicts = 1000;
 
 /** Returns a 409 worded as in Kubernetes, because clients display it verbatim. */

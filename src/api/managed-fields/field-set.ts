@@ -120,7 +120,7 @@ export function equalSets(a: FieldSet, b: FieldSet): boolean {
   return count === 0;
 }
 
-/** Is the path in the set? */
+/** Whether the path is in the set. */
 export function hasPath(set: FieldSet, path: readonly string[]): boolean {
   let node = set;
   for (const element of path) {

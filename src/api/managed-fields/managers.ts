@@ -1,5 +1,6 @@
 /**
- * Encodes and decodes `metadata.managedFields`, which has one entry per manager, operation, version and subresource.
+ * Encodes and decodes `metadata.managedFields`, which has one entry per manager name, operation and subresource, and
+ * for the Update operation also per API version.
  */
 import type { ManagedFieldsEntry } from '../generated/types/meta-v1.ts';
 import { emptyFields, type FieldSet, isEmptySet, union } from './field-set.ts';
@@ -18,7 +19,7 @@ export interface Manager {
 export const maxUpdateManagers = 10;
 const oldUpdatesName = 'ancient-changes';
 
-/** Longer names are refused. */
+/** The maximum length of a field manager's name. */
 export const maxManagerNameLength = 128;
 export const maxSubresourceNameLength = 256;
 

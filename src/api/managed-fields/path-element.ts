@@ -7,7 +7,10 @@ import type { FieldSet, MutableFieldSet } from './field-set.ts';
 import { emptyFields, self } from './field-set.ts';
 import type { ListType } from './field-type.ts';
 
-/** Returns undefined if the item has none of the list's keys or has the wrong type. */
+/**
+ * Returns the path element that identifies a list item, or undefined if the item has none of the list's keys or has the
+ * wrong type.
+ */
 export function itemElement(type: ListType, item: unknown): string | undefined {
   if (type.mode === 'set') {
     return item === null || typeof item === 'object' || item === undefined ? undefined : `v:${JSON.stringify(item)}`;

@@ -11,7 +11,7 @@ export interface Address {
 export interface Prefix {
   /** The address as written, so host bits may be set. */
   readonly address: Address;
-  /** In bits. */
+  /** The prefix length in bits. */
   readonly length: number;
 }
 

@@ -66,7 +66,10 @@ export function claimNamesOf(pod: Pod): readonly string[] {
   return [...uses.flatMap(({ name }) => name ?? []), ...(extended ? [extended] : [])];
 }
 
-/** Each alternative of a request, under the name that allocation results give it. */
+/**
+ * Returns each alternative of a request with the name by which allocation results refer to it: `request` or
+ * `request/subrequest`.
+ */
 export function alternativesOf({ name, exactly, firstAvailable }: DeviceRequest): [string, ExactDeviceRequest][] {
   return exactly ? [[name, exactly]] : (firstAvailable ?? []).map((one) => [`${name}/${one.name}`, one]);
 }

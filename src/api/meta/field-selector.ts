@@ -9,7 +9,7 @@ export interface FieldTerm {
   readonly negated: boolean;
 }
 
-/** Empty: matches everything. */
+/** The terms of a field selector, all of which must hold. An empty list matches everything. */
 export type FieldTerms = readonly FieldTerm[];
 
 /**

@@ -17,7 +17,7 @@ export interface LabelRequirement {
   readonly values: readonly string[];
 }
 
-/** Empty: matches everything. */
+/** The requirements of a label selector, all of which must hold. An empty list matches everything. */
 export type LabelRequirements = readonly LabelRequirement[];
 
 type Labels = Readonly<Record<string, string>> | undefined;
@@ -67,7 +67,7 @@ export function fromLabelSelector(selector: LabelSelector | undefined | null): L
   return requirements;
 }
 
-/** False for an absent selector. */
+/** Whether the labels match the selector. An absent selector matches nothing. */
 export function selectorMatches(selector: LabelSelector | undefined | null, labels: Labels): boolean {
   const requirements = fromLabelSelector(selector);
   return requirements !== undefined && matchesLabels(requirements, labels);

@@ -1,4 +1,7 @@
-/** The labels that a node may set on itself. The others under kubernetes.io and k8s.io are the administrator's. */
+/**
+ * The labels under kubernetes.io that a node may set on itself, in addition to those in `ownLabelDomains`. All other
+ * labels under kubernetes.io and k8s.io are reserved for administrators.
+ */
 const ownLabels = new Set([
   'kubernetes.io/hostname',
   'kubernetes.io/arch',

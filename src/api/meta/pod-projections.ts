@@ -22,7 +22,7 @@ export interface TrustAnchors {
   readonly bundles: number;
   /** The certificates of the matching bundles, without duplicates. */
   readonly pem: string;
-  /** Why the certificates are not sent. */
+  /** Set if the certificates could not be sent, and holds the reason. */
   readonly problem?: string;
 }
 

@@ -22,7 +22,7 @@ interface SourceRule<Source> {
   readonly needs?: string;
 }
 
-/** The compiler demands a rule for every source in the schema. */
+/** Maps each source in the schema to its rule. The type makes a missing rule a compile error. */
 type SourceRules<Sources> = { readonly [Type in keyof Sources]-?: SourceRule<NonNullable<Sources[Type]>> };
 
 const secretRef = { secret: (source: { secretRef?: { name?: Name } | undefined }) => source.secretRef?.name };

@@ -149,12 +149,12 @@ export function subtractQuantities(a: Quantity, b: Quantity): Quantity {
   return { nanos: a.nanos - b.nanos, format: a.nanos === 0n ? b.format : a.format };
 }
 
-/** Thousandths (milli-CPU), rounded up. Exact up to 2^53. */
+/** Returns the quantity in thousandths, such as milli-CPU, rounded up. Exact up to 2^53. */
 export function milliValue(quantity: Quantity): number {
   return Number(divideUp(quantity.nanos, 1_000_000n));
 }
 
-/** Whole units (bytes), rounded up. Exact up to 2^53. */
+/** Returns the quantity in whole units, such as bytes, rounded up. Exact up to 2^53. */
 export function unitValue(quantity: Quantity): number {
   return Number(divideUp(quantity.nanos, nano));
 }

@@ -120,7 +120,7 @@ function mergeList(schemas: SchemaSet, schema: Schema, target: unknown[], patch:
     if (!isRecord(element)) throw new ApiError('BadRequest', `list ${name}: an element of the patch is not an object`);
     const directive = element[patchDirective];
     if (directive === undefined) elements.push(element);
-    // A single `replace` element applies to the whole list.
+    // An element with `$patch: replace` makes the patch replace the whole list.
     else if (directive === 'replace') replaces = true;
     else if (directive === 'delete') {
       const id = keyOf(element, key, name);

@@ -29,7 +29,7 @@ export interface Evaluator {
   counts(resource: string): boolean;
   usage(object: KubernetesObject, nowMs: number, context?: QuotaContext): Amounts;
   inScope(selector: ScopedResourceSelectorRequirement, object: KubernetesObject): boolean;
-  /** Why the object cannot be measured by a quota for these resources. */
+  /** Returns why a quota for these resources cannot measure the object, or undefined if it can. */
   problem?(object: KubernetesObject, resources: readonly string[]): string | undefined;
 }
 

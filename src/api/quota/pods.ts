@@ -16,7 +16,7 @@ const names = new Set(
     ' ',
   ),
 );
-/** A quota on one of these resources requires every container to specify it. */
+/** A quota on one of these resources requires every container to specify it, unless the pod has pod-level resources. */
 const demanded = ['cpu', 'limits.cpu', 'limits.memory', 'memory', 'requests.cpu', 'requests.memory'];
 const hugePages = 'hugepages-';
 
@@ -67,7 +67,10 @@ export const podEvaluator: Evaluator = {
   },
 };
 
-/** Quotas can limit only the requests of extended resources. */
+/**
+ * Whether the name is `requests.` followed by huge pages, a DeviceClass resource or an extended resource. A quota
+ * cannot restrict the limits of these resources.
+ */
 function isQuotaRequest(resource: string): boolean {
   if (!resource.startsWith('requests.')) return false;
   const name = resource.slice('requests.'.length);
@@ -96,8 +99,8 @@ function computeUsage(requests: Amounts, limits: Amounts): Amounts {
 }
 
 /**
- * False if the pod has finished, or if its deletion grace period has passed even though its node has not confirmed
- * that.
+ * False if the pod has finished, or if more than its deletion grace period has passed since its deletionTimestamp, even
+ * if its node has not confirmed that it stopped.
  */
 function mayRun({ status, metadata }: Pod, nowMs: number): boolean {
   if (status?.phase === 'Failed' || status?.phase === 'Succeeded') return false;

@@ -102,7 +102,7 @@ export class SchemaSet {
 
 let loaded: SchemaSet | undefined;
 
-/** Read from disk on first use. */
+/** Returns the schemas of the built-in kinds, which are read from disk on first use. */
 export function builtInSchemas(): SchemaSet {
   loaded ??= new SchemaSet(JSON.parse(readFileSync(new URL('../generated/schemas.json', import.meta.url), 'utf8')));
   return loaded;

@@ -37,7 +37,10 @@ type VolumeSources = Partial<Record<(typeof unsupportedSources)[number], unknown
   readonly iscsi?: Pick<NonNullable<Volume['iscsi']>, 'chapAuthDiscovery'> | undefined;
 };
 
-/** Accepts a pod's volume or a PersistentVolume's spec. */
+/**
+ * Returns warnings for unsupported volume sources and settings. `volume` is a pod's volume or a PersistentVolume's
+ * spec.
+ */
 export function unsupportedVolumeFields(volume: VolumeSources, field: string): string[] {
   return [
     ...unsupportedSources

@@ -10,7 +10,7 @@ export type MetaVersion = 'v1' | 'v1beta1';
 export interface TableOptions {
   /** Default Metadata. */
   readonly includeObject?: IncludeObject | undefined;
-  /** Wall clock, for ages. */
+  /** The current wall-clock time, used to compute ages. */
   readonly nowMs: number;
   /** Whether to include the column definitions. A watch sends them only with its first event. Defaults to true. */
   readonly withHeaders?: boolean | undefined;

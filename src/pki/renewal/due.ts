@@ -5,7 +5,10 @@ import type { X509Certificate } from 'node:crypto';
 const renewAfterShare = 2 / 3;
 /** The maximum jitter as a share of the lifetime, so that members created together do not all renew at once. */
 const spreadShare = 1 / 12;
-/** With only this share of the lifetime left, renewal has been failing for long, and an operator must be alerted. */
+/**
+ * When only this share of the lifetime is left, renewal has been failing for a long time, and an operator must be
+ * alerted.
+ */
 const alarmShare = 1 / 6;
 
 type Validity = Pick<X509Certificate, 'validFrom' | 'validTo'>;

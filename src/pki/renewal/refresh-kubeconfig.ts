@@ -9,7 +9,10 @@ const fields = [
   ['client-key-data', 'keyFile'],
 ] as const;
 
-/** Returns true if the file was changed. A file with more than one cluster or user is not touched. */
+/**
+ * Returns true if the file was changed. The file is left unchanged unless it embeds exactly one CA, one client
+ * certificate and one key.
+ */
 export function refreshKubeconfig(path: string, files: CertificateFiles): boolean {
   if (!existsSync(path)) return false;
   const before = readFileSync(path, 'utf8');

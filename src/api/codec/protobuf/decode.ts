@@ -188,7 +188,7 @@ function readValue(schemas: SchemaSet, type: string, reader: BinaryReader, depth
   }
 }
 
-/** The fields of a small message of scalars: varints as numbers, everything else as text. */
+/** Reads a small message of scalars, by field number: varints as numbers, and length-delimited fields as text. */
 function readFields(reader: BinaryReader): Map<number, string | number> {
   const fields = new Map<number, string | number>();
   eachField(new BinaryReader(reader.bytes()), (number, wireType, inner) => {

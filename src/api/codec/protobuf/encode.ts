@@ -54,7 +54,7 @@ export function messageWithin(answer: Uint8Array): Uint8Array {
   return answer.subarray(at + 1, answer.length - emptyStrings);
 }
 
-/** A message without envelope: an item of a list. */
+/** Encodes an object as a bare message without the envelope, as needed for the items of a list. */
 export function encodeMessage(definition: string, object: object): Buffer {
   return written(() => messageWriter(definition)(writer, object as Fields));
 }
@@ -77,7 +77,7 @@ export function encodeListEnvelope(
   return { head, tail: written(envelopeEnd) };
 }
 
-/** Tag and length of one item of a list. */
+/** Returns the tag and length prefix for a list item of the given size in bytes. */
 export function listItemHead(bytes: number): Buffer {
   return written(() => {
     writer.varint(bytes);

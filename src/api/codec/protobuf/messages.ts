@@ -13,7 +13,7 @@ export interface MessageField {
   readonly repeated: boolean;
   /** Whether the field is a map from string to `type`. */
   readonly map: boolean;
-  /** Whether its fields are inlined into the enclosing JSON object. */
+  /** Whether the fields of this field's message are inlined into the enclosing JSON object. */
   readonly inline: boolean;
   /** Whether the field is a Go pointer, for which zero differs from absent. */
   readonly pointer: boolean;

@@ -7,7 +7,10 @@ const preserve = 'x-kubernetes-preserve-unknown-fields';
 const keepAll: StructuralSchema = { [preserve]: true };
 const resourceFields = new Set(['apiVersion', 'kind', 'metadata']);
 
-/** Prunes in place and returns the removed paths. The resource's apiVersion, kind and metadata are always kept. */
+/**
+ * Prunes in place and returns the paths of up to `maxReported` removed fields. The resource's apiVersion, kind and
+ * metadata are always kept.
+ */
 export function prune(value: JsonObject, schema: StructuralSchema): string[] {
   const dropped: string[] = [];
   pruneObject(value, { ...schema, 'x-kubernetes-embedded-resource': true }, '', dropped);

@@ -9,7 +9,7 @@ import { signerNameProblems } from '../certificate-signing-request/signer-name.t
 
 const maxBundleBytes = 1024 * 1024;
 
-/** Checks the part after the signer's prefix. `validateSigner` checks the prefix. */
+/** Checks the part of a bundle's name after the signer's prefix. `validateSigner` checks the prefix. */
 export function bundleNameProblem(name: string): string | undefined {
   return dns1123Subdomain(name.slice(name.lastIndexOf(':') + 1));
 }

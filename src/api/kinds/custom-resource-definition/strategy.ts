@@ -31,7 +31,8 @@ export const customResourceDefinitionStrategy = typedStrategy<CustomResourceDefi
   },
   prepareForUpdate(definition, old) {
     keepStatus(definition, old);
-    // A version stays in storedVersions until a storage migration removes it.
+    // Add the storage version to storedVersions. Only a write to the status, normally after a storage migration,
+    // removes a version from that list.
     const stored = storedVersion(definition);
     const versions = definition.status?.storedVersions ?? [];
     if (stored !== undefined && !versions.includes(stored)) {

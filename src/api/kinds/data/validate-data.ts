@@ -16,7 +16,10 @@ export function validateKeys(data: Data, field: string): FieldError[] {
   });
 }
 
-/** `field` is the path for the error. Kubernetes uses `[]` for the whole object. */
+/**
+ * Checks the total size of the values. `field` is the path reported in the error, where Kubernetes uses `[]` for the
+ * whole object.
+ */
 export function validateSize(field: string, text: Data, base64: Data): FieldError[] {
   let bytes = 0;
   for (const value of Object.values(text ?? {})) bytes += Buffer.byteLength(value);

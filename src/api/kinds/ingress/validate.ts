@@ -105,7 +105,10 @@ function validateBackend({ resource, service }: IngressBackend, field: string): 
   return errors;
 }
 
-/** Also used for the parameters of IngressClasses. */
+/**
+ * Validates a reference by API group, kind and name, as used by resource backends and by the parameters of
+ * IngressClasses.
+ */
 export function validateTypedReference(
   { apiGroup, kind, name }: Partial<TypedLocalObjectReference>,
   field: string,

@@ -50,7 +50,7 @@ function validateOperations(match: MatchResources | undefined, field: string): F
   return named.flatMap((operation) => oneOf(`${field}.resourceRules.operations`, operation, operations));
 }
 
-/** Each type of patch has an expression in a field of its own. */
+/** Maps each patchType to the field that holds its expression. */
 const expressionFields = { ApplyConfiguration: 'applyConfiguration', JSONPatch: 'jsonPatch' } as const;
 
 function validateMutation(mutation: Mutation, field: string, environment: CelEnvironment): FieldError[] {

@@ -67,7 +67,7 @@ export const nodeStrategy = typedStrategy<Node>({
 
 function validateTaints(taints: readonly Taint[] | undefined): FieldError[] {
   const seen = new Set<string>();
-  // Kubernetes uses this path in errors, although the field is `spec.taints`.
+  // Kubernetes reports these errors under `metadata.taints`, although the field is `spec.taints`.
   return each('metadata.taints', taints, (taint, field) => {
     const id = `${taint.key}:${taint.effect}`;
     const repeated = seen.has(id);

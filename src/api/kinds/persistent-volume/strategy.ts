@@ -33,7 +33,7 @@ export const persistentVolumeStrategy = typedStrategy<PersistentVolume>({
   },
   warnings: persistentVolumeWarnings,
   validate: validatePersistentVolume,
-  // Checked only on create, so that stored volumes can still be updated and deleted.
+  // The iSCSI fields are checked only on create, so that stored volumes can still be updated and deleted.
   validateCreate: ({ spec }) => (spec?.iscsi ? validateIscsi(spec.iscsi, 'spec.iscsi') : []),
   validateUpdate: validatePersistentVolumeUpdate,
   validateStatusUpdate: () => [],

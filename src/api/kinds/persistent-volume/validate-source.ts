@@ -43,7 +43,7 @@ const hostPathTypes = [
 ];
 const maxDriverLength = 63;
 
-/** The sources that a spec has, by name. */
+/** Returns the volume sources that are set in the spec, keyed by field name. */
 export function givenSources(spec: PersistentVolumeSpec): Record<string, unknown> {
   const record = spec as Record<string, unknown>;
   return Object.fromEntries(Object.keys(sources).flatMap((name) => (record[name] ? [[name, record[name]]] : [])));

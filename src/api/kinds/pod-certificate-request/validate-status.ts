@@ -16,7 +16,7 @@ const maxChainBytes = 100 * 1024;
 const maxClockSkewMs = 5 * 60_000;
 const refreshMarginMs = 10 * 60_000;
 
-/** Undefined while the request is pending. */
+/** Returns the request's outcome, or undefined while it is pending. */
 export function outcomeOf({ status }: Request): (typeof outcomes)[number] | undefined {
   return outcomes.find((type) => isConditionTrue(status?.conditions, type));
 }

@@ -7,7 +7,7 @@ import { certificatePaths } from './validate-certificate-sources.ts';
 
 interface PlacedPath {
   readonly path: string;
-  /** Empty if the volume has only one source. */
+  /** The projected source that the path comes from. Empty if the volume is not a projected volume. */
   readonly source: string;
 }
 

@@ -94,8 +94,8 @@ function validateFilePath(field: string, path: string | undefined): FieldError[]
 }
 
 /**
- * Rejects a podCertificate or clusterTrustBundle path that another file of the volume also uses. Overlaps among the
- * other sources only cause a warning.
+ * Rejects a podCertificate or clusterTrustBundle path that is used twice, or that a Secret, ConfigMap or downward API
+ * source of the volume also uses. All other overlaps only cause a warning.
  */
 function validateDistinctPaths(sources: readonly VolumeProjection[], field: string): FieldError[] {
   const own = sources.flatMap(({ podCertificate, clusterTrustBundle }) => [

@@ -13,7 +13,10 @@ interface FileSource {
   readonly items?: readonly { readonly path?: string | undefined; readonly mode?: number | undefined }[] | undefined;
 }
 
-/** Adds to the checks that `validateVolumes` makes on Secret and ConfigMap volumes. */
+/**
+ * Rejects reserved file paths in all of these volume types, and negative file modes in downward API volumes and
+ * projected sources. `validateVolumes` checks the other modes.
+ */
 export function validateVolumeFiles(volume: Volume, field: string): FieldError[] {
   const { secret, configMap } = volume;
   const paths = [...placed({ secret, configMap }, field), ...otherSources(volume, field)].flatMap(([at, { items }]) =>
@@ -23,8 +26,8 @@ export function validateVolumeFiles(volume: Volume, field: string): FieldError[]
 }
 
 /**
- * Returns the errors for modes above 0777. They only cause warnings, because the agent applies only the permission
- * bits. A mode mistakenly written in decimal, such as 644, sets other bits.
+ * Returns the errors for modes outside 0 to 0777 in downward API volumes and projected sources. A mode above 0777, such
+ * as 644 mistakenly written in decimal, only causes a warning, because the agent applies only the permission bits.
  */
 export function toleratedModeErrors(volume: Volume, field: string): FieldError[] {
   return modeErrors(volume, field, permissionBits);

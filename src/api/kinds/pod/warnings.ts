@@ -26,7 +26,9 @@ type Warnings = string[];
 
 const inBytes = ['memory', 'ephemeral-storage'];
 
-/** The field paths used in warnings: `spec` for a pod, `spec.template.spec` for a Deployment. */
+/**
+ * The field paths used in warnings. For example, `spec` is "spec" for a pod and "spec.template.spec" for a Deployment.
+ */
 interface Place {
   readonly spec: string;
   readonly annotations: string;

@@ -44,8 +44,8 @@ export function alignClusterIps(service: Service, old: Service | undefined): voi
 }
 
 /**
- * Drops the fields that the new type does not use. A field that the client just changed is kept, so that validation
- * reports it.
+ * Drops the fields that the Service's new type does not use. A field that the client just changed is kept, so that
+ * validation reports it.
  */
 export function dropUnused(service: Service, old: Service): void {
   const { spec } = service;

@@ -67,7 +67,10 @@ export function reportToCondition({ served, inUse }: PortReport): NodeCondition 
   };
 }
 
-/** A node that has never reported, such as one with an older agent, serves nothing. */
+/**
+ * Parses the port report in a Node's condition. A node that has never reported, such as one with an older agent, counts
+ * as serving no ports.
+ */
 export function reportOf({ status }: Node): PortReport {
   const message = status?.conditions?.find(({ type }) => type === reportCondition)?.message ?? '';
   const usedBy = (user: PortUser) => section(message, `In use ${portUsers[user]}`);

@@ -11,7 +11,10 @@ export const registry = createKindRegistry({ mutatingAdmissionPolicies: true });
 export const nowMs = Date.parse('2026-01-02T00:00:00Z');
 export const context: StrategyContext = { user: { name: 'alice', groups: ['dev'] }, nowMs };
 
-/** `name`: a kind (`Job`), with its apiVersion where there are several (`autoscaling/v1 HorizontalPodAutoscaler`). */
+/**
+ * Returns the definition of a kind. `name` is the kind (`Job`), preceded by its apiVersion if there are several
+ * (`autoscaling/v1 HorizontalPodAutoscaler`).
+ */
 export function kind(name: string): ResourceDefinition {
   const [first = '', second] = name.split(' ');
   const found = registry.definitions.find((one) =>
@@ -61,7 +64,7 @@ export function causes(name: string, object: KubernetesObject): string[] {
   return errors.map((error) => `${error.field} ${error.reason.replace('FieldValue', '')}`);
 }
 
-/** Applies an update. Returns the resulting object and the fields that validation rejects. */
+/** Applies an update. Returns the resulting object and the fields that the strategy's `validateUpdate` rejects. */
 export function update(name: string, before: KubernetesObject, alter: (object: KubernetesObject) => void) {
   const { strategy } = kind(name);
   const old = create(name, before);

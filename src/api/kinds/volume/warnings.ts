@@ -20,7 +20,7 @@ export const oldVolumes: Readonly<Record<string, string>> = {
   rbd: 'deprecated in v1.28, non-functional in v1.31+',
 };
 
-/** `field` is the path of the volume. */
+/** Warns if the volume is of a removed or disabled type. `field` is the path of the volume. */
 export function oldVolumeWarnings(volume: object, field: string): string[] {
   return Object.keys(volume).flatMap((source) => {
     if (!Object.hasOwn(oldVolumes, source)) return [];
