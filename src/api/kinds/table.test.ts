@@ -28,7 +28,7 @@ describe.each(rows.map((row) => [row.kind, row] as const))('%s', (_, row) => {
     },
   );
 
-  test('updates are rejected for exactly the immutable fields', () => {
+  test('an update that changes immutable fields is rejected for those fields, and other updates are accepted', () => {
     for (const [parts, ...fields] of row.fixed ?? []) {
       const changed = update(row.kind, object(), (current) => {
         const wanted = create(row.kind, object(parts));

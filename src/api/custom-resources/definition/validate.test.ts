@@ -109,7 +109,7 @@ describe('CEL rules in a CustomResourceDefinition', () => {
     expect(found.at(-1)).toContain('estimated rule cost total for entire OpenAPIv3 schema exceeds budget');
   });
 
-  it('estimates matches() as cheap when called as a function, and by input size when called as a method', () => {
+  it('accepts matches() on a URL path when called as a function, and rejects it as too expensive when called as a method', () => {
     const link = { type: 'string', maxLength: 300 };
     const withRule = (rule: string) => specOf({ a: { ...link, 'x-kubernetes-validations': [{ rule }] } });
     expect(problems(withRule("matches(url(self).getEscapedPath(), '^/v[0-9]+$')"))).toEqual([]);

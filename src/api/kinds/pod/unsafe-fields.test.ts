@@ -50,7 +50,7 @@ describe('unsafe or unusable pod fields', () => {
       { env: [{ name: 'A', valueFrom: { fileKeyRef: { volumeName: 'v', path: '../a', key: 'A' } } }] },
       withVolume({ emptyDir: {} }),
     ],
-  ])('%s (%#) is refused in pods and templates', (message, container, spec) => {
+  ])('pods and templates are refused with "%s" (case %#)', (message, container, spec) => {
     const refused = expect.stringContaining(message);
     expect(findings('Pod', podOf(container, spec))).toContainEqual(refused);
     const template = { spec: specOf(container, spec) };
@@ -90,7 +90,7 @@ test.each([
   ['items[0].mode', {}, secretItem({ mode: 644 })],
   ['hostnames[0]', {}, { hostAliases: [{ ip: '192.0.2.1', hostnames: ['My_Host'] }] }],
   ['dnsConfig.searches[0]', {}, { dnsConfig: { searches: ['Example.ORG'] } }],
-])('%s (%#) is accepted with a warning', (message, container, spec) => {
+])('a pod is accepted with the warning "%s" (case %#)', (message, container, spec) => {
   const pod = podOf(container, spec);
   expect(findings('Pod', pod)).toEqual([]);
   expect(kind('Pod').strategy.warnings!(create('Pod', pod), undefined)).toContainEqual(

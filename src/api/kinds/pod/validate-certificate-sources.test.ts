@@ -9,7 +9,7 @@ function errors(...sources: object[]): string[] {
   return findings('Pod', { spec });
 }
 
-test('a certificate and bundles chosen by name and by signer share a volume', () => {
+test('a podCertificate and clusterTrustBundles chosen by name and by signer may share a volume', () => {
   expect(
     errors(
       { podCertificate: { ...certificate, maxExpirationSeconds: 3600, userAnnotations: { 'example.com/a': 'b' } } },

@@ -81,7 +81,7 @@ test('with perDeviceNodeSelection, each device needs exactly one of nodeName, no
   ]);
 });
 
-test('a slice cannot have both counters and devices, and taints halve the device limit', () => {
+test('a slice cannot have both counters and devices, and 65 devices are too many only if they have taints', () => {
   const sharedCounters = [{ name: 's', counters }];
   expect(causes('ResourceSlice', slice({ sharedCounters }))).toEqual([]);
   expect(ofDevice({}, { sharedCounters })).toEqual(['spec Invalid']);
