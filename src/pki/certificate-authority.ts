@@ -158,11 +158,11 @@ async function sign(
   for (const ip of ips) if (isIP(ip) === 0) throw new RangeError(`issue a certificate: "${ip}" is not an IP address`);
   const lifeMs = days * dayMs;
   if (!(lifeMs >= shortestLifeMs))
-    throw new RangeError(`issue a certificate: it would live for ${days} days, at least a minute is needed`);
+    throw new RangeError(`issue a certificate: a lifetime of ${days} days is too short: it must be at least a minute`);
   const nowMs = Date.now();
   const authorityEndsMs = ca.certificate.notAfter.getTime();
   if (authorityEndsMs <= nowMs)
-    throw new Error(`the CA "${ca.certificate.subject}" has expired at ${ca.certificate.notAfter.toISOString()}`);
+    throw new Error(`the CA "${ca.certificate.subject}" expired at ${ca.certificate.notAfter.toISOString()}`);
   const alternativeNames: x509.JsonGeneralNames = [
     ...dnsNames.map((value) => ({ type: 'dns', value }) as const),
     ...ips.map((value) => ({ type: 'ip', value }) as const),

@@ -20,7 +20,7 @@ interface Kind {
 const texts = (description: string): JSONSchemaProps => ({ type: 'array', description, items: { type: 'string' } });
 const bytes = (description: string): JSONSchemaProps => ({ type: 'integer', format: 'int64', description });
 const repository = text('The repository, without the namespace.');
-const digest = text('Its digest, as sha256:…');
+const digest = text('The digest of the content, such as sha256:…');
 const age = ['Age', '.metadata.creationTimestamp', 'date'] as const;
 
 const kinds: readonly Kind[] = [
@@ -31,12 +31,14 @@ const kinds: readonly Kind[] = [
       {
         repository,
         digest,
-        mediaType: text('What kind of manifest it is.'),
+        mediaType: text('The media type of the manifest.'),
         sizeBytes: bytes('Size of the manifest itself.'),
-        manifest: text('The manifest as it was pushed: gzip, base64.'),
+        manifest: text('The manifest as it was pushed, gzip-compressed and base64-encoded.'),
         blobs: texts('Digests of config and layers.'),
         manifests: texts('Digests of the manifests in an index.'),
-        subject: text('Digest of what it is about.'),
+        subject: text(
+          'The digest of the manifest that this one refers to, such as the image that a signature belongs to.',
+        ),
       },
       { required: ['repository', 'digest', 'mediaType', 'sizeBytes', 'manifest'] },
     ),
@@ -46,7 +48,7 @@ const kinds: readonly Kind[] = [
     kind: 'ImageTag',
     spec: record(
       'A tag in a repository of the registry.',
-      { repository, tag: text('The tag.'), digest: text('Digest of the manifest that it stands for.') },
+      { repository, tag: text('The tag.'), digest: text('The digest of the manifest that the tag points to.') },
       { required: ['repository', 'tag', 'digest'] },
     ),
     columns: [['Repository', '.spec.repository'], ['Tag', '.spec.tag'], ['Digest', '.spec.digest'], age],
@@ -61,10 +63,11 @@ const kinds: readonly Kind[] = [
         nodes: texts('The nodes that keep a copy.'),
         holds: {
           type: 'array',
-          description: 'Pushes under way that count on it.',
+          description:
+            'Pushes in progress that use the blob. They keep it from being deleted before a manifest references it.',
           items: record('A push.', {
             repository,
-            since: text('When a client last made sure that it is there.', { format: 'date-time' }),
+            since: text('When a client last confirmed that the blob exists.', { format: 'date-time' }),
           }),
         },
       },
@@ -80,37 +83,47 @@ const kinds: readonly Kind[] = [
       copies: {
         type: 'integer',
         format: 'int32',
-        description: 'On so many nodes each layer is kept, or on all where there are fewer.',
+        description: 'The number of nodes that store each layer. If there are fewer nodes, all of them store it.',
         minimum: 1,
         maximum: 9,
         default: defaultCopies,
       },
       caches: {
         type: 'array',
-        description: 'Other registries of which images are kept here, so that they are asked once for all nodes.',
+        description:
+          'Upstream registries whose images the cluster caches, so that each image is downloaded once for all nodes.',
         maxItems: 50,
         items: record(
           'A registry.',
           {
-            registry: text('As images name it, such as docker.io.', {
+            registry: text('The host of the registry as it appears in image names, such as docker.io.', {
               pattern: '^[a-z0-9.-]+(:[0-9]+)?$',
               maxLength: 100,
             }),
-            server: text('Its address, where that is another one than https:// and its name.', {
-              pattern: '^https?://[^/]+$',
-              maxLength: 200,
-            }),
-            secret: text(
-              'A Secret of kube-system with the account that is used, of the type kubernetes.io/dockerconfigjson.',
+            server: text(
+              'The URL of the registry. Defaults to https:// followed by its host, or to https://registry-1.docker.io for docker.io.',
+              {
+                pattern: '^https?://[^/]+$',
+                maxLength: 200,
+              },
             ),
-            ca: text("Certificates in PEM that are trusted for it, besides those of the master's machine.", {
-              pattern: '-----BEGIN CERTIFICATE-----',
-              maxLength: 65_536,
-            }),
-            maxSize: text('What its images may take; those that were not used for longest go first.', {
-              default: defaultCacheSize,
-              pattern: '^[0-9]+([.][0-9]+)?(k|M|G|T|Ki|Mi|Gi|Ti)?$',
-            }),
+            secret: text(
+              'The name of a Secret in kube-system, of type kubernetes.io/dockerconfigjson, with the credentials for this registry.',
+            ),
+            ca: text(
+              'CA certificates in PEM format that masters trust when they connect to this registry, in addition to the CAs that their host trusts.',
+              {
+                pattern: '-----BEGIN CERTIFICATE-----',
+                maxLength: 65_536,
+              },
+            ),
+            maxSize: text(
+              'The size limit for all images cached from this registry. The least recently used images are evicted first.',
+              {
+                default: defaultCacheSize,
+                pattern: '^[0-9]+([.][0-9]+)?(k|M|G|T|Ki|Mi|Gi|Ti)?$',
+              },
+            ),
           },
           { required: ['registry'] },
         ),
@@ -126,7 +139,12 @@ export const registryDefinitions: readonly CustomResourceDefinition[] = kinds.ma
   const { kind, spec, columns, only } = one;
   const singular = kind.toLowerCase();
   const plural = one.plural ?? `${singular}s`;
-  const onlyRule = [{ rule: `self.metadata.name == '${only}'`, message: `there is one, and its name is "${only}"` }];
+  const onlyRule = [
+    {
+      rule: `self.metadata.name == '${only}'`,
+      message: `the name must be "${only}", because a cluster has only one ${kind}`,
+    },
+  ];
   const own = { apiVersion: { type: 'string' }, kind: { type: 'string' }, metadata: { type: 'object' } };
   return {
     apiVersion: 'apiextensions.k8s.io/v1',

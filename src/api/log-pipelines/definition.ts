@@ -32,88 +32,96 @@ const expression = record(
   {
     key: field('A label.'),
     operator: text('In, NotIn, Exists or DoesNotExist.', { enum: ['In', 'NotIn', 'Exists', 'DoesNotExist'] }),
-    values: names('For In and NotIn.'),
+    values: names('The label values, for the operators In and NotIn.'),
   },
   {
     required: ['key', 'operator'],
     ...rules([
       "(self.operator in ['In', 'NotIn']) == (has(self.values) && size(self.values) > 0)",
-      'values: needed for In and NotIn, and only for them',
+      'values is required for the operators In and NotIn, and forbidden for the others',
     ]),
   },
 );
 
-const selector = record('By labels; all must hold.', {
+const selector = record('Selects pods by label. A pod must meet all requirements.', {
   matchLabels: { type: 'object', additionalProperties: { type: 'string' }, description: 'Labels and their values.' },
   matchExpressions: { type: 'array', items: expression, maxItems: maxNames, description: 'Other requirements.' },
 });
 
-const pods = record('Whose logs. Absent: those of all pods that the pipeline may see.', {
+const pods = record('Selects the pods whose logs are sent. Defaults to all pods that the pipeline may read.', {
   selector,
-  namespaces: names(`Only these; for pipelines in ${logSystemNamespace}.`),
+  namespaces: names(`Only pods in these namespaces. Allowed only for pipelines in ${logSystemNamespace}.`),
   excludedNamespaces: names('Not these.'),
   containers: names('Only containers of these names.'),
 });
 
 const parse = record(
-  'How lines become events with fields. A pod may name its own format by the annotation trimast.io/logs.',
+  'How log lines are parsed into events with fields. A pod may override the format with the annotation trimast.io/logs.',
   {
-    format: text('java, python, go and nodejs: text, with stack traces as one event.', { enum: [...logFormats] }),
+    format: text(
+      'The log format. The formats java, python, go and nodejs are plain text in which each stack trace is one event.',
+      { enum: [...logFormats] },
+    ),
     pattern: pattern('For the format regex: its named groups, (?P<name>...), become fields.'),
-    firstLine: pattern('Lines that do not match belong to the event before.'),
+    firstLine: pattern(
+      'Matches the first line of an event. Lines that do not match are appended to the previous event.',
+    ),
   },
   rules([
     "has(self.pattern) == (has(self.format) && self.format == 'regex')",
-    'pattern: needed for the format regex, and only for it',
+    'pattern is required for the format regex, and forbidden for the other formats',
   ]),
 );
 
 const rule = record(
-  'One step. Exactly one of drop, mask, rename and discard.',
+  'One transformation. Exactly one of drop, mask, rename and discard must be set.',
   {
-    drop: field('A field that goes: user.password.'),
+    drop: field('The path of a field to remove, such as user.password.'),
     mask: record(
-      'What matches is replaced.',
+      'Replaces text that matches a pattern.',
       {
-        pattern: pattern('What is to be hidden.'),
+        pattern: pattern('The text to replace.'),
         field: field('Only in this field. Absent: in the text and in every field.'),
-        with: text('What stands there then. Default ***.', { maxLength: 253 }),
+        with: text('The replacement text. Defaults to ***.', { maxLength: 253 }),
       },
       { required: ['pattern'] },
     ),
     rename: record(
-      'A field gets another name.',
+      'Renames a field.',
       { from: field('Its name.'), to: field('Its new name.') },
       { required: ['from', 'to'] },
     ),
     discard: record(
-      'Events that are not sent.',
-      { pattern: pattern('What they have in them.'), field: field('In this field. Absent: in their text.') },
+      'Discards events that match a pattern.',
+      {
+        pattern: pattern('The text that a discarded event contains.'),
+        field: field('The field to search. Defaults to the text of the event.'),
+      },
       { required: ['pattern'] },
     ),
   },
   rules([
     '[has(self.drop), has(self.mask), has(self.rename), has(self.discard)].filter(x, x).size() == 1',
-    'each rule has exactly one of drop, mask, rename and discard: make a rule of its own of each',
+    'a rule must have exactly one of drop, mask, rename and discard; use a separate rule for each',
   ]),
 );
 
 const spec = record(
-  'What is wanted.',
+  'The logs to collect, how to transform them, and where to send them.',
   {
     sources: {
       type: 'array',
       items: { type: 'string', enum: [...logSources] },
       maxItems: logSources.length,
       description:
-        'pods (the default); node: journal, system logs, Trimast itself; audit: of the API server; events: of Kubernetes; received: what other agents send to the nodes.',
+        'The logs to send. pods (the default): container logs; node: the journal, system logs and the logs of Trimast; audit: the audit log of the API server; events: Kubernetes Events; received: logs that other log shippers send to the nodes.',
     },
     nodeFiles: names(
-      `Files of nodes, for the source node; file names may have * and ?. Default ${usualNodeFiles.join(', ')}.`,
+      `The files that the source node reads on each node. File names may contain * and ?. Defaults to ${usualNodeFiles.join(', ')}.`,
     ),
     pods,
     parse,
-    annotations: names('Annotations of pods that go with their events.'),
+    annotations: names('The names of the pod annotations to attach to events.'),
     rules: {
       type: 'array',
       items: rule,
@@ -128,8 +136,8 @@ const spec = record(
   { required: ['output'] },
 );
 
-const status = record('Whether it delivers.', {
-  message: text('In one sentence.'),
+const status = record('The delivery status of the pipeline.', {
+  message: text('A short summary of the status.'),
   dropped: record('Events that the receiver refused permanently, or that a node deleted before they were sent.', {
     events: { type: 'integer', format: 'int64', description: 'The total of all nodes.' },
     node: text('The node of the latest drop.'),
@@ -178,7 +186,7 @@ export const logPipelineDefinition: CustomResourceDefinition = {
         schema: {
           openAPIV3Schema: {
             type: 'object',
-            description: `Sends logs of pods somewhere. In ${logSystemNamespace} it sees all pods, elsewhere those of its namespace.`,
+            description: `Sends logs to a destination. A pipeline in ${logSystemNamespace} may read the logs of all pods, and any other only those of its own namespace.`,
             required: ['spec'],
             properties: {
               apiVersion: { type: 'string' },

@@ -16,28 +16,34 @@ const approval = 'https://github.com/kubernetes-csi/external-snapshotter/pull/';
 const quantity =
   '^(\\+|-)?(([0-9]+(\\.[0-9]*)?)|(\\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\\+|-)?(([0-9]+(\\.[0-9]*)?)|(\\.[0-9]+))))?$';
 
-const readyToUse: JSONSchemaProps = { type: 'boolean', description: 'Volumes can be made of it.' };
-const deletionPolicy = text('What becomes of the snapshot in its storage when the VolumeSnapshot is deleted.', {
-  enum: ['Delete', 'Retain'],
-});
+const readyToUse: JSONSchemaProps = {
+  type: 'boolean',
+  description: 'Whether volumes can be created from the snapshot.',
+};
+const deletionPolicy = text(
+  'Whether the snapshot in the storage system is deleted or retained when its VolumeSnapshot is deleted.',
+  {
+    enum: ['Delete', 'Retain'],
+  },
+);
 
 const snapshot: JSONSchemaProps = {
-  description: 'A snapshot of a volume that a user wants to have.',
+  description: 'A request for a snapshot of a volume.',
   required: ['spec'],
   properties: {
     spec: record(
-      'What is wanted.',
+      'The desired snapshot.',
       {
         source: record(
           'Of what.',
           {
             persistentVolumeClaimName: fixedText(
               'persistentVolumeClaimName',
-              'A claim of the same namespace: a snapshot of its volume is taken.',
+              'The name of a claim in the same namespace, whose volume is snapshotted.',
             ),
             volumeSnapshotContentName: fixedText(
               'volumeSnapshotContentName',
-              'A VolumeSnapshotContent that stands for a snapshot that exists.',
+              'The name of a VolumeSnapshotContent that represents an existing snapshot.',
             ),
           },
           eitherOf(
@@ -53,24 +59,24 @@ const snapshot: JSONSchemaProps = {
       },
       { required: ['source'] },
     ),
-    status: record('What there is.', {
+    status: record('The current state of the snapshot.', {
       boundVolumeSnapshotContentName: text(
-        'The VolumeSnapshotContent. It counts only if that names this VolumeSnapshot, too.',
+        'The name of the bound VolumeSnapshotContent. The binding is valid only if that object also names this VolumeSnapshot.',
       ),
-      creationTime: text('Of which moment the data is.', { format: 'date-time' }),
+      creationTime: text('The point in time that the snapshot captures.', { format: 'date-time' }),
       error,
       readyToUse,
-      restoreSize: text('How large a volume made of it is at least.', {
+      restoreSize: text('The minimum size of a volume created from the snapshot.', {
         pattern: quantity,
         'x-kubernetes-int-or-string': true,
       }),
-      volumeGroupSnapshotName: text('The VolumeGroupSnapshot that it is part of.'),
+      volumeGroupSnapshotName: text('The VolumeGroupSnapshot that the snapshot belongs to.'),
     }),
   },
 };
 
 const reference = record(
-  'The VolumeSnapshot that it is for.',
+  'The VolumeSnapshot that this VolumeSnapshotContent is bound to or reserved for.',
   {
     apiVersion: text('Its version.'),
     fieldPath: text('Not used.'),
@@ -78,7 +84,7 @@ const reference = record(
     name: text('Its name.'),
     namespace: text('Its namespace.'),
     resourceVersion: text('Not used.'),
-    uid: text('Its uid; absent until it is bound.'),
+    uid: text('The UID of the VolumeSnapshot. Absent until the two are bound.'),
   },
   {
     'x-kubernetes-map-type': 'atomic',
@@ -90,7 +96,7 @@ const reference = record(
 );
 
 const content: JSONSchemaProps = {
-  description: 'A snapshot as its storage has it.',
+  description: 'A snapshot in the storage system of a CSI driver.',
   required: ['spec'],
   properties: {
     spec: record(
@@ -109,8 +115,8 @@ const content: JSONSchemaProps = {
           },
           eitherOf('volumeHandle', 'snapshotHandle', 'volumeHandle and snapshotHandle'),
         ),
-        sourceVolumeMode: fixedText('sourceVolumeMode', 'Of the volume: Filesystem or Block.'),
-        volumeSnapshotClassName: text('The VolumeSnapshotClass by which it was made.'),
+        sourceVolumeMode: fixedText('sourceVolumeMode', 'The mode of the source volume: Filesystem or Block.'),
+        volumeSnapshotClassName: text('The VolumeSnapshotClass with which the snapshot was created.'),
         volumeSnapshotRef: reference,
       },
       {
@@ -121,11 +127,11 @@ const content: JSONSchemaProps = {
         ]),
       },
     ),
-    status: record('What there is.', {
+    status: record('The current state of the snapshot.', {
       creationTime: {
         type: 'integer',
         format: 'int64',
-        description: 'Of which moment the data is: Unix time in nanoseconds.',
+        description: 'The point in time that the snapshot captures, as Unix time in nanoseconds.',
       },
       error,
       readyToUse,
@@ -133,7 +139,7 @@ const content: JSONSchemaProps = {
         type: 'integer',
         format: 'int64',
         minimum: 0,
-        description: 'How large a volume made of it is at least, in bytes.',
+        description: 'The minimum size in bytes of a volume created from the snapshot.',
       },
       snapshotHandle: text("The driver's id of the snapshot."),
       volumeGroupSnapshotHandle: text("The driver's id of the group of snapshots that it is part of."),
@@ -142,7 +148,7 @@ const content: JSONSchemaProps = {
 };
 
 const snapshotClass: JSONSchemaProps = {
-  description: 'How a driver is to take snapshots.',
+  description: 'The settings with which a CSI driver takes snapshots.',
   required: ['deletionPolicy', 'driver'],
   properties: {
     deletionPolicy,
@@ -150,7 +156,7 @@ const snapshotClass: JSONSchemaProps = {
     parameters: {
       type: 'object',
       additionalProperties: { type: 'string' },
-      description: 'What the driver is told.',
+      description: 'Parameters that are passed to the driver.',
     },
   },
 };

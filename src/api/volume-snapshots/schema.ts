@@ -33,7 +33,7 @@ export function eitherOf(a: string, b: string, named: string): JSONSchemaProps {
   return rules(stays(a), stays(b), [either, `exactly one of ${named} must be set`]);
 }
 
-export const error = record('What went wrong last, until it goes well.', {
+export const error = record('The last error. It is cleared after a success.', {
   message: text('What happened.'),
   time: text('When.', { format: 'date-time' }),
 });

@@ -203,7 +203,7 @@ class Keeper {
       { certFile, until: certificate.validTo, reason },
       ended
         ? 'the certificate of this member has expired: get a new one with a join token; on a worker, run "trimast certs enrol"'
-        : 'the certificate of this member expires soon, and no master renews it',
+        : 'the certificate of this member expires soon, and renewing it has failed',
     );
   }
 }

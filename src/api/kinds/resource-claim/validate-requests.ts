@@ -52,7 +52,7 @@ export function claimWarnings(claim: DeviceClaim | undefined, field: string): st
     );
   const ignored = (claim?.constraints ?? []).flatMap(({ matchAttribute, distinctAttribute }, index) =>
     matchAttribute && distinctAttribute
-      ? `${field}.constraints[${index}].distinctAttribute: has no effect beside matchAttribute`
+      ? `${field}.constraints[${index}].distinctAttribute: has no effect, because matchAttribute is also set`
       : [],
   );
   const rejected = asWarnings([
