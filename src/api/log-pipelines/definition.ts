@@ -51,7 +51,7 @@ const selector = record('Selects pods by label. A pod must meet all requirements
 const pods = record('Selects the pods whose logs are sent. Defaults to all pods that the pipeline may read.', {
   selector,
   namespaces: names(`Only pods in these namespaces. Allowed only for pipelines in ${logSystemNamespace}.`),
-  excludedNamespaces: names('Not these.'),
+  excludedNamespaces: names('Pods in these namespaces are excluded.'),
   containers: names('Only containers of these names.'),
 });
 
@@ -158,7 +158,7 @@ const status = record('The delivery status of the pipeline.', {
     items: record('One node.', {
       node: text('Its name.'),
       message: text('What is wrong.'),
-      since: text('Since when.', { format: 'date-time' }),
+      since: text('When the problem began.', { format: 'date-time' }),
     }),
   },
 });

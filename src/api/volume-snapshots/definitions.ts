@@ -35,7 +35,7 @@ const snapshot: JSONSchemaProps = {
       'The desired snapshot.',
       {
         source: record(
-          'Of what.',
+          'The claim to snapshot, or the content of an existing snapshot.',
           {
             persistentVolumeClaimName: fixedText(
               'persistentVolumeClaimName',
@@ -78,7 +78,7 @@ const snapshot: JSONSchemaProps = {
 const reference = record(
   'The VolumeSnapshot that this VolumeSnapshotContent is bound to or reserved for.',
   {
-    apiVersion: text('Its version.'),
+    apiVersion: text('Its API version.'),
     fieldPath: text('Not used.'),
     kind: text('VolumeSnapshot.'),
     name: text('Its name.'),
@@ -100,12 +100,12 @@ const content: JSONSchemaProps = {
   required: ['spec'],
   properties: {
     spec: record(
-      'Which one.',
+      'The snapshot, its driver and its VolumeSnapshot.',
       {
         deletionPolicy,
         driver: text('The CSI driver.'),
         source: record(
-          'Of what.',
+          'The volume to snapshot, or an existing snapshot.',
           {
             snapshotHandle: fixedText('snapshotHandle', "The driver's id of a snapshot that exists."),
             volumeHandle: fixedText(

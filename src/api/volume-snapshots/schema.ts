@@ -35,5 +35,5 @@ export function eitherOf(a: string, b: string, named: string): JSONSchemaProps {
 
 export const error = record('The last error. It is cleared after a success.', {
   message: text('What happened.'),
-  time: text('When.', { format: 'date-time' }),
+  time: text('When the error occurred.', { format: 'date-time' }),
 });
