@@ -21,9 +21,10 @@ export async function takeAddress(
   for (;;) {
     const refusal = await listen(server, host, port);
     if (!refusal) return;
-    if (refusal.code !== 'EADDRINUSE' || performance.now() >= deadlineMs) {
-      const cause = refusal;
-      throw new Error(`listen on ${host}:${port}: ${cause.message}; is another program using it?`, { cause });
+    const isInUse = refusal.code === 'EADDRINUSE';
+    if (!isInUse || performance.now() >= deadlineMs) {
+      const hint = isInUse ? '; is another program using it?' : '';
+      throw new Error(`listen on ${host}:${port}: ${refusal.message}${hint}`, { cause: refusal });
     }
     await setTimeout(retryMs);
   }

@@ -28,7 +28,7 @@ export function reissueProblem(
   } catch {
     return force ? undefined : `${certFile} is not a readable certificate: --force replaces it`;
   }
-  const { CN: owner, O = [] } = certificate.toLegacyObject().subject;
+  const { CN: owner = '', O = [] } = certificate.toLegacyObject().subject;
   if (certificate.ca || owner !== commonName)
     return `${certFile} belongs to "${owner}", not to "${commonName}": choose another name, or move that file and its key away`;
   if (force) return undefined;

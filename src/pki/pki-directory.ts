@@ -95,9 +95,12 @@ export class PkiDirectory {
 
   async #load(): Promise<CertificateAuthority> {
     const keyFile = join(this.path, 'ca.key');
-    if (!this.exists || !existsSync(keyFile)) {
+    const hasKey = existsSync(keyFile);
+    if (!this.exists && !hasKey)
       throw new Error(`no CA in ${this.path} (ca.crt and ca.key): run "trimast pki init --pki ${this.path}" first`);
-    }
+    if (!hasKey) throw new Error(`${keyFile} is missing: issue the certificate on a machine that has the CA's key`);
+    if (!this.exists)
+      throw new Error(`${this.caFile} is missing: restore it from a copy, because creating a new CA replaces ca.key`);
     refuseEmptyFiles([this.caFile, keyFile]);
     const { loadCa } = await import('./certificate-authority.ts');
     try {

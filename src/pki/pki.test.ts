@@ -120,6 +120,13 @@ describe('PkiDirectory', () => {
     );
   });
 
+  it.each(['ca.crt', 'ca.key'])('names the missing file when a CA lacks only %s', async (name) => {
+    const partial = join(path, `without-${name}`);
+    await new PkiDirectory(partial).init('test');
+    rmSync(join(partial, name));
+    await expect(new PkiDirectory(partial).ensure('x', adminCertificate)).rejects.toThrow(`${name} is missing`);
+  });
+
   it('creates a P-256 service account key', () => {
     const key = createPublicKey(readFileSync(pki.serviceAccountKeyFile, 'utf8'));
     expect(key.asymmetricKeyDetails?.namedCurve).toBe('prime256v1');
