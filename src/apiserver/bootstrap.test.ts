@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import type { CustomResourceDefinition } from '../api/generated/types/apiextensions-v1.ts';
 import type { ClusterRole, PolicyRule } from '../api/generated/types/rbac-v1.ts';
+import { registryResources } from '../api/image-registry/types.ts';
 import { logPipelineDefinition } from '../api/log-pipelines/definition.ts';
 import { resources } from '../api/types.ts';
 import { snapshotDefinitions } from '../api/volume-snapshots/definitions.ts';
@@ -89,4 +90,21 @@ test("bootstrap adds this release's rules and bindings to the default roles of a
   await ensureBootstrapObjects(client);
   expect((await client.get<ClusterRole>(rbacResources.clusterRoles, scheduler)).rules?.some(isNew)).toBe(true);
   await client.get(rbacResources.clusterRoleBindings, discovery);
+});
+
+// A leader can lose its term after any write. Controllers start only after bootstrap, so they cannot finish its work.
+test.for([
+  ['new', snapshotResources.classes],
+  ['upgraded', registryResources.registries],
+] as const)('bootstrap of a %s cluster resumes if it stopped before establishing its CRDs', async ([age, resource]) => {
+  const { client } = await createTestApi();
+  if (age === 'upgraded') await client.create(resources.namespaces, { metadata: { name: 'kube-system' } });
+  const deposed = Object.assign(Object.create(client), {
+    get: client.get.bind(client),
+    create: client.create.bind(client),
+    update: () => Promise.reject(new Error('no longer the leader')),
+  });
+  await expect(ensureBootstrapObjects(deposed)).rejects.toThrow('no longer the leader');
+  await ensureBootstrapObjects(client);
+  expect((await client.list(resource)).items).toHaveLength(1);
 });

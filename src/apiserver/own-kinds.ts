@@ -2,10 +2,7 @@
  * Creates the custom kinds that every cluster has (snapshots, log pipelines, volume backups), and the snapshot class
  * for local volumes in new clusters.
  */
-import { canonicalJson } from '../api/canonical-json.ts';
-import type { CustomResourceDefinition } from '../api/generated/types/apiextensions-v1.ts';
 import type { ClusterRole } from '../api/generated/types/rbac-v1.ts';
-import { planNames } from '../api/kinds/custom-resource-definition/plan-names.ts';
 import { logPipelineDefinition } from '../api/log-pipelines/definition.ts';
 import { logPipelines } from '../api/log-pipelines/types.ts';
 import type { GroupVersionResource, TypedObject } from '../api/types.ts';
@@ -20,8 +17,7 @@ import {
 } from '../api/volume-snapshots/types.ts';
 import type { ApiClient } from '../client/types.ts';
 import { rbacResources } from './authorization/rbac/policy.ts';
-
-const definitions = { group: 'apiextensions.k8s.io', version: 'v1', resource: 'customresourcedefinitions' } as const;
+import { type Ensure, ensureDefinition } from './ensure-definition.ts';
 
 const localClass: VolumeSnapshotClass = {
   apiVersion: snapshotApiVersion,
@@ -60,9 +56,6 @@ function role(
   };
 }
 
-/** Creates the object if it is missing, and resolves to whether it did. */
-type Ensure = (resource: GroupVersionResource, object: TypedObject) => Promise<boolean>;
-
 /**
  * Creates the missing CRDs and roles, and updates the schemas of Trimast's own CRDs. Existing snapshot CRDs, whose
  * group belongs to Kubernetes, are left unchanged. `isNew` means that the cluster has no objects yet.
@@ -70,27 +63,11 @@ type Ensure = (resource: GroupVersionResource, object: TypedObject) => Promise<b
 export async function ensureOwnKinds(client: ApiClient, ensure: Ensure, isNew: boolean): Promise<void> {
   const ours = [logPipelineDefinition, ...volumeBackupDefinitions];
   await Promise.all(
-    [...snapshotDefinitions, ...ours].map(async (definition) => {
-      const isMade = await ensure(definitions, definition as TypedObject);
-      // No name can conflict in a new cluster, so the CRD is established here, and the snapshot class need not wait for
-      // the naming controller.
-      if (isNew && isMade) await establish(client, definition.metadata!.name!);
-      // The CRD may come from an earlier version that lacks some fields.
-      if (!isMade && ours.includes(definition)) await renew(client, definition);
-    }),
+    // No name can conflict in a new cluster, and the snapshot class below needs its kind.
+    [...snapshotDefinitions, ...ours].map((definition) =>
+      ensureDefinition(client, ensure, definition, { updatesSchema: ours.includes(definition), establishes: isNew }),
+    ),
   );
   await Promise.all(roles.map((one) => ensure(rbacResources.clusterRoles, one)));
   if (isNew) await ensure(snapshotResources.classes, localClass);
-}
-
-async function renew(client: ApiClient, { metadata, spec }: CustomResourceDefinition): Promise<void> {
-  const found = await client.get<CustomResourceDefinition>(definitions, { name: metadata!.name! });
-  if (canonicalJson(found.spec.versions[0]?.schema) === canonicalJson(spec.versions[0]?.schema)) return;
-  await client.update(definitions, { ...found, spec: { ...found.spec, versions: spec.versions } });
-}
-
-async function establish(client: ApiClient, name: string): Promise<void> {
-  const made = await client.get<CustomResourceDefinition>(definitions, { name });
-  const status = planNames(made, [], Date.now());
-  if (status) await client.update(definitions, { ...made, status }, 'status');
 }
