@@ -555,6 +555,14 @@ describe('statuses', () => {
     expect(api.find<Pod>(resources.pods, key('a'))!.status!.phase).toBe('Running');
   });
 
+  it('of a deleted Node are refused with advice, and not as NotFound, which agents log only at debug', async () => {
+    const agent = await session('a');
+    api.remove(resources.nodes, { name: 'n1' });
+    const ack = await agent.report({ kind: Kind.NODE_STATUS, object: {} });
+    expect(ack.refusals).toMatchObject([{ reason: 'Gone', message: expect.stringContaining('restart the agent') }]);
+    expect(api.find(resources.nodes, { name: 'n1' })).toBeUndefined();
+  });
+
   it('of one pod are written in arrival order', async () => {
     const agent = await session('a');
     const phase = (name: string) => ({ kind: Kind.POD_STATUS, ...key('a'), uid: uidOf('a'), object: { phase: name } });

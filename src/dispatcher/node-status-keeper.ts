@@ -7,6 +7,7 @@
  * never does so while the node is silent, because Unknown is then correct and the stream may be half-open.
  */
 import type { Node, NodeStatus } from '../api/generated/types/core-v1.ts';
+import { ApiError, isReason } from '../api/status.ts';
 import type { ApiClient } from '../client/types.ts';
 import type { AssignmentSource } from './assignment-source.ts';
 import { isRegistered, needsRestore, registerNode, reportNodeStatus, restoreNodeStatus } from './node-registration.ts';
@@ -48,7 +49,13 @@ export class NodeStatusKeeper {
   async report(status: NodeStatus): Promise<void> {
     const { client, nodeName } = this.#options;
     this.#reported = status;
-    await reportNodeStatus(client, nodeName, status, this.#options);
+    try {
+      await reportNodeStatus(client, nodeName, status, this.#options);
+    } catch (error) {
+      if (!isReason(error, 'NotFound')) throw error;
+      // Agents log a warning for every refusal except NotFound, which is routine for pods.
+      throw new ApiError('Gone', `the Node "${nodeName}" was deleted: restart the agent to register it again`);
+    }
   }
 
   /**
