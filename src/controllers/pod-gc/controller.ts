@@ -7,18 +7,19 @@ import { resources } from '../../api/types.ts';
 import { keyOf } from '../../client/object-cache.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
-import { confirm } from '../runtime/evidence.ts';
+import { confirm, reach } from '../runtime/evidence.ts';
 import { gone } from '../runtime/gone.ts';
 import { noteDisruption } from '../shared/disruption.ts';
 import { isDeleting } from '../shared/owners.ts';
 import { isFinished } from '../shared/pods.ts';
 import {
-  agentStopMs,
   isOutOfService,
   isUnassignedAndDeleted,
+  stopMarginMs,
+  stoppedByMs,
   stopRequestedMs,
   surplusTerminated,
-  wasReporting,
+  wasLost,
 } from './plan.ts';
 
 const workers = 8;
@@ -26,6 +27,8 @@ const workers = 8;
 export const defaultTerminatedLimit = 12_500;
 /** The limit on terminated pods is checked again at most this often. */
 const terminatedCheckMs = 30_000;
+/** How long the deletion of a lost Node is remembered, at least. Its pods are normally removed within seconds. */
+const deletedLostMs = 600_000;
 
 const nodeIsGone = { reason: 'DeletionByPodGC', message: 'PodGC: node no longer exists' } as const;
 
@@ -38,10 +41,14 @@ export function podGcController(context: ControllerContext, options: PodGcOption
   const { terminatedLimit = defaultTerminatedLimit } = options;
   const loop = new ControlLoop<Pod>(context, { resource: resources.pods, kind: 'Pod' });
   loop.objects.addIndexer('node', ({ spec }) => (spec?.nodeName ? [spec.nodeName] : []));
-  /** Nodes that were deleted while their agents still reported, each with the monotonic time of the deletion. */
-  const deletedAlive = new Map<string, number>();
+  /**
+   * Nodes that this leader saw deleted while they were lost, each with the monotonic time of the deletion. An
+   * entry only skips the wait for the agent, so losing it is safe.
+   */
+  const deletedLost = new Map<string, number>();
   const nodes = loop.watches<Node>(resources.nodes, ({ object, isGone }) => {
-    if (isGone) noteDeleted(object);
+    if (isGone && wasLost(object)) noteDeletedLost(object);
+    else deletedLost.delete(keyOf(object));
     return isGone || isOutOfService(object) ? loop.objects.byIndex('node', keyOf(object)) : [];
   });
   const isLeftBehind = (pod: Pod): boolean => {
@@ -61,7 +68,7 @@ export function podGcController(context: ControllerContext, options: PodGcOption
     async (pod) => {
       const isOrphan = await hasLostNode(pod);
       if (isOrphan && !isFinished(pod)) {
-        const requeueAfterMs = await letAgentStop(pod);
+        const requeueAfterMs = (await isMachineOff(pod)) ? 0 : await letAgentStop(pod);
         if (requeueAfterMs > 0) return { requeueAfterMs };
         await gone(noteDisruption(client, clock, pod, nodeIsGone, { phase: 'Failed' }));
       }
@@ -75,11 +82,19 @@ export function podGcController(context: ControllerContext, options: PodGcOption
     { concerns },
   );
 
-  function noteDeleted(node: Node): void {
+  function noteDeletedLost(node: Node): void {
     const nowMs = clock.monotonicMs();
-    for (const [name, atMs] of deletedAlive) if (nowMs - atMs >= agentStopMs) deletedAlive.delete(name);
-    if (wasReporting(node)) deletedAlive.set(keyOf(node), nowMs);
-    else deletedAlive.delete(keyOf(node));
+    for (const [name, atMs] of deletedLost) if (nowMs - atMs >= deletedLostMs) deletedLost.delete(name);
+    deletedLost.set(keyOf(node), nowMs);
+  }
+
+  /**
+   * Whether the pod's Node was lost when it was deleted. The node cache must have reached the pod, which may otherwise
+   * belong to a later Node of the same name.
+   */
+  async function isMachineOff(pod: Pod): Promise<boolean> {
+    const name = pod.spec!.nodeName!;
+    return deletedLost.has(name) && (await reach(nodes, pod)) !== 'failing' && deletedLost.has(name);
   }
 
   /**
@@ -88,16 +103,12 @@ export function podGcController(context: ControllerContext, options: PodGcOption
    * milliseconds that the agent has left to stop it.
    */
   async function letAgentStop(pod: Pod): Promise<number> {
-    const requestedMs = stopRequestedMs(pod);
-    const leftMs =
-      requestedMs === undefined
-        ? (deletedAlive.get(pod.spec!.nodeName!) ?? Number.NEGATIVE_INFINITY) + agentStopMs - clock.monotonicMs()
-        : requestedMs + agentStopMs - loop.nowMs;
-    if (leftMs <= 0) return 0;
-    if (requestedMs === undefined) await gone(noteDisruption(client, clock, pod, nodeIsGone));
+    const deadlineMs = stoppedByMs(pod);
+    if (deadlineMs !== undefined) return deadlineMs - loop.nowMs;
+    if (stopRequestedMs(pod) === undefined) await gone(noteDisruption(client, clock, pod, nodeIsGone));
     const { namespace, name = '', uid } = pod.metadata!;
     if (!isDeleting(pod)) await gone(client.delete(resources.pods, { namespace, name }, { preconditions: { uid } }));
-    return leftMs;
+    return stopMarginMs;
   }
 
   function checkTerminated(): void {

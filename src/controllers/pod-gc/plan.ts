@@ -3,12 +3,16 @@ import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { isDeleting } from '../shared/owners.ts';
 import { isFinished, podCondition } from '../shared/pods.ts';
 
-/** How long the agent of a deleted Node gets to stop its pods. Kubernetes waits as long before it removes them. */
-export const agentStopMs = 40_000;
+/**
+ * The time, beyond a pod's grace period, in which the agent of a deleted Node must learn of the pod's deletion and stop
+ * it. It covers a change of leader and the agent's reconnection.
+ */
+export const stopMarginMs = 40_000;
 
-/** Whether the node's agent was still reporting, so that its containers may be running. */
-export function wasReporting({ status }: Node): boolean {
-  return status?.conditions?.some((one) => one.type === 'Ready' && one.status !== 'Unknown') ?? false;
+/** Whether the node was lost or out of service, so that deleting its Node declares that the machine is off. */
+export function wasLost(node: Node): boolean {
+  const isSilent = node.status?.conditions?.some((one) => one.type === 'Ready' && one.status === 'Unknown');
+  return isSilent === true || isOutOfService(node);
 }
 
 /**
@@ -19,6 +23,17 @@ export function stopRequestedMs(pod: Pod): number | undefined {
   const target = podCondition(pod, 'DisruptionTarget');
   if (target?.status !== 'True' || target.reason !== 'DeletionByPodGC') return undefined;
   return Date.parse(target.lastTransitionTime ?? '') || 0;
+}
+
+/**
+ * Returns the time by which a live agent has stopped the pod, or undefined until the pod is both marked and deleted. An
+ * agent starts the grace period when it learns of the deletion, so an earlier `deletionTimestamp` is not enough.
+ */
+export function stoppedByMs(pod: Pod): number | undefined {
+  const requestedMs = stopRequestedMs(pod);
+  const { deletionTimestamp, deletionGracePeriodSeconds = 0 } = pod.metadata!;
+  if (requestedMs === undefined || !deletionTimestamp) return undefined;
+  return Math.max(requestedMs + deletionGracePeriodSeconds * 1000, Date.parse(deletionTimestamp)) + stopMarginMs;
 }
 
 /** Terminated pods beyond the limit: evicted ones first, then the oldest. */

@@ -2,7 +2,9 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
 import { ManualClock } from '../../lib/clock.ts';
+import { timestamp } from '../shared/time.ts';
 import { contextFor, type Harness, harness } from '../testing/harness.ts';
+import { delayCache } from '../testing/late-cache.ts';
 import { nodeOf, podOf } from '../testing/objects.ts';
 import { podGcController } from './controller.ts';
 
@@ -36,17 +38,30 @@ it('removes the pods of a lost node that is deleted, and no others', async () =>
 
 const deletions = () => h.client.calls.filter(({ verb }) => verb === 'delete').map(({ body }) => body);
 
-async function deleteLiveNode(readiness: 'True' | 'False'): Promise<void> {
+function seedDatabase(graceS = 30): void {
+  const pod = podOf({ name: 'db-0', node: 'n1' });
+  h.client.seed(resources.pods, { ...pod, spec: { ...pod.spec!, terminationGracePeriodSeconds: graceS } });
+}
+
+async function deleteLiveNode(readiness: 'True' | 'False', graceS?: number): Promise<void> {
   h.client.seed(resources.nodes, nodeOf('n1', readiness));
-  h.client.seed(resources.pods, podOf({ name: 'db-0', node: 'n1' }));
+  seedDatabase(graceS);
   h.client.seed(resources.pods, podOf({ name: 'done', node: 'n1', phase: 'Succeeded' }));
   await h.client.idle();
   h.client.remove(resources.nodes, { name: 'n1' });
   await h.client.idle();
 }
 
-async function expectTerminatingUntilTimeout(): Promise<void> {
-  clock.advance(39_000);
+async function changeLeader(meanwhile?: () => void): Promise<void> {
+  h.stop();
+  meanwhile?.();
+  h = { client: h.client, ...contextFor(h.client, clock) };
+  void podGcController(h.context).run();
+  await h.client.idle();
+}
+
+async function expectTerminatingFor(seconds: number): Promise<void> {
+  clock.advance(seconds * 1000 - 1_000);
   await h.client.idle();
   expect(h.client.all<Pod>(resources.pods)).toMatchObject([
     { metadata: { name: 'db-0', deletionTimestamp: expect.any(String) }, status: { phase: 'Running' } },
@@ -57,16 +72,74 @@ async function expectTerminatingUntilTimeout(): Promise<void> {
 
 it.each(['True', 'False'] as const)('lets the agent of a deleted node with Ready=%s stop its pods', async (ready) => {
   await deleteLiveNode(ready);
-  await expectTerminatingUntilTimeout();
+  await expectTerminatingFor(70);
 });
 
-it('keeps waiting for the agent of a deleted node under a new leader', async () => {
-  await deleteLiveNode('True');
-  h.stop();
-  h = { client: h.client, ...contextFor(h.client, clock) };
-  void podGcController(h.context).run();
+it('waits for the whole grace period of a pod on a deleted node', async () => {
+  await deleteLiveNode('True', 300);
+  await expectTerminatingFor(340);
+});
+
+it('waits for the grace period of an overdue pod, because the agent may have learned of its deletion late', async () => {
+  clock.advance(600_000);
+  h.client.seed(resources.nodes, nodeOf('n1'));
+  h.client.seed(resources.pods, podOf({ name: 'db-0', node: 'n1', deleting: true }));
   await h.client.idle();
-  await expectTerminatingUntilTimeout();
+  h.client.remove(resources.nodes, { name: 'n1' });
+  await h.client.idle();
+  await expectTerminatingFor(70);
+});
+
+it('continues the wait for the agent of a deleted node under a new leader', async () => {
+  await deleteLiveNode('True');
+  await changeLeader(() => clock.advance(20_000));
+  await expectTerminatingFor(50);
+});
+
+it('waits for the agent if no leader saw the deletion of its node', async () => {
+  await changeLeader(seedDatabase);
+  await expectTerminatingFor(70);
+});
+
+it('waits for the agent if an earlier leader marked the pod but did not delete it', async () => {
+  await changeLeader(() => {
+    seedDatabase();
+    h.client.change<Pod>(resources.pods, { namespace: 'default', name: 'db-0' }, ({ status }) => {
+      const lastTransitionTime = timestamp(clock.nowMs());
+      status!.conditions = [
+        { type: 'DisruptionTarget', status: 'True', reason: 'DeletionByPodGC', lastTransitionTime },
+      ];
+    });
+    clock.advance(100_000);
+  });
+  // The fake client omits the grace period, which the API server adds to the deletion timestamp.
+  h.client.change<Pod>(resources.pods, { namespace: 'default', name: 'db-0' }, ({ metadata }) => {
+    metadata!.deletionTimestamp = timestamp(Date.parse(metadata!.deletionTimestamp!) + 30_000);
+  });
+  await h.client.idle();
+  await expectTerminatingFor(70);
+});
+
+it('waits for the agent of a node that is deleted before its first report', async () => {
+  h.client.seed(resources.nodes, { ...nodeOf('n1'), status: {} });
+  seedDatabase();
+  await h.client.idle();
+  h.client.remove(resources.nodes, { name: 'n1' });
+  await h.client.idle();
+  await expectTerminatingFor(70);
+});
+
+it('does not take a node for lost because its predecessor was, even if the node cache is late', async () => {
+  h.client.seed(resources.nodes, nodeOf('n1', 'Unknown'));
+  await h.client.idle();
+  h.client.remove(resources.nodes, { name: 'n1' });
+  await h.client.idle();
+  await delayCache(h, resources.nodes);
+  h.client.seed(resources.nodes, nodeOf('n1'));
+  seedDatabase();
+  h.client.remove(resources.nodes, { name: 'n1' });
+  await h.client.idle();
+  await expectTerminatingFor(70);
 });
 
 it('does not force-delete the pods of a deleted node that registers again', async () => {
@@ -74,7 +147,7 @@ it('does not force-delete the pods of a deleted node that registers again', asyn
   const before = deletions();
   h.client.seed(resources.nodes, nodeOf('n1'));
   await h.client.idle();
-  clock.advance(60_000);
+  clock.advance(600_000);
   await h.client.idle();
   expect([names(), deletions()]).toEqual([['db-0'], before]);
 });
