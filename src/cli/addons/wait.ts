@@ -34,6 +34,8 @@ export async function waitForAddon(
   const deadline = AbortSignal.timeout(timeoutMs);
   await watchUntil<Addon>(client, addonResource, isDone, deadline);
   if (deadline.aborted)
-    throw new CliError(`${name} is not ${goal} after ${timeoutMs / 1000} s: ${last ? last.message : noController}`);
+    throw new CliError(
+      `${name} is not ${goal} after ${timeoutMs / 1000} s: ${last ? (last.message ?? last.phase) : noController}`,
+    );
   for (const note of last?.notes ?? []) printLine(`${name}: ${note}`);
 }

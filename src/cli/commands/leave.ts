@@ -134,7 +134,9 @@ async function emptyNode(
     told = answer?.pods.length ?? told;
     if (performance.now() > deadlineMs)
       throw new CliError(
-        `the node is not empty yet: ${answer?.pods.join('; ') ?? reason}. It takes no new pods ("kubectl uncordon" changes that); try again, or give --force`,
+        answer
+          ? `the node is not empty yet: ${answer.pods.join('; ')}. It takes no new pods ("kubectl uncordon" changes that); try again, or give --force`
+          : `the request to drain the node failed: ${reason}. The node may already be cordoned ("kubectl uncordon" undoes that); try again`,
       );
     await new Promise((resolve) => setTimeout(resolve, pollMs));
   }

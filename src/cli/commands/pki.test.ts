@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { adminCertificate } from '../../pki/identities.ts';
 import { PkiDirectory } from '../../pki/pki-directory.ts';
 import { MachinePaths } from '../install/machine-paths.ts';
-import { findPki, pkiIssueUser } from './pki.ts';
+import { findPki, pkiInit, pkiIssueUser } from './pki.ts';
 
 const pki = mkdtempSync(join(tmpdir(), 'pki-commands-'));
 const options = { pki, clusterName: 'c' };
@@ -20,6 +20,19 @@ beforeAll(async () => {
 afterAll(() => {
   stdout.mockRestore();
   rmSync(pki, { recursive: true });
+});
+
+it('init names only the files that it has created', async () => {
+  const directory = join(pki, 'init');
+  const initWithout = async (...files: string[]) => {
+    for (const file of files) rmSync(join(directory, file));
+    await pkiInit({ pki: directory, name: 'c' });
+    return stdout.mock.lastCall?.[0];
+  };
+  expect(await initWithout()).toContain('ca.crt, ca.key and service-account.key.');
+  expect(await initWithout()).toContain('nothing was changed');
+  expect(await initWithout('service-account.key')).toContain('service-account.key was missing');
+  expect(await initWithout('ca.crt')).toContain('ca.crt and ca.key.');
 });
 
 it('a kubeconfig has exactly the requested groups', async () => {

@@ -1,5 +1,6 @@
 /** `trimast pki …`: issues certificates for a multi-host cluster. `up` does this automatically for a local cluster. */
 
+import { existsSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import type { CertificateRequest } from '../../pki/certificate-authority.ts';
@@ -31,11 +32,14 @@ export function findPki(usual: string, paths = new MachinePaths(process.env.TRIM
 
 export async function pkiInit(options: { pki: string; name: string }): Promise<void> {
   const pki = new PkiDirectory(options.pki);
+  const hadKey = existsSync(pki.serviceAccountKeyFile);
   const isNew = await pki.init(options.name);
+  const otherFiles = hadKey ? ' and ca.key' : ', ca.key and service-account.key';
+  const change = hadKey ? 'nothing was changed' : 'service-account.key was missing, and a new one was created';
   process.stdout.write(
     isNew
-      ? `Made ${pki.caFile}, ca.key and service-account.key. Keep ca.key where only you can read it. Masters that have it ("signing" in their configuration) renew certificates by themselves; agents do not need it.\n`
-      : `${pki.caFile} is there already; nothing was changed.\n`,
+      ? `Made ${pki.caFile}${otherFiles}. Keep ca.key where only you can read it. Masters that have it ("signing" in their configuration) renew certificates by themselves; agents do not need it.\n`
+      : `${pki.caFile} is there already; ${change}.\n`,
   );
 }
 
@@ -55,7 +59,7 @@ export async function pkiIssueMaster(name: string, options: MasterOptions): Prom
 export async function pkiIssueAgent(name: string, options: PkiOptions): Promise<void> {
   if (!/^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$/.test(name) || name.length > maxNodeName)
     throw new CliError(
-      `"${name}" cannot be the name of a node: use lower-case letters, digits, "-" and ".", as in "${name.toLowerCase().replace(/[^a-z0-9.-]/g, '-')}"`,
+      `"${name}" cannot be the name of a node: use up to ${maxNodeName} lower-case letters, digits, "-" and ".", with a letter or digit at each end, as in "worker-1"`,
       { exitCode: 2 },
     );
   const { ips, dnsNames } = splitAddresses(options, `the address of the node ${name}`);

@@ -17,12 +17,15 @@ export async function upgrade({ all = false, timeout, ...options }: UpgradeOptio
   if (timeoutMs === undefined)
     throw new CliError(`--timeout ${timeout}: expected a duration such as 5m`, { exitCode: 2 });
   const reached = reachCluster(options);
+  const skipped: string[] = [];
   if (reached.kind === 'folder') {
     const { restartAll } = await import('./restart.ts');
     await restartAll(reached);
   } else {
     const { upgradeMachines } = await import('../upgrade/upgrade-machines.ts');
-    await upgradeMachines(reached, { all, timeoutMs }, new Progress());
+    await upgradeMachines(reached, { all, timeoutMs, onSkip: (node) => skipped.push(node) }, new Progress());
   }
-  process.stdout.write('Every member runs what is installed.\n');
+  const exceptions =
+    skipped.length > 0 ? `, except perhaps these nodes, which were not Ready: ${skipped.join(', ')}` : '';
+  process.stdout.write(`Every member runs what is installed${exceptions}.\n`);
 }

@@ -1,5 +1,7 @@
 /** Reads the logs of deleted pods through the masters, for as long as nodes keep them. */
+import { isReason } from '../../api/status.ts';
 import type { ApiSession } from '../api/api-session.ts';
+import { describeError } from '../cli-error.ts';
 
 const path = '/trimast/logs/removed';
 
@@ -18,9 +20,12 @@ export interface RemovedPodChoice {
   readonly selector?: string | undefined;
 }
 
-/** Returns deleted pods, newest first. Any error, such as from a master of an earlier version, yields an empty list. */
+/**
+ * Returns deleted pods, newest first. An error yields an empty list and a warning. A master of an earlier version
+ * responds with NotFound, which causes no warning.
+ */
 export async function removedPods(
-  { client }: ApiSession,
+  session: ApiSession,
   { namespace, name, selector }: RemovedPodChoice,
 ): Promise<readonly RemovedPod[]> {
   const query = new URLSearchParams({
@@ -29,11 +34,13 @@ export async function removedPods(
     ...(selector !== undefined && { labelSelector: selector }),
   });
   try {
-    const { items } = JSON.parse(String(await client.raw(`${path}?${query}`, 'application/json'))) as {
+    const { items } = JSON.parse(String(await session.client.raw(`${path}?${query}`, 'application/json'))) as {
       items: readonly RemovedPod[];
     };
     return items;
-  } catch {
+  } catch (error) {
+    if (!isReason(error, 'NotFound'))
+      session.warn(`the logs of deleted pods were not searched: ${describeError(error)}`);
     return [];
   }
 }

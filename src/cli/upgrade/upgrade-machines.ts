@@ -13,6 +13,8 @@ export interface UpgradeRequest {
   readonly all: boolean;
   /** The time allowed for each member to become healthy again. */
   readonly timeoutMs: number;
+  /** Called for each node that is not restarted because it is not Ready. */
+  readonly onSkip?: (node: string) => void;
 }
 
 export async function upgradeMachines(

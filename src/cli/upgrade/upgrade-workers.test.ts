@@ -47,7 +47,9 @@ class Heard extends Progress {
 test('restarts each worker after the previous one is back, and skips a worker that is not Ready', async () => {
   lines.length = 0;
   const { api, calls, isOld } = workers(['a', 'b', 'c'], { unready: 'b' });
-  await upgradeWorkers(api, { all: false, timeoutMs: 10_000 }, new Heard());
+  const skipped: string[] = [];
+  await upgradeWorkers(api, { all: false, timeoutMs: 10_000, onSkip: (node) => skipped.push(node) }, new Heard());
+  expect(skipped).toEqual(['b']);
   expect(calls).toEqual(['a', 'c']);
   expect(isOld('a')).toBe(false);
   expect(lines).toEqual([

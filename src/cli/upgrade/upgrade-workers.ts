@@ -11,11 +11,19 @@ type Api = Pick<HttpsTransport, 'send'>;
 
 const answerTimeoutMs = 10_000;
 
-/** Restarts only the agents; pods keep running. @throws CliError when a node does not become Ready again */
-export async function upgradeWorkers(api: Api, { all, timeoutMs }: UpgradeRequest, progress: Progress): Promise<void> {
+/**
+ * Restarts only the agents; pods keep running. Nodes that are not Ready are skipped.
+ * @throws CliError when a node does not become Ready again
+ */
+export async function upgradeWorkers(
+  api: Api,
+  { all, timeoutMs, onSkip }: UpgradeRequest,
+  progress: Progress,
+): Promise<void> {
   for (const { name, ready } of await nodes(api)) {
     if (!ready) {
       progress.done(`agent ${name} is not Ready: left alone`);
+      onSkip?.(name);
       continue;
     }
     const answer = await restart(api, name, !all);

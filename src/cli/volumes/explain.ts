@@ -193,13 +193,15 @@ export function explainSnapshot(snapshot: VolumeSnapshot, facts: VolumeFacts): s
       : 'Its driver is at it; nothing has to be done';
     return [`Snapshot "${metadata?.name}"${of} is not there yet.`, `${state}.`, ...ending];
   }
-  const place = home ? `on the disk of node ${home.node}` : `in the storage of driver ${content?.spec.driver}`;
+  const driver = content ? `driver ${content.spec.driver}` : 'its driver';
+  const place = home ? `on the disk of node ${home.node}` : `in the storage of ${driver}`;
+  const size = status.restoreSize === undefined ? '' : `, ${status.restoreSize} or larger`;
   const age = humanDuration(nowMs - Date.parse(takenAt(snapshot)));
   return [
     `Snapshot "${metadata?.name}"${of} is ${age} old and lies ${place}.`,
     home?.problem
       ? unreachable(home)
-      : `"trimast volume restore ${metadata?.name} NEW-CLAIM" makes a volume of it, ${status.restoreSize} or larger.`,
+      : `"trimast volume restore ${metadata?.name} NEW-CLAIM" makes a volume of it${size}.`,
     ...ending,
   ];
 }

@@ -129,6 +129,14 @@ it.each(problems)('explain says: %s', (text, one, more) => {
   expect(explainClaim(one, facts(more)).join('\n')).toContain(text);
 });
 
+it('explains a snapshot whose content is not readable and whose size is unknown', () => {
+  const unsized = { ...snapshot, status: { ...snapshot.status, restoreSize: undefined } };
+  expect(explainSnapshot(unsized, facts({ contents: [] }))).toEqual([
+    'Snapshot "monday" of claim "data" is 3h old and lies in the storage of its driver.',
+    '"trimast volume restore monday NEW-CLAIM" makes a volume of it.',
+  ]);
+});
+
 it('explains why a snapshot failed, and how to use a ready one', () => {
   expect(explainSnapshot(snapshot, facts())).toEqual([
     'Snapshot "monday" of claim "data" is 3h old and lies on the disk of node a.',
