@@ -1,6 +1,6 @@
 /**
- * The entry point of `./trimast`. Exit codes: 0 success, 1 failure, 2 wrong usage. `kubectl` and `test` pass on their
- * child's exit code.
+ * The entry point of `./trimast`. Exit codes: 0 success, 1 failure, 2 wrong usage. Commands that run another program,
+ * such as `kubectl` and `test`, pass on its exit code.
  */
 import { CommanderError } from 'commander';
 import { ConfigError } from '../lib/config/config-error.ts';

@@ -34,7 +34,10 @@ export function nodeSettings({ agentConfig, nodeLabel = [], nodeTaint = [] }: No
   return { ...settings, ...(nodeLabel.length > 0 && { labels }), ...(taints.length > 0 && { taints }) };
 }
 
-/** Reports node options given when no node is created, which would otherwise be ignored silently. */
+/**
+ * Returns an error message if `--node-label` or `--node-taint` is given when no node is created. They would otherwise
+ * be ignored silently.
+ */
 export function unusedNodeOptionsProblem(
   { nodeLabel, nodeTaint }: NodeOptions,
   makesNode: boolean,

@@ -1,7 +1,7 @@
 /** A long step is reported at most this often. */
 const reportIntervalMs = 5_000;
 
-/** Prints one line per finished step, with how long it took since the start of the command. */
+/** Prints one line per finished step, with the time since this object was created. */
 export class Progress {
   readonly #startedMs = performance.now();
   #printedMs = this.#startedMs;

@@ -3,7 +3,10 @@ import { unwatchFile, watchFile } from 'node:fs';
 
 const intervalMs = 1_000;
 
-/** Calls `changed` with the result of `read`. A read error is ignored until the file changes again. */
+/**
+ * Calls `changed` with the result of `read` whenever that result changes, and returns a function that stops watching. A
+ * read error is ignored until the file changes again.
+ */
 export function watchConfig<T>(file: string, read: () => T, changed: (config: T) => void): () => void {
   let last = JSON.stringify(read());
   const listener = () => {

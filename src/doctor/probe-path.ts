@@ -9,7 +9,7 @@ import type { PathProbe, Target } from './types.ts';
 
 const defaultTimeoutMs = 3_000;
 const smallPacketBytes = 200;
-/** Fills a jumbo frame. */
+/** The size of the large probe, which is enough to fill a jumbo frame. */
 const largePacketBytes = 9_216;
 const commonMtus = [576, 1_200, 1_280, 1_360, 1_400, 1_420, 1_450, 1_460, 1_492, 1_500];
 /** The size of the IP and TCP headers, with TCP timestamps. */
@@ -34,7 +34,8 @@ export async function probePath(target: Target, timeoutMs = defaultTimeoutMs): P
 type Outcome = Pick<PathProbe, 'error' | 'roundTripMs'>;
 
 function sendRecord(host: string, port: number, packetBytes: number, timeoutMs: number): Promise<Outcome> {
-  // Handshake record, TLS 1.0, its length, and a message of an unknown type.
+  // The first five bytes are a TLS 1.0 handshake record header with the length. The rest is a message of an unknown
+  // type.
   const record = Buffer.alloc(packetBytes - headerBytes[isIPv6(host) ? 'ipv6' : 'ipv4'], 0xff);
   record.set([0x16, 3, 1]);
   record.writeUInt16BE(record.length - 5, 3);

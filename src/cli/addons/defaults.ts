@@ -1,4 +1,7 @@
-/** The add-ons that `init` and `up` enable. Neither command waits for them, or fails because of them. */
+/**
+ * The add-ons that `init` and `up` enable. Neither command waits for them, and a failure to enable them is only a
+ * warning.
+ */
 import { builtInAddons } from '../../addons/built-in/index.ts';
 import { resolveOptions } from '../../addons/options.ts';
 import { findAddon, saveAddon } from '../../addons/store.ts';
@@ -14,7 +17,10 @@ export interface AddonChoice {
   readonly warning?: string;
 }
 
-/** Checks the value of `--addons`. @throws CliError for a name that cannot be enabled without options */
+/**
+ * Checks the value of `--addons`, and returns the names without duplicates.
+ * @throws CliError for an unknown add-on, or one that cannot be enabled without options
+ */
 export function checkAddons(asked: readonly string[]): string[] {
   if (asked.length === 1 && asked[0] === 'none') return [];
   for (const name of asked) {

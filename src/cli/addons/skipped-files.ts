@@ -5,8 +5,8 @@ import type { Manifest } from '../../addons/types.ts';
 const identify = (manifest: Manifest) => identityOf(referenceTo(manifest, true));
 
 /**
- * Returns the installed manifests that `wanted` lacks. They all stay in the add-on while a file is skipped: that file
- * may have been edited since it was applied, so any of them may have come from it.
+ * Returns the installed manifests that `wanted` lacks. While any file is skipped, all of these stay in the add-on: the
+ * skipped file may have been edited since it was applied, so any of them may have come from it.
  */
 export function keptManifests(installed: readonly Manifest[], wanted: readonly Manifest[]): Manifest[] {
   const present = new Set(wanted.map(identify));

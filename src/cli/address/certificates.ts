@@ -19,7 +19,8 @@ export function coversAddress({ certFile }: PairFiles, address: string): boolean
 }
 
 /**
- * Reissues a certificate with the master's CA key. The former address is dropped, since another host may get it.
+ * Reissues a certificate with the master's CA key, unless it is already valid for the new address. The former address
+ * is dropped, since another host may get it.
  * @throws CliError
  */
 export async function reissue(master: MasterConfig, files: PairFiles, { from, to }: Move): Promise<void> {

@@ -38,7 +38,10 @@ export function moveMaster<Config extends MasterAddresses>(config: Config, move:
   return { ...config, members, ...(move.from.includes(config.listen ?? '') && { listen: move.to }) };
 }
 
-/** `moreMasters`: gRPC addresses that the agent should try as well. */
+/**
+ * Returns the agent's configuration for the new address. `moreMasters` are gRPC addresses that the agent should try as
+ * well.
+ */
 export function moveAgent<Config extends AgentAddresses>(
   config: Config,
   move: Move,

@@ -59,7 +59,7 @@ export class ApiSession {
     return members.length > 0 ? [...byName.values()].map(([preferred]) => preferred!) : [await this.resource(typed)];
   }
 
-  /** Sends JSON, and prints the server's warnings. */
+  /** Sends a request with an optional JSON body, prints the server's warnings, and returns the parsed response. */
   async request<T = TypedObject>(
     method: string,
     path: string,
@@ -85,8 +85,8 @@ export class ApiSession {
   }
 
   /**
-   * Returns the resource, namespace and name of a manifest's object. @throws CliError for an unknown kind, or if it
-   * contradicts `--namespace`
+   * Returns the resource, namespace and name of a manifest's object. @throws CliError for an unknown kind, or if the
+   * object's namespace contradicts `--namespace`
    */
   async locate({ apiVersion, kind, metadata: { name, namespace } }: Manifest): Promise<ObjectLocation> {
     const resource = findKind(await this.resources(), apiVersion, kind);

@@ -26,7 +26,10 @@ export interface ResourceTable {
 
 const minCellWidth = 3;
 
-/** Consecutive tables of one resource become one. With several resources, names carry their type. */
+/**
+ * Renders the tables as text. Consecutive tables of one resource are merged. With several resources, each name is
+ * prefixed with its type.
+ */
 export function printTables(tables: readonly ResourceTable[], options: TableOptions): string {
   const withType = new Set(tables.map(({ resource }) => resource)).size > 1;
   const blocks: string[][][] = [];

@@ -4,8 +4,8 @@ import type { MasterStatus } from '../../server/status.ts';
 import { describeError } from '../cli-error.ts';
 
 /**
- * Returns the cluster's scheduler profiles as a master reports them, or undefined for the defaults. The callback gets a
- * note if the configuration cannot be read.
+ * Returns the cluster's scheduler profiles as a master reports them, or undefined for the defaults. If the master's
+ * status cannot be read, `tell` is called with a note and the defaults apply.
  */
 export async function schedulerRules(
   client: Pick<HttpClient, 'raw'>,

@@ -18,7 +18,7 @@ import { buildTool, hasCompiler } from './native-tool.ts';
 const peerFaults: readonly FaultKind[] = ['partition', 'one-way-loss', 'mtu-black-hole'];
 const delayFaults: readonly FaultKind[] = ['delay', 'link-delay'];
 const networkFaults: readonly FaultKind[] = [...peerFaults, ...delayFaults, 'loss', 'power-off'];
-/** These faults need a library that is preloaded into the masters. */
+/** The faults that need a library preloaded into the masters. */
 export const shimFaults: readonly FaultKind[] = ['clock', 'disk-full', 'disk-error', 'disk-slow', 'disk-slow-all'];
 
 export class ClusterTarget implements ChaosTarget {

@@ -15,7 +15,7 @@ export interface LinkDelayOptions {
   readonly device: string;
   readonly delayMs: number;
   readonly jitterMs?: number;
-  /** This share of the frames is not delayed, and overtakes the others. */
+  /** The percentage of frames that are not delayed, and so overtake the others. */
   readonly reorderPercent?: number;
   /** The relay is compiled into this directory if it is needed. */
   readonly toolDir: string;

@@ -37,7 +37,7 @@ export class MachinesTarget implements ChaosTarget {
     return this.#questions.ask(master);
   }
 
-  /** Reports none, because the operator may kill processes on purpose. */
+  /** Always returns an empty list, because the operator may kill processes on purpose. */
   unexpectedEnds(): readonly string[] {
     return [];
   }

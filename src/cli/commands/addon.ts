@@ -73,7 +73,10 @@ export async function addonShow(name: string, options: ApiOptions): Promise<void
   if (lines.length > 0) printLine(`\n${lines.join('\n')}`);
 }
 
-/** Options that are not given keep their values. */
+/**
+ * Enables an add-on, or changes an enabled one. Add-on options that `--set` and `--set-file` do not name keep their
+ * values.
+ */
 export async function addonEnable(name: string, options: EnableOptions): Promise<void> {
   checkName(name);
   const timeoutMs = timeoutOf(options);
@@ -126,8 +129,8 @@ async function keepSkipped(client: HttpClient, old: Addon, wanted: readonly Mani
 }
 
 /**
- * Enables the Helm add-on if the manifests contain Helm resources. It does nothing if the cluster already serves
- * HelmChart, through that add-on or another controller.
+ * Enables the Helm add-on if the manifests contain Helm resources. It does nothing if that add-on is already enabled,
+ * or if the cluster already serves the HelmChart resource.
  */
 async function provideHelm(client: HttpClient, manifests: readonly Manifest[]): Promise<void> {
   if (!manifests.some(({ apiVersion }) => groupOf(apiVersion) === helmGroup)) return;

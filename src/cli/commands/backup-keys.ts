@@ -1,4 +1,4 @@
-/** `trimast backup keys FILE`: exports what a restore needs beside a backup. */
+/** `trimast backup keys FILE`: exports the keys and settings that a restore needs in addition to a backup. */
 import { writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { EncryptionService } from '../../gen/trimast/encryption/v1/encryption_pb.ts';

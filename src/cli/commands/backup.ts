@@ -74,7 +74,7 @@ function accessTo(place: string, options: PlaceOptions): S3Options {
   return s3OptionsFor(place, options, usesMaster ? withLocalCopy(loadMasterConfig(masterConfig)).backup : undefined);
 }
 
-/** Finds the backups even after `down --purge`, which keeps them. */
+/** Returns the backup location of the cluster. It also works after `down --purge`, which keeps the backups. */
 function whereBackupsWere(options: PlaceOptions): Pick<ReachedCluster, 'backup' | 'backupsDir'> {
   const paths = clusterPaths(options);
   const isGone = options.kubeconfig === undefined && !clusterExists(paths) && existsSync(paths.backupsDir);

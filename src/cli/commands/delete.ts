@@ -55,8 +55,8 @@ function argumentsOf(typed: string | undefined, names: readonly string[]): strin
 }
 
 /**
- * Moves namespaces and CRDs to the end. Deleting one also deletes its objects, which would then be reported as not
- * found.
+ * Moves namespaces and CRDs to the end. Deleting a namespace or CRD also deletes its objects, which would then be
+ * reported as not found.
  */
 function containersLast(locations: readonly ObjectLocation[]): ObjectLocation[] {
   const rank = ({ resource }: ObjectLocation) =>

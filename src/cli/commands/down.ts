@@ -1,6 +1,6 @@
 /**
- * `trimast down`: stops a local cluster and removes everything but its directory from the host. `--purge` also removes
- * its data.
+ * `trimast down`: stops a local cluster and removes its network, mounts and cgroups from the host. Its directory stays,
+ * unless `--purge` also removes the data in it.
  */
 import { existsSync, readdirSync, rmdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';

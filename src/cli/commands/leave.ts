@@ -48,7 +48,7 @@ export async function leave(options: LeaveOptions): Promise<void> {
   await withLock(paths.lockFile, async () => {
     const services = machineServices(paths);
     const master = paths.isMaster ? loadMasterConfig(paths.masterConfig) : undefined;
-    // Checks before evicting pods, so that a refusal changes nothing.
+    // Refuses if this is the only master. The check comes before any pod is evicted, so that a refusal changes nothing.
     if (master) await refuseIfNeeded(master);
     if (paths.isWorker) {
       const agent = JSON.parse(readFileSync(paths.agentConfig, 'utf8')) as AgentConfig;

@@ -1,5 +1,6 @@
 /**
- * `trimast logs NAME`: the log of a local component or, if none has that name, of a pod. Without a name: of many pods.
+ * `trimast logs NAME`: prints the log of a local cluster's component or, if no component has that name, of a pod.
+ * Without a name, it prints the logs of many pods.
  */
 import { createReadStream, existsSync, statSync, watch } from 'node:fs';
 import { CliError } from '../cli-error.ts';

@@ -93,7 +93,7 @@ export async function resizeMasters(
   while (membersOfKind(current, 'master').length > wanted) {
     const { members, leaderId } = await listMembers(current, paths);
     const voters = membersOfKind(current, 'master');
-    // Removes the newest master first and the leader last.
+    // Removes the newest master that is not the leader.
     const candidates = voters.filter(({ memberId }) => members.length === 1 || BigInt(memberId!) !== leaderId);
     current = await removeMaster(current, paths, progress, candidates.at(-1)!);
   }

@@ -118,7 +118,10 @@ function confirm({ volumes, rechecks = [] }: Plan, options: MigrateOptions): Pro
   return confirmRecovery(`Start these helper pods (${count}), copy, and start the workloads in the target?`);
 }
 
-/** The first interrupt removes the helper pods, and a second one exits at once. */
+/**
+ * Runs the migration. The first interrupt stops it and removes the helper pods; the same signal a second time exits at
+ * once.
+ */
 async function run(
   plan: Plan,
   source: HttpClient,

@@ -1,4 +1,7 @@
-/** `trimast reset`: removes what `init` and `join` created on this host, except backups and users' data. */
+/**
+ * `trimast reset`: removes what `init` and `join` created on this host. Backups stay, and so does users' data unless
+ * `--delete-data` is given.
+ */
 
 import { existsSync, readdirSync } from 'node:fs';
 import { parseBackupName } from '../../backup/index.ts';

@@ -64,7 +64,10 @@ async function restartMembers(
   });
 }
 
-/** Refuses a restart that would break the quorum. A master that is already down may be restarted. */
+/**
+ * Refuses a restart that would break the quorum of three or more masters. A master that is already down may be
+ * restarted.
+ */
 async function refuseWithoutQuorum(
   cluster: Cluster,
   members: readonly Member[],

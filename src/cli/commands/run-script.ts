@@ -1,4 +1,4 @@
-/** Runs a script of the repository with this Node.js, and adopts its exit code. */
+/** Runs a script of the repository with this Node.js, and sets this process's exit code to the script's. */
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

@@ -10,7 +10,7 @@ const lookMs = 5_000;
 
 export async function run(): Promise<void> {
   const paths = new MachinePaths();
-  // Checks every service, because a worker that is being set up has no agent configuration yet.
+  // Looks for the configuration of any service, because a worker that is being set up has no agent configuration yet.
   if (!serviceNames.some((service) => existsSync(configOf(paths, service))))
     throw new CliError(
       'this machine belongs to no cluster: create one with "trimast init", or join one with "trimast join"',
@@ -39,7 +39,7 @@ function isReplaced(): boolean {
   try {
     return programState().outdated;
   } catch {
-    // The program is being replaced right now.
+    // The program's files cannot be read, as while they are being replaced. The next check tries again.
     return false;
   }
 }

@@ -15,7 +15,7 @@ import type { Cluster } from '../local-cluster/topology.ts';
 
 const answerTimeoutMs = 30_000;
 const pollMs = 30;
-/** A process with an invalid configuration exits well within this time. */
+/** How long a started agent or load balancer is watched for an early exit, such as from an invalid configuration. */
 const settleMs = 500;
 
 export async function start(name: string, options: DirOption): Promise<void> {

@@ -17,8 +17,8 @@ import { renderTable } from '../render-table.ts';
 import { readBackupHealth, renderBackupHealth } from '../volume-backups/health.ts';
 
 /**
- * `unreachable` is a master that does not respond: in a local cluster, only while its process runs. In a multi-host
- * cluster, nodes are `running` or `not ready`, as the API reports.
+ * `unreachable` is a master that does not respond. In a local cluster, it is used only while the master's process runs.
+ * In a multi-host cluster, nodes are `running` or `not ready`, as the API reports.
  */
 export type MemberState = 'running' | 'paused' | 'ending' | 'unreachable' | 'down' | 'not ready';
 

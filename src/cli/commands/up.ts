@@ -59,7 +59,7 @@ async function start(cluster: Cluster, paths: ClusterPaths, progress: Progress):
   progress.done(started.length > 0 ? `started ${started.join(', ')}` : 'everything runs already');
 
   const imported = archives && importImages(ensured, archives, paths, progress);
-  // The import is awaited later. This handler keeps an early failure from becoming an unhandled rejection.
+  // The import is awaited below. This handler keeps an early failure from becoming an unhandled rejection.
   imported?.catch(() => undefined);
   const leader = await waitForMasters(cluster, paths, ensured);
   progress.done(`masters answer, ${leader.name} leads (term ${leader.term})`);

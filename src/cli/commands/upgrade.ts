@@ -1,5 +1,5 @@
 /**
- * `trimast upgrade`: restarts every master and worker, one at a time, with the newly installed package or checkout. It
+ * `trimast upgrade`: restarts the masters and workers, one at a time, with the newly installed package or checkout. It
  * stops at the first problem.
  */
 import { CliError } from '../cli-error.ts';

@@ -128,7 +128,8 @@ export async function volumeBackupRestore(claims: readonly string[], options: Re
 }
 
 /**
- * Returns the backups to choose from. Data without a record is included only with `--snapshot` and `--allow-damaged`.
+ * Returns the backups to choose from. Data without a completion record is included only with both `--snapshot` and
+ * `--allow-damaged`.
  */
 async function readChoices(
   repository: Repository,
@@ -176,7 +177,7 @@ async function isReachable(client: HttpClient, node: string): Promise<boolean> {
 
 /**
  * Creates or updates the claim so that it names a volume that does not exist yet. Its pods then wait, and no empty
- * volume is provisioned.
+ * volume is provisioned. A claim that already names a volume is returned unchanged.
  */
 async function prepareClaim(
   client: HttpClient,

@@ -69,7 +69,10 @@ const strictPauseNote =
 const encode = (text: string) => Buffer.from(text).toString('base64');
 const isBucket = (place: string | undefined): place is string => place?.startsWith('s3://') === true;
 
-/** Settings that are not given keep their values. Settings that fail never replace working ones. */
+/**
+ * Settings that are not given keep their values. If a new destination, key or password fails and the previous settings
+ * worked, they are restored.
+ */
 export async function volumeBackupEnable(options: EnableOptions): Promise<void> {
   const scheduled = reachCluster(options).backup;
   await withSession(options, async ({ client }) => {
@@ -178,7 +181,7 @@ async function tryBucket(bucket: Bucket, state: Bucket | undefined, onlyReads: b
   return reachesStateBackups(bucket, state).catch(() => true);
 }
 
-/** The settings are saved, but no node has opened the repository with them. */
+/** Thrown when the settings are saved, but no node has opened the repository with them. */
 class RepositoryError extends Error {}
 
 /** Saves the policy, and waits until a node has opened the repository with it. */

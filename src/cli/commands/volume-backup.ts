@@ -87,7 +87,8 @@ export async function volumeBackupCreate(names: readonly string[], options: Sele
         const { spec, status } = byKey.get(key) ?? {
           status: { phase: 'Failed', problem: 'its backups were turned off' },
         };
-        // A later request by another client also satisfies this one.
+        // Compares with the current `spec.requestedAt`, so that a later request by another client also satisfies this
+        // one.
         if (status?.observedRequest !== spec?.requestedAt) print(key, 'waiting for its turn');
         else if (status?.phase === 'Running') print(key, status.progress ?? 'started');
         else {

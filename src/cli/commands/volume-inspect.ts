@@ -52,7 +52,10 @@ export async function volumeExplain(typed: string, options: ApiOptions & { outpu
   });
 }
 
-/** Returns no sentences if nothing has this name. @throws CliError for a PersistentVolume without a claim */
+/**
+ * Returns the sentences that explain the claim, volume or snapshot, or none if nothing has this name. @throws CliError
+ * for a PersistentVolume without a claim
+ */
 function explain(name: string, facts: VolumeFacts): string[] {
   const volume = facts.volumes.find(({ metadata }) => metadata?.name === name);
   const claim = facts.claims.find(({ metadata }) => metadata?.name === (volume?.spec?.claimRef?.name ?? name));

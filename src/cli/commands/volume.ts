@@ -54,7 +54,10 @@ export async function volumeSnapshot(
   });
 }
 
-/** Returns the snapshot once it is ready, has failed, or the wait has timed out. */
+/**
+ * Returns the last seen state of the snapshot once it is ready, has failed or was deleted, or once the watch has ended
+ * or timed out.
+ */
 async function untilTaken(client: HttpClient, made: VolumeSnapshot): Promise<VolumeSnapshot> {
   const { namespace, name, resourceVersion } = made.metadata!;
   const signal = AbortSignal.timeout(snapshotWaitMs);

@@ -52,7 +52,10 @@ export function quote(text: string): string {
   return `'${text.replaceAll("'", `'\\''`)}'`;
 }
 
-/** The body of a `case "$command $word"`: it leaves `choices` set for a flag that takes a value. */
+/**
+ * Returns the branches of a `case "$command $word"` that set `wants_value` and `choices` for each flag that takes a
+ * value.
+ */
 export function valueCases(commands: readonly CommandCompletion[]): string {
   const patterns = commands.flatMap(({ path, values }) =>
     values.map(({ flag, choices }) => ({ pattern: quote(`${path} ${flag}`), choices: choices.map(quote).join(' ') })),

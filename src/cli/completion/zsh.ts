@@ -1,6 +1,9 @@
 import { type Candidate, type CommandCompletion, quote, valueCases } from './model.ts';
 
-/** Works when sourced after `compinit`, and as the file `_trimast` on `$fpath`. */
+/**
+ * Returns the zsh completion script. It works both when sourced after `compinit` and as the file `_trimast` on
+ * `$fpath`.
+ */
 export function zshScript(commands: readonly CommandCompletion[]): string {
   const list = (candidates: readonly Candidate[]) =>
     candidates.map(({ word, description }) => quote(description ? `${word}:${description}` : word)).join(' ');

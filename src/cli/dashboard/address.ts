@@ -9,7 +9,7 @@ export function dashboardAddress(kubeconfig: string): string | undefined {
   try {
     return existsSync(kubeconfig) ? loadKubeconfig(kubeconfig).server + dashboardPath : undefined;
   } catch {
-    // Commands that need the kubeconfig report the error.
+    // Ignores the error here, because the commands that need the kubeconfig report it.
     return undefined;
   }
 }

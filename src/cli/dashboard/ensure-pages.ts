@@ -7,7 +7,10 @@ import { hasSources, isBuildCurrent } from './page-sources.ts';
 
 const buildTimeoutMs = 120_000;
 
-/** The bundler runs in a child process, so a master does not keep it in memory. @throws Error if the build fails */
+/**
+ * Builds the dashboard if there are sources and the build is not current. The bundler runs in a child process, so a
+ * master does not keep it in memory. @throws Error if the build fails
+ */
 export async function ensurePages(): Promise<void> {
   if (!hasSources() || isBuildCurrent()) return;
   const flags = process.execArgv.filter((flag) => flag.startsWith('--preserve-symlinks'));

@@ -5,7 +5,7 @@ import { findProgram } from '../host/detect-runtime.ts';
 /** An opener that has not failed within this time is assumed to have found a browser. */
 const settledMs = 1_500;
 
-/** Returns false if there is no browser or no display. */
+/** Returns false if there is no browser or display, or if the program that opens URLs fails. */
 export async function openBrowser(address: string): Promise<boolean> {
   const program = openerOf(process.env, process.platform);
   const path = program?.includes('/') ? program : program && findProgram(program);

@@ -1,6 +1,6 @@
 /**
- * The support bundle. It is built from a fixed list of sources, and everything is redacted on top of that. Keys,
- * kubeconfigs, Secrets, ConfigMaps and pod logs are never read; pod specs, annotations and event messages are left out.
+ * Creates the support bundle from a fixed list of sources, and redacts each of them. Key files, kubeconfigs, Secrets,
+ * ConfigMaps and pod logs are never read; pod specs, annotations and event messages are left out.
  */
 import { existsSync } from 'node:fs';
 import { open, readFile } from 'node:fs/promises';

@@ -1,4 +1,7 @@
-/** Collects a report from every master and node. No request needs a leader, and a silent member becomes a finding. */
+/**
+ * Collects a report from every master and node. No request needs a leader, and a member that does not respond becomes a
+ * finding.
+ */
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { ApiError } from '../../api/status.ts';
 import { HttpsTransport } from '../../client/https-transport.ts';

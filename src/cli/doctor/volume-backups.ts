@@ -10,7 +10,7 @@ import type { Finding } from '../../doctor/types.ts';
 
 const timeoutMs = 8_000;
 
-/** Reads from one master's replica, so it needs no leader. */
+/** Returns the findings about volume backups. It reads from one master's replica, so it needs no leader. */
 export async function examineVolumeBackups(access: ClusterAccess): Promise<Finding[]> {
   const client = new HttpClient(access);
   try {

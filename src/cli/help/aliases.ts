@@ -29,7 +29,9 @@ export function addAliases(program: Command): void {
   }
 }
 
-/** Commander writes `renew|rotate` in a usage line, which cannot be pasted into a shell. */
+/**
+ * Returns the usage line without aliases. Commander would write `renew|rotate`, which cannot be pasted into a shell.
+ */
 export function usageWithoutAlias(command: Command): string {
   return `${fullName(command)} ${command.usage()}`;
 }

@@ -49,7 +49,7 @@ export async function removeCgroups(cgroups: readonly string[]): Promise<void> {
     }
     if (last === undefined) return;
     if (attempt === attempts) throw new Error('remove cgroups: a process in them does not exit', { cause: last });
-    // A killed process leaves its cgroup only after its parent has reaped it.
+    // Waits before the next attempt, because a killed process takes a moment to exit and leave its cgroup.
     await new Promise((resolve) => setTimeout(resolve, pauseMs));
   }
 }

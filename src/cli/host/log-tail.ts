@@ -3,8 +3,8 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 const tailBytes = 64 * 1024;
 
 /**
- * Returns the last lines of a log without reading all of it, or nothing if there is no log. Bytes before offset `from`
- * are skipped.
+ * Returns up to `count` last lines from the final 64 KiB of a log, or no lines if the log cannot be opened. Bytes
+ * before offset `from` are skipped.
  */
 export function lastLines(file: string, count: number, from = 0): string[] {
   let descriptor: number;

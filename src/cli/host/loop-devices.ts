@@ -8,8 +8,8 @@ import { detachLoop, loopDevicesOf } from '../../storage/local/loop-devices.ts';
 import { readUsedDisks } from '../../storage/local/used-disks.ts';
 
 /**
- * Detaches the loop devices of an agent that has stopped with its pods. The agent reattaches what it needs at its next
- * start.
+ * Detaches the loop devices of an agent's volumes. Call it after the agent and its pods have stopped. The agent
+ * reattaches what it needs at its next start.
  */
 export async function detachVolumes(agentData: string): Promise<void> {
   for (const disk of new Set([join(agentData, 'disk'), ...readUsedDisks(agentData)]))

@@ -16,7 +16,7 @@ export function namespaceExists(namespace: string): boolean {
   return existsSync(path) && statfsSync(path).type === namespaceFilesystem;
 }
 
-/** Returns the ranges that this host's addresses and routes cover, without the default route. */
+/** Returns the IPv4 ranges that this host's addresses and routes cover, without the default route. */
 export async function occupiedRanges(): Promise<string[]> {
   const [addresses, routes] = await Promise.all([
     run('ip', ['-4', '-j', 'address']),

@@ -16,7 +16,10 @@ const isBuilt = !mainScript.endsWith('.ts');
  */
 export const isFromNpm = !isBuilt && !existsSync(join(repositoryRoot, 'package-lock.json'));
 export const isPackage = isBuilt || isFromNpm;
-/** The command that starts every component, also under systemd. A container image may hold the sources without it. */
+/**
+ * The command that starts every component, also under systemd. The file may be missing in a container image that holds
+ * only the sources.
+ */
 export const launcher = isBuilt ? join(repositoryRoot, '../trimast') : canonical(join(repositoryRoot, 'trimast'));
 
 /** Like realpath, for a path whose last parts need not exist yet. */

@@ -7,7 +7,9 @@ export interface RunResult {
   readonly stderr: string;
 }
 
-/** These programs normally take under a second. The timeout allows for a heavily loaded host. */
+/**
+ * The default timeout. The programs that are run here normally take under a second, but the host may be heavily loaded.
+ */
 const patienceMs = 5 * 60_000;
 
 /** A failing program does not throw: the caller checks `exitCode`. @throws Error when it cannot be started. */

@@ -14,7 +14,7 @@ const killTimeoutMs = 10_000;
 
 export const supervisorName = 'supervisor';
 
-/** This directory is the documented sign that systemd is running (sd_booted(3)). */
+/** Whether systemd is running. The directory is the documented sign of that (sd_booted(3)). */
 export function hasSystemd(): boolean {
   return existsSync('/run/systemd/system');
 }

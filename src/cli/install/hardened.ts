@@ -66,7 +66,7 @@ export function hardenedMaster(paths: MachinePaths, base: Partial<MasterConfig>)
   };
 }
 
-/** Keeps an existing policy file. */
+/** Writes the audit policy file if the configuration names it and it does not exist yet. */
 export function writeAuditPolicy(paths: MachinePaths, { apiServer }: MasterConfig): void {
   const file = auditPolicyFile(paths);
   if (apiServer?.audit?.policyFile === file && !existsSync(file)) writeAtomically(file, auditPolicy, 0o600);
@@ -80,7 +80,7 @@ export function inheritedSettings(
   return { ...(tlsPolicy && { tlsPolicy }), ...(hardened && { streamIdleTimeoutMs }), ...own };
 }
 
-/** The CIS benchmark requires unit files that only root can read. */
+/** Makes the unit files readable only by root, as the CIS benchmark requires. */
 export function closeUnitFiles(): void {
   for (const file of serviceNames.map(unitFile)) if (existsSync(file)) chmodSync(file, 0o600);
 }

@@ -11,7 +11,7 @@ const settings = ['ipv4', 'ipv6'].map((family) => `proc/sys/net/${family}/${name
 
 const noteFile = (paths: MachinePaths): string => join(paths.configDir, 'host-settings.json');
 
-/** Call this before the agent's first start. */
+/** Records which of the settings are off. Call this before the agent's first start. */
 export function noteHostSettings(paths: MachinePaths): void {
   if (existsSync(noteFile(paths))) return;
   const isOff = (file: string) => existsSync(file) && readFileSync(file, 'utf8').trim() === '0';
@@ -23,8 +23,8 @@ export function noteHostSettings(paths: MachinePaths): void {
 }
 
 /**
- * Call this after the agent has stopped. It keeps a setting that the administrator has configured since, for example
- * for keepalived.
+ * Turns off the settings that were off at setup, unless the sysctl configuration mentions them, for example for
+ * keepalived. Call this after the agent has stopped.
  */
 export function restoreHostSettings(paths: MachinePaths): void {
   const wereOff = readKept(noteFile(paths));

@@ -7,7 +7,7 @@ import type { MachinePaths } from './machine-paths.ts';
 
 const linkOf = (paths: MachinePaths): string => join(paths.root, 'var/lib/kubelet');
 
-/** Leaves an existing file or directory at that path alone. */
+/** Creates the link, unless a file, directory or link already exists at that path. */
 export function linkKubeletDirectory(paths: MachinePaths): void {
   const link = linkOf(paths);
   if (lstatSync(link, { throwIfNoEntry: false })) return;

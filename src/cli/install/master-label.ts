@@ -13,7 +13,10 @@ import type { MachinePaths } from './machine-paths.ts';
 const label = 'node-role.kubernetes.io/control-plane';
 const timeoutMs = 10_000;
 
-/** Does nothing unless the machine has both roles. A failure is only reported: the cluster works without the label. */
+/**
+ * Sets or removes the label, if this host is both a master and a worker. A failure is only a warning: the cluster works
+ * without the label.
+ */
 export async function setMasterLabel(paths: MachinePaths, isMaster: boolean, progress: Progress): Promise<void> {
   if (!paths.isMaster || !paths.isWorker) return;
   const { nodeName: name } = readAgentConfig(paths.agentConfig);

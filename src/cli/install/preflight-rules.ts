@@ -65,7 +65,10 @@ function toolsProblem({ missing }: Pick<MachineFacts, 'missing'>): string | unde
   return `a worker needs ${programs.join(', ')}: apt-get install --no-install-recommends ${packages}`;
 }
 
-/** A node works without these programs, but claims of the default class stay Pending on it. */
+/**
+ * Returns a warning if the programs that format and attach volumes are missing. A node works without them, but claims
+ * of the default class stay Pending on it.
+ */
 export function volumeToolsWarning(isInstalled: (program: string) => boolean): string | undefined {
   const packages = { 'mkfs.ext4': 'e2fsprogs', losetup: 'mount' };
   const missing = Object.entries(packages).filter(([program]) => !isInstalled(program));
@@ -95,7 +98,10 @@ const usual6 = { podCidr: 'fd00:10:128::/48', serviceCidr: 'fd00:10:96::/112' } 
  */
 const narrowestIgnoredPrefix = 15;
 
-/** Returns the requested ranges, or else unused ones in the IP family of the host's address. */
+/**
+ * Returns the requested ranges, or else defaults in the IP family of the host's address. For IPv4, it picks an
+ * alternative if the default is in use.
+ */
 export function chooseRanges(
   occupied: readonly string[],
   asked: { readonly [Kind in keyof Ranges]?: string | undefined },

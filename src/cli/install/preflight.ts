@@ -15,8 +15,8 @@ import { type Roles, volumeToolsWarning } from './preflight-rules.ts';
 import { type Place, portsOf, refuse } from './prepare.ts';
 
 /**
- * Runs the checks and prints warnings. `master` is the master being joined. @throws CliError when the disk or path MTU
- * check fails
+ * Runs the checks and prints warnings. `master` is the master being joined. @throws CliError when a check other than
+ * the port check fails
  */
 export async function preflight(
   dataDir: string,

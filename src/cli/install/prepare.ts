@@ -19,8 +19,8 @@ export interface Place {
 export interface ChosenPlace {
   readonly place: Place;
   /**
-   * The master's listen address: the wildcard, or only the host's main address if another program, such as a load
-   * balancer, uses its ports on other addresses.
+   * The master's listen address: the wildcard, or only `place.address` if another program, such as a load balancer,
+   * uses the master's ports on other addresses.
    */
   readonly listen: string;
 }
@@ -36,7 +36,10 @@ export function portsOf({ master, worker }: Roles): number[] {
   return [...(master ? Object.values(ports) : []), ...(worker ? [agent] : [])];
 }
 
-/** `found` is the local address from which the cluster was reached. @throws CliError */
+/**
+ * Chooses this host's name and address, and checks the host. `found` is the local address from which the cluster was
+ * reached. @throws CliError
+ */
 export async function choosePlace(
   facts: MachineFacts,
   roles: Roles,

@@ -34,7 +34,10 @@ export async function removeRemote(cluster: Elsewhere, name: string): Promise<vo
   if (active) say('On its machine, run "trimast reset --master-only". Pods and volumes there stay.');
 }
 
-/** A host that joins under the name of an unresponsive master replaces it in one step. */
+/**
+ * Prints the join command for the replacement. A host that joins under the name of an unresponsive master replaces it
+ * in one step. For another name (`by`), the old master is removed first.
+ */
 export async function replaceRemote(cluster: Elsewhere, name: string, by: string | undefined): Promise<void> {
   const { record, active } = await findMember(cluster, name);
   if (active)

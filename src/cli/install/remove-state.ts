@@ -46,8 +46,8 @@ export function removeState(
 }
 
 /**
- * Removes the directory if it is empty. The backup directory can be, because a master that runs as its own user gets it
- * before the first backup.
+ * Removes the directory if it is empty. The backup directory may be empty, because it is created in advance for a
+ * master that runs as its own user.
  */
 function removeIfEmpty(directory: string): void {
   try {

@@ -1,5 +1,6 @@
 /**
- * Renders a host's configuration files. Pure. `examples/systemd` holds the output for three masters and two workers.
+ * Renders a host's configuration files. Pure. `examples/systemd` holds the output for one master and one worker of a
+ * cluster with three masters.
  */
 import type { AgentConfig, AgentSettings } from '../../node-agent/config.ts';
 import { dataPaths } from '../../node-agent/data-paths.ts';
@@ -74,7 +75,10 @@ export interface WorkerDescription {
   readonly settings?: AgentSettings | undefined;
 }
 
-/** Adds a prefix, because a master on the same host has the same name as the node. */
+/**
+ * Returns the file name of a node's certificate. It has a prefix, because a master on the same host has the same name
+ * as the node.
+ */
 export function nodeCertificateName(name: string): string {
   return `node-${name}`;
 }

@@ -25,8 +25,9 @@ interface UnitPlaces {
 const restart = ['Restart=always', 'RestartSec=2'];
 
 /**
- * systemd stops units in the reverse of their start order, so these serve volumes until the agent has stopped the pods.
- * The iSCSI units have different names on Debian and RHEL, and those that a host lacks are ignored.
+ * The units that volumes depend on. systemd stops units in the reverse of their start order, so these keep running
+ * until the agent has stopped the pods. The iSCSI units have different names on Debian and RHEL, and those that a host
+ * lacks are ignored.
  */
 export const storageUnits = [
   'remote-fs.target',
@@ -117,8 +118,8 @@ function linesOf(service: ServiceName, paths: MachinePaths, { trimast, container
 }
 
 /**
- * Returns the sandbox settings. Writes are limited only by file permissions, so that any directory can hold backups or
- * the audit log.
+ * Returns the sandbox settings. They add no list of writable paths, so that backups and the audit log can go to any
+ * directory that the file permissions, `ProtectSystem` and `PrivateTmp` allow.
  */
 function sandbox(paths: MachinePaths, { trimast }: UnitPlaces, { capabilities }: Unprivileged): string[] {
   return [

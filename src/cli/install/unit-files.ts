@@ -9,13 +9,13 @@ const unitDirectory = '/etc/systemd/system';
 
 export const unitFile = (service: ServiceName): string => join(unitDirectory, unitName(service));
 
-/** An existing file keeps its mode. */
+/** Writes the service's unit file. An existing file keeps its mode. */
 export function writeUnit(service: ServiceName, text: string): void {
   const mode = statSync(unitFile(service), { throwIfNoEntry: false })?.mode ?? 0o644;
   writeAtomically(unitFile(service), text, mode & 0o777);
 }
 
-/** systemctl does not sync the links that `enable` and `disable` change. */
+/** Syncs the unit directories to disk, because systemctl does not sync the links that `enable` and `disable` change. */
 export function syncUnitLinks(): void {
   for (const directory of [join(unitDirectory, 'multi-user.target.wants'), unitDirectory])
     if (existsSync(directory)) syncDirectorySync(directory);

@@ -45,8 +45,7 @@ export async function disableNat(bridge: string): Promise<void> {
 }
 
 /**
- * Call this after the cluster's bridge is removed. It turns forwarding off if a cluster enabled it and no cluster
- * remains.
+ * Turns forwarding off if a cluster enabled it and no cluster remains. Call this after the cluster's bridge is removed.
  */
 export function restoreForwarding(): void {
   const othersLeft = readdirSync('/sys/class/net').some((name) => /^tm[0-9a-f]{6}$/.test(name));

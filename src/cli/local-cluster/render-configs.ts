@@ -69,7 +69,7 @@ function hasForeignCloud({ agent, cloud }: Cluster): boolean {
   return agent?.cloudProvider === 'external' && !cloud;
 }
 
-/** The pools are .201 to .250 of the host ranges, after the workers' addresses. */
+/** Returns the load balancer pools: host numbers 201 to 250 of the host ranges, after the workers' addresses. */
 function balancerPools({ network: { hostCidr, ipv6 } }: Cluster): string[] {
   return [hostCidr, ipv6?.hostCidr].flatMap((range) =>
     range === undefined ? [] : [`${hostAt(range, 201)}-${hostAt(range, 250)}`],
@@ -111,7 +111,7 @@ export function renderAgent(cluster: Cluster, member: Member, paths: ClusterPath
   };
 }
 
-/** The registry is served at every API endpoint. */
+/** Returns the addresses of the built-in registry, which are the API endpoints of the load balancer and the masters. */
 function imageRegistries(cluster: Cluster): string[] {
   return [...membersOfKind(cluster, 'lb'), ...membersOfKind(cluster, 'master')].map((one) => endpoint(one, 'api'));
 }

@@ -174,13 +174,19 @@ export function planCluster(request: TopologyRequest): Cluster {
   };
 }
 
-/** Gives each node 254 pod addresses, or 126 if there are more than 256 nodes. Both exceed a node's pod limit. */
+/**
+ * Gives each node 254 pod addresses, or 126 if there are more than 256 nodes. Both exceed a node's default limit of 110
+ * pods.
+ */
 function podRangeLengths(nodes: number): { podPrefix: number; nodeCidrMaskSize: number } {
   if (nodes <= 256) return { podPrefix: 16, nodeCidrMaskSize: 24 };
   return { podPrefix: 25 - Math.ceil(Math.log2(nodes)), nodeCidrMaskSize: 25 };
 }
 
-/** The virtual IP comes after the load balancer pool, which ends at .250. @throws RangeError for any other address */
+/**
+ * Returns the virtual IP, which must have one of the host numbers 251 to 254, after the load balancer pool. @throws
+ * RangeError for any other address
+ */
 function virtualAddressIn(hostCidr: string, { virtualAddress: wanted }: TopologyRequest): { virtualAddress?: string } {
   if (wanted === undefined) return {};
   const free = virtualSlots.map((slot) => hostAt(hostCidr, slot));
@@ -232,7 +238,7 @@ function planNamespaces(request: TopologyRequest, id: string, bridge: string, ho
   return members;
 }
 
-/** Places every member on 127.0.0.1, in a block of ports reserved for this cluster. */
+/** Places every member on 127.0.0.1, in a block of ports that appears to be free. */
 function planLoopback(request: TopologyRequest, seed: number): Member[] {
   const address = '127.0.0.1';
   const isFree = request.isFree ?? (() => true);

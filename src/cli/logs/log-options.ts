@@ -1,4 +1,7 @@
-/** The options of `trimast logs`. It has four modes, and each refuses the options of the others. Pure. */
+/**
+ * The options of `trimast logs`. The command has four modes, and each refuses the options that apply only to other
+ * modes. Pure.
+ */
 import { RE2JS } from 're2js';
 import { parseDurationMs } from '../../lib/duration.ts';
 import type { LogsOptions } from '../commands/logs.ts';
@@ -15,7 +18,7 @@ const modes = {
   'a pipeline test': ['follow', 'input'],
 } as const satisfies Record<string, readonly OptionName[]>;
 
-/** @throws CliError */
+/** @throws CliError for an option that does not apply to this mode */
 export function checkLogOptions(mode: keyof typeof modes, options: LogsOptions): void {
   const allowed: readonly OptionName[] = modes[mode];
   const foreign = Object.values(modes)

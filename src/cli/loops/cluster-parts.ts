@@ -34,8 +34,8 @@ export function clusterMetrics(clients: LoopClients, account: string): MetricsAp
 }
 
 /**
- * Returns each resource that supports list, watch and delete once. Custom resources are omitted, because they change at
- * run time.
+ * Returns the resources that support list, watch and delete, each in one version only. Custom resources are omitted,
+ * because they change at run time.
  */
 export async function deletableResources(clients: LoopClients): Promise<readonly DeletableResource[]> {
   const [all, { items }] = await Promise.all([

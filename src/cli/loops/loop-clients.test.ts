@@ -14,7 +14,10 @@ const object = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'a', nam
 let folder: string;
 let server: Server;
 let ca: string;
-/** The requests that the server received. `codes` holds its next statuses; the default is 201 with a token. */
+/**
+ * The requests that the server received. `codes`, below, holds the status codes of its next responses; after those it
+ * responds 201 with a token.
+ */
 let asked: string[];
 let programs: Set<string | undefined>;
 let codes: number[];

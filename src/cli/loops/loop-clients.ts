@@ -1,6 +1,6 @@
 /**
- * HTTP clients for loops that run outside the API server. Writes are sent only while the Lease is certainly held.
- * Concurrency is limited, and requests that get 429 are retried.
+ * HTTP clients for control loops that run outside the API server. Writes are sent only while this process is certain
+ * that it holds the Lease. Concurrency is limited, and requests that get 429 are retried.
  */
 import { ApiError, isReason } from '../../api/status.ts';
 import { backoffMs, delay } from '../../client/backoff.ts';
@@ -13,7 +13,10 @@ import { systemClock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { ServiceAccountToken } from './service-account-token.ts';
 
-/** The limit on concurrent requests of all loops. An upstream API server allows 200 writes and 400 reads in total. */
+/**
+ * The limit on concurrent requests of all control loops. By default, an upstream API server allows 200 writes and 400
+ * reads in total.
+ */
 const requestsAtOnce = 64;
 /** The retry limit for 429 responses. */
 const maxTries = 10;

@@ -1,4 +1,7 @@
-/** The options of commands that run loops against an API server, named as in the upstream Kubernetes components. */
+/**
+ * The options of the commands that run the controllers or the scheduler against an API server, named as in the upstream
+ * Kubernetes components.
+ */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { defaultElectionTimes } from '../../client/leader-election.ts';
 import { durationFromText } from '../../lib/cel/time.ts';

@@ -5,7 +5,10 @@ import { run, tryRun } from '../host/run.ts';
 
 const noLogin = /\/(nologin|false)$/;
 
-/** The account is never deleted: backups that outlive the installation belong to it. @throws Error */
+/**
+ * Returns the account, creating it if needed. It is never deleted, because it owns backups that outlive the
+ * installation. @throws Error
+ */
 export async function ensureAccount(): Promise<Account> {
   if (!findMasterAccount()) await createAccount();
   const account = findMasterAccount();

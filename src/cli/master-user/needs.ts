@@ -71,7 +71,7 @@ function socketsIn(text: string): string[] {
   return [...lines.matchAll(/unix:\/*(\/[^\s"',}@/][^\s"',}]*)/g)].map(([, path]) => path!);
 }
 
-/** The master reports a missing file itself. */
+/** Returns an empty string if the file cannot be read. The master reports that error itself. */
 function readIfThere(file: string): string {
   try {
     return readFileSync(file, 'utf8');

@@ -49,7 +49,10 @@ export async function grantOwnFiles(paths: MachinePaths, needs: MasterNeeds, acc
   }
 }
 
-/** The cache only speeds up a start, so a read-only /var/cache is not an error. */
+/**
+ * Gives the compile cache directory to the account. The cache only speeds up a start, so errors, as from a read-only
+ * /var/cache, are ignored.
+ */
 export function grantCompileCache({ masterCompileCache: cache }: MachinePaths, { uid, gid }: Account): void {
   try {
     mkdirSync(cache, { recursive: true, mode: 0o700 });
@@ -82,8 +85,9 @@ export async function grantOutputDirectories(paths: MachinePaths, needs: MasterN
 }
 
 /**
- * Gives a directory to the account only if root owns it and it has no other use. Another owner may be another master on
- * a shared file system.
+ * Gives a directory to the account only if root owns it, it is not world-writable, and it holds only expected entries.
+ * Another owner may be another master on a shared file system. Returns whether the account owns the directory
+ * afterwards.
  */
 async function takeDirectory(
   paths: MachinePaths,

@@ -14,7 +14,10 @@ import { asAccount, ensureAccount } from './account.ts';
 import type { MasterNeeds } from './needs.ts';
 import { grantCompileCache, grantOutputDirectories, grantOwnFiles } from './ownership.ts';
 
-/** An unresponsive backup directory must not keep a master from starting. */
+/**
+ * The time limit for granting the backup and audit log directories. An unresponsive one must not keep a master from
+ * starting.
+ */
 const outputTimeoutMs = 5_000;
 const probeTimeoutMs = 60_000;
 

@@ -7,7 +7,10 @@ import { capabilityLine, renderUnit, withoutStateDirectory } from '../install/sy
 import { unitFile, writeUnit } from '../install/unit-files.ts';
 import type { MasterNeeds } from './needs.ts';
 
-/** Changes nothing, and does not reload systemd, unless a unit would keep the master from working. */
+/**
+ * Rewrites the master's unit if its capabilities differ, and removes `StateDirectory` from units of an earlier version.
+ * It reloads systemd only if a unit changed.
+ */
 export async function updateUnits(paths: MachinePaths, { capabilities }: MasterNeeds): Promise<void> {
   let isChanged = false;
   for (const service of ['containerd', 'master', 'agent'] as const) {

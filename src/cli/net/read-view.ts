@@ -31,7 +31,7 @@ function tell(resource: NetworkResource) {
   };
 }
 
-/** Finished pods have released their addresses. */
+/** Returns false for a finished pod, which has released its address. */
 function isThere(object: TypedObject): boolean {
   const phase = (object as Pod).status?.phase;
   return phase !== 'Succeeded' && phase !== 'Failed';

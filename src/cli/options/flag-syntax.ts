@@ -14,7 +14,7 @@ export class SwitchOption extends Option {
   }
 }
 
-/** Subcommands are of this class too. */
+/** A command that accepts kubectl's option syntax. Its subcommands are of this class too. */
 export class KubectlStyleCommand extends Command {
   override createCommand(name?: string): Command {
     return new KubectlStyleCommand(name);

@@ -37,7 +37,7 @@ export const answerTimeoutMs = 1_500;
 /** Longer than a leader needs to notice that it has lost its followers. */
 const linearizableTimeoutMs = 4_000;
 
-/** Keeps one connection per master; the caller closes it. */
+/** Queries masters over one connection per master. The caller must call `close`. */
 export class MasterQuestions {
   readonly #transports: ReadonlyMap<string, HttpsTransport>;
   readonly #identity: Identity;

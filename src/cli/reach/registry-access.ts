@@ -15,7 +15,7 @@ export interface RegistryLogin {
 const passwordSeconds = 30 * 86_400;
 const timeoutMs = 3_000;
 
-/** Returns undefined if no master responds or the kubeconfig cannot be read. */
+/** Returns undefined on any error, such as when no master responds or the kubeconfig cannot be read. */
 export async function registryLogin(
   kubeconfig: string,
   pkiDir: string | undefined,

@@ -83,7 +83,7 @@ async function listNodes(
     const { items } = await client.list<Node>(resources.nodes, { resourceVersion: '0', signal });
     return items.map(describeNode);
   } catch {
-    // The master has just stopped or hangs. The masters' rows already show that.
+    // If the request fails, for example because the master has just stopped, the status lists only the masters.
     return [];
   } finally {
     client.close();
@@ -103,7 +103,10 @@ export function describeNode({ metadata, status }: Node): MemberStatus {
   };
 }
 
-/** The certificate for etcd clients is stored beside the master's own, whose key must not be handed out. */
+/**
+ * Returns the etcd endpoints with the separate `etcd-client` certificate, because the master's own key must not be
+ * handed out. Returns undefined if there are no endpoints or that certificate is missing.
+ */
 export function etcdAccess(
   masters: readonly ReachedMaster[],
   { config }: Pick<MachineCluster, 'config'>,

@@ -44,7 +44,10 @@ export function candidatesFor(saved: Bucket, { bucket, credentials, scheduledTo 
   return source.flatMap((one) => [withKeys(one), one]);
 }
 
-/** Writes nothing to any bucket. Returns lines for the user. */
+/**
+ * Points the restored volume backup policy at a repository that can be read, and suspends it for `--no-backup`. It
+ * writes nothing to any bucket. Returns lines for the user.
+ */
 export async function adaptVolumeBackups(
   client: Pick<ApiClient, 'get' | 'patch'>,
   source: RestoreSource,

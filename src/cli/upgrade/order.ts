@@ -15,7 +15,7 @@ export interface Restarted {
   readonly beganMs: number | undefined;
 }
 
-/** Returns why no master may be stopped now, or undefined if the cluster can spare one. */
+/** Returns why no master may be stopped now, or undefined if all masters are healthy. */
 export function reasonToWait(
   masters: readonly { readonly name: string }[],
   answers: ReadonlyMap<string, MasterStatus>,

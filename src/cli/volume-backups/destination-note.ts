@@ -33,7 +33,10 @@ export function destinationNotes(
   return notes;
 }
 
-/** The change is already stored, so a failure to read the policy is only a note. */
+/**
+ * Reads the volume backup policy and returns the notes. The settings change is already stored, so a failure to read the
+ * policy is only another note.
+ */
 export function readDestinationNotes(
   options: ClusterOptions,
   changed: readonly string[],

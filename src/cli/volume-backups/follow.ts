@@ -8,7 +8,7 @@ import { CliError } from '../cli-error.ts';
 
 const reconnectMs = 500;
 const maxFailuresInARow = 120;
-/** A watch on a master that went silent is replaced after this long. */
+/** Each watch is replaced after this long, so that a master that has stopped responding cannot block the wait. */
 const watchMs = 30_000;
 
 export const printLine = (line: string): void => void process.stdout.write(`${line}\n`);

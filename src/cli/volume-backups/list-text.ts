@@ -17,7 +17,10 @@ export function renderBackups(backups: readonly StoredVolume[], isWide: boolean)
   return renderTable([isWide ? [...header, 'DATA', 'CONSISTENCY', 'CLUSTER'] : header, ...rows]);
 }
 
-/** `backups` is oldest first, and `cluster` is this cluster's identity. */
+/**
+ * Returns notes that name the unverified, live and foreign backups. `backups` is oldest first, and `cluster` is this
+ * cluster's identity.
+ */
 export function listNotes(backups: readonly StoredVolume[], cluster: string | undefined): string[] {
   const note = (what: string, applies: (backup: StoredVolume) => boolean) => {
     const ids = backups.filter(applies).map(({ id }) => id.slice(0, 8));

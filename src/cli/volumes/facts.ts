@@ -15,7 +15,7 @@ import type { HttpClient } from '../../client/http-client.ts';
 import { keyOf } from '../../client/object-cache.ts';
 
 const pageSize = 500;
-/** An unreachable node must not delay the table. */
+/** The time limit for a node's usage report, so that an unreachable node delays the table only briefly. */
 const usageTimeoutMs = 3_000;
 
 export interface Usage {

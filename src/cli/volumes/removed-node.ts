@@ -8,7 +8,10 @@ import { backupAdvice } from './backup-advice.ts';
 import { readFacts } from './facts.ts';
 import { planLoss } from './give-up.ts';
 
-/** The node is already removed, so a failure here must not fail the command. */
+/**
+ * Returns the lines to print. The node is already removed, so an error becomes one more line instead of failing the
+ * command.
+ */
 export async function removedNodeAdvice(node: string, options: ApiOptions): Promise<string[]> {
   const lines: string[] = [];
   await withSession(options, async ({ client }) => {

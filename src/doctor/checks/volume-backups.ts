@@ -11,7 +11,7 @@ const maxProblems = 20;
 const remedy =
   'Correct that, then run "trimast volume backup create -A". "kubectl get volumebackups -A" shows each claim';
 
-/** Only warnings, because the exit code of `doctor` is about hosts and the paths between them. */
+/** Problems with volume backups are only warnings, so they do not affect the exit code of `doctor`. */
 export function checkVolumeBackups(objects: BackupObjects, nowMs: number): Finding[] {
   const health = healthOf(objects, nowMs);
   if (!health) return [];

@@ -12,12 +12,16 @@ import type { ClusterAccess } from '../../../client/kubeconfig.ts';
 import { CliError } from '../../cli-error.ts';
 
 /**
- * The maximum number of attempts without progress on a blob or manifest. They last long enough for a leader election.
+ * The maximum number of attempts without progress on a blob or manifest. The pauses between them add up to more than a
+ * leader election takes.
  */
 const maxTries = 8;
 const firstPauseMs = 250;
 const maxPauseMs = 8_000;
-/** Nodes may have to write and copy many GiB before the end of an upload is acknowledged. */
+/**
+ * How long a request may be idle. Nodes may have to write and copy many GiB before the end of an upload is
+ * acknowledged.
+ */
 const silenceLimitMs = 600_000;
 const connectLimitMs = 10_000;
 
@@ -169,7 +173,7 @@ function locationIn({ headers }: IncomingMessage): string {
   return headers.location ?? '';
 }
 
-/** Returns the next offset from `Range: 0-LAST`. That header is the same for zero bytes and one byte. */
+/** Returns the next offset from `Range: 0-LAST`. For `0-0`, which means either zero bytes or one byte, it returns 0. */
 function nextByte({ headers }: IncomingMessage): number {
   const last = Number(/-(\d+)$/.exec(headers.range ?? '')?.[1] ?? 0);
   return last === 0 ? 0 : last + 1;
