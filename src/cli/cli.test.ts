@@ -59,7 +59,7 @@ describe('trimast', () => {
     expect(kill.stderr).toMatch(/master-9.*Members: lb, master-1, worker-1/);
   });
 
-  it('rejects invalid agent settings before it creates a cluster', async () => {
+  it('up rejects an unknown field or an invalid value in --agent-config', async () => {
     const file = join(folder, 'agent-settings.json');
     for (const [settings, problem] of [
       [{ overlays: 'always' }, 'there is no field overlays in this version'],
@@ -71,7 +71,7 @@ describe('trimast', () => {
     }
   });
 
-  it('restart does not stop a member that could not start again', async () => {
+  it('restart refuses a member that could not start again, and names the missing file', async () => {
     const dir = mkdtempSync(join(folder, 'c-'));
     const paths = new ClusterPaths(dir);
     const shape = { masters: 1, workers: 1, hollow: 0, runtime: 'hollow', occupied: [] } as const;
@@ -126,7 +126,7 @@ describe('readable', () => {
 });
 
 describe('describeError', () => {
-  it('joins the messages of the whole cause chain', () => {
+  it('joins the messages of an error and its causes', () => {
     const error = new Error('start x', { cause: new Error('listen', { cause: new Error('EADDRINUSE') }) });
     expect(describeError(error)).toBe('start x: listen: EADDRINUSE');
   });

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { nodeSettings, unusedNodeOptionsProblem } from './node-options.ts';
 
-it('turns the options into settings', () => {
+it('turns --node-label and --node-taint into agent settings', () => {
   expect(nodeSettings({})).toBeUndefined();
   expect(
     nodeSettings({ nodeLabel: ['tier=db', 'topology.kubernetes.io/zone=a'], nodeTaint: ['db:NoSchedule'] }),
@@ -20,7 +20,7 @@ it.each([
   expect(() => nodeSettings(options)).toThrow(message);
 });
 
-it('rejects the options when no node is created', () => {
+it('rejects --node-taint when no node is created', () => {
   expect(unusedNodeOptionsProblem({ nodeTaint: ['a:NoSchedule'] }, false)).toContain('add --worker');
   expect(unusedNodeOptionsProblem({}, false)).toBeUndefined();
 });

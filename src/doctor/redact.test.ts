@@ -16,7 +16,7 @@ it.each([
   expect(redactLog(JSON.stringify({ msg: text }))).not.toContain('canary');
 });
 
-it('redactLog keeps everything else', () => {
+it('redactLog keeps file paths, URLs without credentials and stack traces', () => {
   const log = '{"keyFile":"/etc/a.key","msg":"https://192.0.2.1:6443/readyz failed"}\n    at main\n';
   expect(redactLog(log)).toBe(log);
 });

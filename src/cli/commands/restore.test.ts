@@ -7,7 +7,7 @@ import { restoreChoices } from './restore.ts';
 
 afterEach(() => vi.restoreAllMocks());
 
-test('restore prints the choices, and fails if it was given something to restore', async () => {
+test('restore prints the restore commands to choose from, and exits with 2 if it is given arguments', async () => {
   const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
   await createProgram().parseAsync(['restore'], { from: 'user' });
   expect(write.mock.calls).toEqual([[restoreChoices]]);

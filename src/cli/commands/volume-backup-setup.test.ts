@@ -103,7 +103,7 @@ test("warns when it reuses the state backups' keys, and keeps the endpoint and C
   expect(printed).not.toContain('Warning');
 });
 
-test('keys that the bucket refuses are not saved', async () => {
+test('bucket keys that the S3 server rejects are not saved', async () => {
   const before = structuredClone(stored);
   await expect(volumeBackupEnable({ s3Credentials: keysOf('wrong') })).rejects.toThrow('nothing was changed');
   expect(stored).toEqual(before);

@@ -126,7 +126,7 @@ test('status prints notes', () => {
   expect(renderBackupHealth(health)).toContain('\ninherited\n');
 });
 
-test('list keeps its columns, notes doubtful backups on standard error, and adds columns with -o wide', async () => {
+test('list has the default columns, warns of doubtful backups on standard error, and adds columns with -o wide', async () => {
   const ids = [backUp(4, 'unverified'), backUp(3, { consistency: 'live' }), backUp(2, { cluster: 'prod#9/r' })];
   const plain = backUp(1);
   await volumeBackupList([], {});

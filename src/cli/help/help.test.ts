@@ -36,7 +36,7 @@ test.each(['--help', 'help'])('"%s" shows the common commands, ingress, and how 
   expect(printed).toContain('trimast help --all');
 });
 
-test('"help --all" lists every command under its task (see groups.ts)', async () => {
+test('"help --all" lists every command in its section from groups.ts', async () => {
   const listed = (await run('help --all')).printed.match(/^\S.*:$|(?<=^ {2})[a-z][\w-]*/gm);
   const sections = Object.entries(commandGroups).flatMap(([title, commands]) => [`${title}:`, ...commands]);
   expect(listed).toEqual(['Options:', ...sections, 'Commands:', 'help']);

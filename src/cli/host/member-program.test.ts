@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { memberProgram, narrow, placesInSources } from './member-program.ts';
 
-test('builds the bundle once, and reuses it until a source changes', async () => {
+test("builds the bundle despite another checkout's index, and returns the same script path on later calls", async () => {
   const cache = mkdtempSync(join(tmpdir(), 'trimast-program-'));
   try {
     // An index written by another checkout that shares node_modules.

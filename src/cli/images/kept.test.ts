@@ -10,7 +10,7 @@ const images = [
   image('two', { blobs: ['c'] }),
 ];
 
-test("sums an index over its platforms' blobs, and reports missing copies", () => {
+test('sums the blobs of all platforms of an index, and reports missing copies', () => {
   const blobs = [blob('a', 'n1', 'n2'), blob('b', 'n3', 'n1'), blob('c', 'n4')];
   expect(keptText(images, blobs, 'index', 2)).toBe(
     "The cluster's registry keeps it: 2.0 MiB in 2 blobs, copies of each: 2. Nodes: n1, n2, n3",

@@ -21,8 +21,11 @@ test('a restored cluster keeps every network setting that no option changes', ()
 test.each([
   ['203.0.113.5', 'no subnet'],
   [host.address, 'own address'],
-])('the virtual address %s cannot work on this host, and is left out with a note', (virtualAddress, reason) => {
-  const { network, note } = planNetwork({}, host, { ...old, virtualAddress });
-  expect(network).toEqual({ ...old, virtualAddress: undefined });
-  expect(note).toContain(reason);
-});
+])(
+  'a restored virtual address that cannot work on this host (%s) is left out with a note',
+  (virtualAddress, reason) => {
+    const { network, note } = planNetwork({}, host, { ...old, virtualAddress });
+    expect(network).toEqual({ ...old, virtualAddress: undefined });
+    expect(note).toContain(reason);
+  },
+);

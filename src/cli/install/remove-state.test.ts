@@ -28,7 +28,7 @@ const data = [
   'more/node/volumes/c/image',
 ];
 
-it('keeps volumes, snapshots and layers, also without records, until told to delete them', () => {
+it('keeps volumes, snapshots and layers, also those without a record file, unless deleteData is set', () => {
   for (const file of [...state, ...data]) put(file);
   put('agent/disk/volumes/a/record.json', '{"name":"pvc-1"}');
   removeState(paths);

@@ -40,7 +40,7 @@ async function until<T>(probe: () => T | undefined | false): Promise<T> {
   }
 }
 
-test('runs a service while it has a configuration, restarts it when it dies, and stops it on shutdown', async () => {
+test('runs a service that has a configuration, restarts it when it dies, and stops it while a pause file exists and on shutdown', async () => {
   expect(running()).toBeUndefined();
   writeFileSync(configOf(paths, 'containerd'), '');
   const first = await until(running);

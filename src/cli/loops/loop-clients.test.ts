@@ -71,7 +71,7 @@ test('retries a request that gets 429', async () => {
   await clients.close();
 });
 
-test("a loop writes with its ServiceAccount's token, which is requested once", async () => {
+test("a controller's client writes with its ServiceAccount's token, which is requested once", async () => {
   const clients = open(() => true);
   const client = clients.clientOf('job-controller');
   await Promise.all([1, 2, 3].map(() => client.create(resources.configMaps, object)));

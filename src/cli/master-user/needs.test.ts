@@ -50,7 +50,7 @@ test('resolves paths relative to the configuration, and ignores buckets, standar
   expect(needs.files).not.toContain(founder.identityKeyFile);
 });
 
-test("hardening a restored cluster keeps its issuers and its own audit log, and a worker's own settings win", () => {
+test("hardening keeps a restored cluster's OIDC issuers and audit settings, and a worker's own settings override inherited ones", () => {
   const oidc = [{ issuer: 'https://issuer.example', audiences: ['a'] }];
   const audit = { policyFile: '/srv/policy.yaml' };
   const hardened = hardenedMaster(paths, { apiServer: { authentication: { oidc }, audit } });

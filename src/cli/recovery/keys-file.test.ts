@@ -42,7 +42,7 @@ test('writes an owner-only keys file next to the backup, and restores only the k
   expect([read('ca.crt'), read('ca.key')]).toEqual(['there already', 'old ca.key']);
 });
 
-test('handles a missing keys file, and rejects a damaged one and paths outside the directory', async () => {
+test('returns undefined for a missing keys file, and rejects a damaged one and paths outside the directory', async () => {
   expect(await readKeys(join(dir, 'x.backup'), {})).toBeUndefined();
   writeFileSync(join(dir, 'x.keys'), '{"format":');
   await expect(readKeys(join(dir, 'x.backup'), {})).rejects.toThrow('cannot be read');

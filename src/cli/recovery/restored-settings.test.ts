@@ -13,11 +13,11 @@ test('moves the API names into the configuration that init validates, and leaves
   });
 });
 
-test('options of init win over stored settings', () => {
+test('the backup options of init unset the stored backup settings that they replace', () => {
   expect(planRestoredSettings(backup, old, { backupTo: '/b' }).unset).toEqual(['backup.to', 'backup.s3.region']);
   expect(planRestoredSettings(backup, old, { backup: false }).unset).toEqual(Object.keys(backup));
 });
 
-test("a cluster with new keys does not write to the old cluster's destination", () => {
+test('a cluster restored without its keys unsets the stored backup settings, so that it does not write to the old destination', () => {
   expect(planRestoredSettings(backup, undefined, {})).toEqual({ config: {}, unset: Object.keys(backup) });
 });
