@@ -21,7 +21,8 @@ export async function waitForAddon(
   let last: Addon['status'];
   const isDone = (addons: readonly Addon[]) => {
     const addon = addons.find((one) => one.metadata?.uid === uid);
-    if (!addon && goal === 'ready') throw new CliError(`${name} was disabled meanwhile`);
+    if (!addon && goal === 'ready')
+      throw new CliError(`the add-on ${name} was disabled while this command waited for it`);
     if (!addon) return true;
     const { observedGeneration = 0, phase, message } = addon.status ?? {};
     if (observedGeneration < generation || (goal === 'removed' && phase !== 'Removing')) return false;

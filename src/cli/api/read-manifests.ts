@@ -60,7 +60,7 @@ function check(object: Manifest, source: string): Manifest {
     ['metadata.name', object?.metadata?.name],
   ] as const) {
     if (typeof value !== 'string' || value === '')
-      throw new CliError(`${source}: ${field} is missing`, { exitCode: 2 });
+      throw new CliError(`${source}: ${field} is missing or is not a string`, { exitCode: 2 });
   }
   return object;
 }

@@ -44,10 +44,13 @@ export class MachinesTarget implements ChaosTarget {
 
   /** Restarts the master and waits until the cluster is healthy, so `start` has nothing to do. */
   async stop(master: string): Promise<void> {
-    await this.#untilWell(`${master} was left alone`);
+    await this.#untilWell(`${master} was not restarted, because the cluster is not healthy`);
     const beganMs = (await this.#questions.ask(master))?.beganMs;
     await restartMaster({ identity: this.#identity }, this.#masters.find(({ name }) => name === master)!, false);
-    await this.#untilWell(`${master} was told to begin again`, { name: master, beganMs });
+    await this.#untilWell(`the cluster did not become healthy after ${master} was told to restart`, {
+      name: master,
+      beganMs,
+    });
   }
 
   async start(): Promise<void> {}

@@ -169,13 +169,15 @@ function defaultImages(addon: BuiltInAddon): string[] {
 
 function checkName(name: string): void {
   if (!namePattern.test(name))
-    throw usageError(`"${name}" is not a name for an add-on: use up to 63 lower-case letters, digits and hyphens`);
+    throw usageError(
+      `"${name}" is not a name for an add-on: use up to 63 lower-case letters, digits and hyphens, with no hyphen at either end`,
+    );
 }
 
 function timeoutOf({ timeout }: WaitOptions): number {
   const ms = parseDurationMs(timeout);
   if (ms === undefined || !(ms > 0 && ms < 2 ** 31))
-    throw usageError(`--timeout: expected a duration such as 90s or 5m`);
+    throw usageError(`--timeout: expected a duration such as 90s or 5m, greater than 0 and at most 24 days`);
   return Math.ceil(ms);
 }
 

@@ -71,7 +71,8 @@ async function applyOne(session: ApiSession, location: ObjectLocation, manifest:
   }
   const last = lastApplied(live);
   const label = `${typeName(resource)}/${name}`;
-  if (last === undefined) session.warn(`${label} was not created by apply, so fields that the manifest omits are kept`);
+  if (last === undefined)
+    session.warn(`${label} has no last-applied annotation, so fields that the manifest omits are kept`);
   if (live.metadata?.deletionTimestamp) session.warn(`${label} is being deleted`);
   const definition = builtInSchemas().definitionOfKind(manifest.apiVersion, manifest.kind);
   const patch = threeWayPatch(last, { ...wanted }, { ...live }, definition ? { $ref: definition } : undefined);

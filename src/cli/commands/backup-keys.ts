@@ -47,7 +47,7 @@ function writeKeysFile(file: string, text: string): void {
     syncPathSync(dirname(file));
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'EEXIST')
-      throw new CliError(`${file} exists and was left alone: choose another name, or remove it first`);
+      throw new CliError(`${file} exists and was not overwritten: choose another name, or remove it first`);
     throw new CliError(`cannot write ${file}`, { cause });
   }
   process.stdout.write(

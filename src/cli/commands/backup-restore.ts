@@ -130,7 +130,9 @@ function clearData(cluster: Cluster, paths: ClusterPaths, replace: boolean): str
   const folders = membersOfKind(cluster, 'master').map(({ name }) => paths.memberData(name));
   const full = folders.filter((folder) => existsSync(folder) && readdirSync(folder).length > 0);
   if (full.length > 0 && !replace) {
-    throw new CliError(`${full.join(', ')}: there is data already. With --replace it is moved aside (not deleted)`);
+    throw new CliError(
+      `${full.join(', ')}: there is data already. Add --replace to move it aside (it is not deleted) and restore`,
+    );
   }
   return folders.flatMap((folder) => setAside(folder, 'before-restore') ?? []);
 }

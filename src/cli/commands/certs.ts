@@ -32,7 +32,9 @@ export async function certsList(options: ClusterOptions & { output?: string | un
     overview = await ask<CertificateOverview>(reached);
   } catch (error) {
     if (files.length === 0) throw error;
-    process.stderr.write(`No master responds, so only local certificate files are shown: ${describeError(error)}\n`);
+    process.stderr.write(
+      `The masters could not be queried, so only local certificate files are shown: ${describeError(error)}`,
+    );
   }
   if (options.output === 'json') process.stdout.write(`${JSON.stringify({ ...overview, files }, undefined, 2)}\n`);
   else process.stdout.write(renderOverview(overview, files, Date.now()));
@@ -55,7 +57,7 @@ export interface ReplaceOptions extends ClusterOptions {
 export async function authorityReplace(options: ReplaceOptions): Promise<void> {
   const { certificate, key, keepOld = false } = options;
   if ((certificate === undefined) !== (key === undefined))
-    throw new CliError('--certificate and --key belong together: give both to use your own CA, or neither', {
+    throw new CliError('--certificate and --key must be given together: give both to use your own CA, or neither', {
       exitCode: 2,
     });
   const own = certificate !== undefined && {

@@ -173,7 +173,10 @@ async function chooseApis(
   return (asked?.split(',') ?? Object.keys(known)).map((name) => {
     const open = known[name];
     if (!open)
-      throw new CliError(`--api ${name}: this cluster has ${Object.keys(known).join(' and ')}`, { exitCode: 2 });
+      throw new CliError(
+        `--api ${name}: the APIs available for this cluster are: ${Object.keys(known).join(' and ')}`,
+        { exitCode: 2 },
+      );
     return open();
   });
 }
@@ -212,7 +215,9 @@ async function untilAllServe(target: ChaosTarget): Promise<void> {
   const silent: string[] = [];
   for (const master of target.masters) if (!(await target.state(master))) silent.push(master);
   if (silent.length > 0)
-    throw new CliError(`${silent.join(', ')} does not answer: start it first (in a local cluster, with "trimast up")`);
+    throw new CliError(
+      `no response from ${silent.join(', ')}: all masters must be running (in a local cluster, start them with "trimast up")`,
+    );
 }
 
 async function untilServing(target: ChaosTarget, master: string): Promise<void> {
@@ -222,5 +227,7 @@ async function untilServing(target: ChaosTarget, master: string): Promise<void> 
     if (state?.role === 'leader' || state?.role === 'follower') return;
     await new Promise((resolve) => setTimeout(resolve, 30));
   }
-  throw new CliError(`${master} does not serve ${servingTimeoutMs} ms after its start; see "trimast logs ${master}"`);
+  throw new CliError(
+    `${master} is neither leader nor follower ${servingTimeoutMs} ms after its start; see "trimast logs ${master}"`,
+  );
 }

@@ -108,6 +108,8 @@ function fixedParts(options: ControllersOptions): Pick<ControllerOptions, 'caPem
 
 function signingFiles({ clusterSigningCertFile: certFile, clusterSigningKeyFile: keyFile }: ControllersOptions) {
   if (!certFile !== !keyFile)
-    throw new CliError('--cluster-signing-cert-file and --cluster-signing-key-file go together', { exitCode: 2 });
+    throw new CliError('--cluster-signing-cert-file and --cluster-signing-key-file must be given together', {
+      exitCode: 2,
+    });
   return certFile && keyFile ? { certFile, keyFile } : undefined;
 }

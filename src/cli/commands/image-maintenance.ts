@@ -41,7 +41,9 @@ export async function imageCheck(options: ApiOptions & { readonly output?: strin
 export async function imageAdopt(repository: string | undefined, options: AdoptOptions): Promise<void> {
   const { tags, layers, namespace } = options;
   if (layers !== undefined && (repository ?? tags ?? namespace) !== undefined)
-    throw usage('--layers takes all layers without an image: give no repository, --namespace or --tags with it');
+    throw usage(
+      '--layers adopts all layers that belong to no image: give no repository, --namespace or --tags with it',
+    );
   const query = (usual: string) => ({
     tags,
     layers,
@@ -97,7 +99,7 @@ async function run(
       if (result === 'failed') failures++;
     }
     if (count === 0) print(`${nothing}\n`);
-    if (failures > 0) throw new CliError(`${failures} of ${count} failed`);
+    if (failures > 0) throw new CliError(`${failures} of ${count} items failed`);
   });
 }
 

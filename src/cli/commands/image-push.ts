@@ -28,7 +28,9 @@ export async function imagePush(what: string, name: string | undefined, options:
     const { images } = source;
     if (images.length === 0) throw new CliError(`"${what}" has no image`);
     if (name !== undefined && images.length > 1)
-      throw new CliError(`"${what}" has ${images.length} images: a name can be given only for one`, { exitCode: 2 });
+      throw new CliError(`"${what}" has ${images.length} images: a name can be given only if it has exactly one`, {
+        exitCode: 2,
+      });
     const reached = reachCluster(options);
     const access = await reached.api();
     // Uses the registry host that `status` prints, which is the virtual IP if there is one, not the master that is
@@ -97,7 +99,7 @@ function socketOf(node: string, options: PushOptions): string {
     if (nodeName === node) return containerdSocket;
   }
   throw new CliError(
-    `node ${node} is another machine: run this command there, with --kubeconfig FILE if it is not a master`,
+    `this host is not node ${node}: run this command on that node, with --kubeconfig FILE if it is not a master`,
     { exitCode: 2 },
   );
 }

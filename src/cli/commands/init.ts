@@ -110,7 +110,7 @@ export async function init(options: InitOptions): Promise<void> {
     refuse(presentProblem({ isMaster: paths.isMaster, isWorker: paths.isWorker }, roles));
     refuse(
       paths.isWorker
-        ? 'this machine is a worker of a cluster: free it first, with "trimast leave" and "trimast reset"'
+        ? 'this machine is a worker of a cluster: remove it from that cluster first, with "trimast leave" and "trimast reset"'
         : undefined,
     );
     const chosen = await choosePlace(facts, roles, options);
@@ -259,7 +259,7 @@ async function waitForMaster(paths: MachinePaths, address: string, services: Ser
       async () => (await transport.send({ method: 'GET', path: '/readyz', timeoutMs: 5_000 })).length > 0 || undefined,
       startTimeoutMs,
       async (reason) =>
-        `the master does not serve after ${startTimeoutMs / 1000} s: ${reason}. ${await services.lastWords('master')}`,
+        `the master is not ready after ${startTimeoutMs / 1000} s: ${reason}. ${await services.lastWords('master')}`,
     );
   } finally {
     transport.close();

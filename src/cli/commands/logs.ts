@@ -49,7 +49,7 @@ export async function logs(name?: string, second?: string, options: LogsOptions 
   if (reached.kind === 'folder' && reached.cluster.members.some((member) => member.name === name)) {
     checkLogOptions('a component', all);
     const file = reached.paths.logFile(name);
-    if (!existsSync(file)) throw new CliError(`${name} has no log yet: it has never been started`);
+    if (!existsSync(file)) throw new CliError(`${name} has no log yet: ${file} does not exist`);
     return printLog(file, options);
   }
   checkLogOptions('a pod', all);

@@ -90,7 +90,10 @@ export async function pkiIssueUser(name: string, options: UserOptions): Promise<
 
 async function issue(name: string, request: CertificateRequest, options: PkiOptions): Promise<PkiDirectory> {
   if (!/^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(name)) {
-    throw new CliError(`"${name}" is not a valid file name: use letters, digits, "-", "." and "_"`, { exitCode: 2 });
+    throw new CliError(
+      `"${name}" is not a valid file name: use letters, digits, "-", "." and "_", and begin with a letter or digit`,
+      { exitCode: 2 },
+    );
   }
   if (options.days !== undefined && options.days < 1)
     throw new CliError(`--days ${options.days}: a certificate must be valid for at least one day`, { exitCode: 2 });
@@ -110,6 +113,7 @@ async function issue(name: string, request: CertificateRequest, options: PkiOpti
 
 function splitAddresses(options: PkiOptions, what: string): { ips: string[]; dnsNames: string[] } {
   const all = options.address ?? [];
-  if (all.length === 0) throw new CliError(`--address is missing: ${what}; give it once for each`, { exitCode: 2 });
+  if (all.length === 0)
+    throw new CliError(`--address is missing: it gives ${what}, and can be repeated`, { exitCode: 2 });
   return { ips: all.filter((one) => isIP(one) !== 0), dnsNames: all.filter((one) => isIP(one) === 0) };
 }

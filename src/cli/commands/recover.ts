@@ -108,7 +108,7 @@ async function refuseLivingQuorum(cluster: Cluster, paths: ClusterPaths): Promis
     if (running.length >= quorum) {
       throw new CliError(
         `${running.length} of ${masters.length} masters run, which is a quorum: they may elect a leader at any time. ` +
-          'See "trimast status" and "trimast logs MASTER"; stop those whose data is lost with "trimast stop MASTER" if they never do',
+          'See "trimast status" and "trimast logs MASTER". If they never elect one, stop the masters whose data is lost with "trimast stop MASTER"',
       );
     }
   } finally {

@@ -116,7 +116,7 @@ async function enrol(agent: AgentConfig, apiServers: readonly string[], token: s
   }
   throw new CliError(
     `no master issued a certificate, and nothing was changed: ${[...failures].join('; ')}. ` +
-      'The node must be NotReady first. If the masters have moved too, name one with --master',
+      'The masters issue one only while the node is NotReady. If the masters have moved too, name one with --master',
   );
 }
 

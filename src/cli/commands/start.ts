@@ -21,7 +21,11 @@ const settleMs = 500;
 export async function start(name: string, options: DirOption): Promise<void> {
   const { cluster, paths } = openCluster(options);
   requireRights(cluster);
-  if (name === 'leader') throw new CliError('start leader: the leader is already running', { exitCode: 2 });
+  if (name === 'leader')
+    throw new CliError(
+      'start leader: "leader" means the running master that leads, so it cannot be started; give a member\'s name, such as master-1',
+      { exitCode: 2 },
+    );
   const members = await resolveMembers(cluster, paths, name);
   await withLock(paths.lockFile, async () => {
     await Promise.all([ensureCertificates(cluster, paths), ensureNetwork(cluster)]);

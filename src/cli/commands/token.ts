@@ -24,7 +24,7 @@ export async function tokenCreate(
   const access = await cluster.api();
   const { token, endsMs } = await createToken(access, role, lifeMs);
   process.stdout.write(`${joinCommand(meetingPlace(cluster, access), token)}\n`);
-  const warning = role === 'master' ? '; who has it can take over the cluster' : '';
+  const warning = role === 'master' ? '; anyone who has this token can take over the cluster' : '';
   process.stderr.write(`For a ${role}, until ${new Date(endsMs).toISOString()}${warning}.\n`);
 }
 

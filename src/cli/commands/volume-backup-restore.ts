@@ -123,7 +123,9 @@ export async function volumeBackupRestore(claims: readonly string[], options: Re
     if (unclear.length > 0) throw leftOut;
     if (noFit) throw new CliError(noFit);
     if (claims.length > 0 && skipped.length > 0)
-      throw new CliError(`${skipped.join(', ')}: data is never overwritten. Use --as NAME, or delete the claim first`);
+      throw new CliError(
+        `${skipped.join(', ')}: not restored, because existing data is never overwritten. Use --as NAME, or delete the claim first`,
+      );
   }).catch(asCliError);
 }
 

@@ -195,7 +195,7 @@ async function open(client: HttpClient, old: VolumeBackupPolicy | undefined, spe
   const interrupted = new AbortController();
   const interrupt = () => interrupted.abort();
   const isOpen = ([now]: readonly VolumeBackupPolicy[]) => {
-    if (!now) throw new CliError('the policy was deleted');
+    if (!now) throw new CliError('the VolumeBackupPolicy was deleted');
     policy = now;
     const { readyGeneration = 0, observedGeneration = 0, problem } = now.status ?? {};
     if (problem && observedGeneration >= generation) throw new RepositoryError(problem);
@@ -273,7 +273,9 @@ async function backUpPassword(
     return printLine('Run "trimast backup create", and keep that backup off the machines: it holds the password.');
   const target = hasBucket ? undefined : openTarget(to, s3);
   await backupCreate({ ...options, to: undefined, compression: 'zstd' }, target).catch(({ message }: Error) => {
-    throw new CliError(`no state backup has the repository's password yet; run "trimast backup create": ${message}`);
+    throw new CliError(
+      `the state backup that saves the repository's password failed; run "trimast backup create": ${message}`,
+    );
   });
   if (scheduled && !hasBucket)
     printLine(`Scheduled state backups still go to ${scheduled.to}, which must outlive the masters too.`);

@@ -70,7 +70,10 @@ export async function volumeBackupCreate(names: readonly string[], options: Sele
       (one) => local.has(keyOf(one)) && isProtected(one) && isSelected(one.metadata!),
     );
     const unknown = names.find((name) => !claims.some(({ metadata }) => metadata?.name === name));
-    if (unknown !== undefined) throw new CliError(`"${unknown}" is not a claim with a local volume, or it is skipped`);
+    if (unknown !== undefined)
+      throw new CliError(
+        `"${unknown}" is not a claim with a local volume, or it is excluded from backups because it is ephemeral or annotated to be skipped`,
+      );
     if (claims.length === 0) return printLine('No claims with local volumes found.');
 
     const open = new Set(claims.map(keyOf));

@@ -44,7 +44,7 @@ export async function volumeDelete(typed: string, options: ApiOptions & { yes?: 
     print(`Waiting for node ${orphan.node} to delete it.\n`);
     if (await untilGone(client, resources.persistentVolumes, volume, deleteTimeoutMs))
       throw new CliError(
-        `the deletion continues in the background: see "kubectl describe pv ${volume.metadata?.name}"`,
+        `the volume is not deleted yet, and the deletion continues in the background: see "kubectl describe pv ${volume.metadata?.name}"`,
       );
     print(`Volume ${orphan.name} is deleted.\n`);
   });

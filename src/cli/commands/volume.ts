@@ -47,7 +47,7 @@ export async function volumeSnapshot(
       print(`volumesnapshot/${name} is there: "trimast volume restore ${name} NEW-CLAIM" makes a volume of it\n`);
       return;
     }
-    const why = status?.error?.message ?? 'its driver has not said yet that it is there';
+    const why = status?.error?.message ?? 'its driver has not reported it as ready yet';
     throw new CliError(
       `snapshot "${name}" is not ready, and the cluster keeps trying until you run "kubectl delete vs ${name}": ${why}`,
     );

@@ -8,7 +8,10 @@ export function addBackupCommands(program: Command): void {
     'recover',
     'recover from permanent loss of quorum; in a multi-host cluster, run it on the surviving master',
   )
-    .option('--dry-run', 'only show the surviving data and the recovery plan')
+    .option(
+      '--dry-run',
+      'only show the surviving data and the recovery plan; running masters are stopped so that their data can be read',
+    )
     .option(
       '--from <directory>',
       'recover from this data directory, current or set aside (default: the most up to date)',

@@ -6,7 +6,10 @@ export function addChaosCommands(program: Command): void {
   const chaos = program.command('chaos').description('inject faults into a running cluster and check consistency');
   anywhereCommand(chaos, 'run', 'run clients while injecting faults, then check their history for consistency')
     .option('--duration <time>', 'length of the run, such as 90s, 10m or 1h', '60s')
-    .option('--faults <kinds>', 'fault kinds (comma-separated), all or none; an unknown kind prints the valid ones')
+    .option(
+      '--faults <kinds>',
+      'fault kinds (comma-separated), all or none; an unknown kind prints the valid ones (default: kill,pause,partition,loss,delay,restart)',
+    )
     .option('--every <time>', 'mean time from one fault to the next', '5s')
     .option('--max-gap <time>', 'fail if no write is acknowledged for this long (default: 15s, more at a low --rate)')
     .option(
@@ -21,6 +24,9 @@ export function addChaosCommands(program: Command): void {
       'APIs that the clients use: kubernetes, etcd or both, comma-separated (default: all that are served)',
     )
     .option('--seed <n>', 'seed of the fault schedule (default: random, and printed)', wholeNumber)
-    .option('--report <directory>', 'directory for report.html and report.json (default: in the cluster directory)')
+    .option(
+      '--report <directory>',
+      'directory for report.html and report.json (default: chaos/run-SEED in the directory of a local cluster, else in the current directory)',
+    )
     .action(async (_, command: Command) => (await import('../commands/chaos.ts')).chaosRun(command.optsWithGlobals()));
 }

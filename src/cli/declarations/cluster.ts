@@ -48,7 +48,7 @@ export function addClusterCommands(program: Command): void {
     (await import('../commands/up.ts')).up(command.optsWithGlobals()),
   );
   clusterCommand(program, 'down', 'stop the local cluster')
-    .option('--purge', 'also delete its data')
+    .option('--purge', 'also delete its data, except backups')
     .option(
       '--grace-period <seconds>',
       "longest wait for pods to exit (default: each pod's own; 0 with --purge)",

@@ -48,7 +48,10 @@ export async function removeCgroups(cgroups: readonly string[]): Promise<void> {
       }
     }
     if (last === undefined) return;
-    if (attempt === attempts) throw new Error('remove cgroups: a process in them does not exit', { cause: last });
+    if (attempt === attempts)
+      throw new Error('remove cgroups: a cgroup cannot be removed, perhaps because a process in it does not exit', {
+        cause: last,
+      });
     // Waits before the next attempt, because a killed process takes a moment to exit and leave its cgroup.
     await new Promise((resolve) => setTimeout(resolve, pauseMs));
   }

@@ -32,7 +32,9 @@ export async function programOf(kind: string, name: string = kind): Promise<stri
     program ??= memberProgram();
     return await program;
   } catch (error) {
-    process.stderr.write(`trimast: ${name} runs from its sources: ${String(error)}\n`);
+    process.stderr.write(
+      `trimast: ${name} runs from the sources, because its bundle could not be built: ${String(error)}`,
+    );
     return mainScript;
   }
 }

@@ -43,7 +43,7 @@ export function addMachineCommands(program: Command): void {
     .addOption(
       new Option(
         '--addons <names>',
-        'add-ons to enable, or none (default: helm, and ingress if ports 80 and 443 are free)',
+        'add-ons to enable, or none (default: helm, and ingress if ports 80 and 443 are free; none with --from-backup)',
       )
         .env('TRIMAST_ADDONS')
         .argParser(commaSeparated),

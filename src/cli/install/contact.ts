@@ -53,7 +53,7 @@ export async function contactMaster(target: Target, tokenText: string, nowMs = D
   const token = parseJoinToken(tokenText.trim());
   if (!token)
     throw new CliError(
-      'the token is incomplete: a token begins with "worker." or "master." and has four parts; copy it again, or make one on a master with "trimast token create"',
+      'the token is incomplete or malformed: a token begins with "worker." or "master." and has four parts separated by dots; copy it again, or create one on a master with "trimast token create"',
       { exitCode: 2 },
     );
   const { value, localAddress } = await send<Partial<Introduction>>(target, 'GET', '/trimast/join', undefined, {
@@ -87,7 +87,7 @@ function checkClock(theirsMs: number, oursMs: number, master: string): void {
   if (Math.abs(theirsMs - oursMs) <= allowedClockDifferenceMs) return;
   const text = (ms: number) => new Date(ms).toISOString().replace(/\.\d+/, '');
   throw new CliError(
-    `the clocks differ: it is ${text(oursMs)} here and ${text(theirsMs)} at ${master}. Certificates would not be valid: set the clock that is wrong ("timedatectl set-ntp true")`,
+    `the clocks differ: it is ${text(oursMs)} here and ${text(theirsMs)} at ${master}. Certificates might be rejected as not yet valid: set the clock that is wrong ("timedatectl set-ntp true")`,
   );
 }
 
@@ -173,7 +173,7 @@ export function explainConnection(target: Target, cause: Error): CliError {
     ETIMEDOUT: `no answer from port ${port} of ${host}: is the host up, and does its firewall allow this machine?`,
     EHOSTUNREACH: `${host} is unreachable from here: check address and network`,
     ENETUNREACH: `there is no route from here to ${host}: check address and network`,
-    EPROTO: `port ${port} of ${host} does not speak TLS, so it is not a master's API`,
+    EPROTO: `port ${port} of ${host} does not speak TLS as a master's API does: check address and port`,
   };
   return new CliError(reasons[code] ?? `${nameOf(target)}: ${cause.message}`, { cause: undefined });
 }

@@ -49,7 +49,7 @@ export function machineProblem(facts: MachineFacts, roles: Roles, name: string, 
   if (wrongName !== undefined) return wrongName;
   const own = facts.addresses.map((one) => one.address);
   if (address === undefined)
-    return 'this machine has no address but loopback: connect it to a network, or give --address';
+    return 'this machine has no address but loopback or link-local ones: connect it to a network';
   if (!own.includes(address))
     return `${address} is not an address of this machine, which has ${own.join(', ') || 'none'}: give one of these with --address`;
   const needed = (roles.master ? neededBytes.master : 0) + (roles.worker ? neededBytes.worker : 0);
@@ -147,7 +147,7 @@ export function networkProblem(request: NetworkRequest, occupied: readonly strin
   if (virtualAddress !== undefined && isIP(virtualAddress) === 0)
     return `--virtual-address "${virtualAddress}" is not an IP address`;
   if (virtualAddress === address)
-    return `--virtual-address ${virtualAddress} is this machine's own: choose a free one in the same subnet; the address moves to the current leader`;
+    return `--virtual-address ${virtualAddress} is this machine's own: choose a free address in the same subnet, because the virtual address moves to whichever master leads`;
   const noName = names.find((name) => isIP(name) === 0 && !domainName.test(name));
   return noName === undefined ? undefined : `--san "${noName}" is neither a host name nor an IP address`;
 }

@@ -42,7 +42,7 @@ export async function replaceRemote(cluster: Elsewhere, name: string, by: string
   const { record, active } = await findMember(cluster, name);
   if (active)
     throw new CliError(
-      `${record!.name} answers, so it cannot be replaced: run "trimast leave" on its machine, then "trimast member add"`,
+      `${record!.name} still responds, so it cannot be replaced: run "trimast leave" on its machine, then "trimast member add"`,
     );
   if (by !== undefined && by !== record!.name) {
     await changeMembership(cluster, { case: 'remove', value: record!.id });
@@ -55,7 +55,7 @@ export async function replaceRemote(cluster: Elsewhere, name: string, by: string
 
 export async function promoteRemote(cluster: Elsewhere, name: string): Promise<void> {
   const { record, role } = await findMember(cluster, name);
-  if (role === Member_Role.VOTER) throw new CliError(`${record!.name} votes already`);
+  if (role === Member_Role.VOTER) throw new CliError(`${record!.name} is already a voter`);
   await changeMembership(cluster, { case: 'promote', value: record!.id });
   say(`${record!.name} votes.`);
 }

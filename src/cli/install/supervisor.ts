@@ -79,7 +79,7 @@ async function startWhenDue(
   if (last && nowMs - last.startedMs < last.pauseMs) return;
   const isSettled = !last || nowMs - last.startedMs > settledMs;
   const pauseMs = isSettled ? firstPauseMs : Math.min(longestPauseMs, last.pauseMs * 2);
-  if (last) report(`${service} has exited and is being restarted; see ${logOf(paths, service)}`);
+  if (last) report(`${service} is not running and is being started again; see ${logOf(paths, service)}`);
   attempts.set(service, { startedMs: nowMs, pauseMs });
   try {
     await start(paths, service);

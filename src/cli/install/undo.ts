@@ -58,7 +58,7 @@ export async function undoWorkerOnFailure(services: Services, action: () => Prom
   } catch (error) {
     for (const service of ['agent', 'containerd'] as const)
       await services.remove(service).catch((cause: Error) => {
-        process.stderr.write(`trimast: ${service} could not be removed again: ${cause.message}\n`);
+        process.stderr.write(`trimast: ${service} could not be removed during the rollback: ${cause.message}\n`);
       });
     throw error;
   }

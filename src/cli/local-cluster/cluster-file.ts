@@ -14,13 +14,13 @@ export function clusterExists(paths: ClusterPaths): boolean {
 /** @throws CliError when the directory has no cluster, or its file is damaged, moved or of another version. */
 export function loadCluster(paths: ClusterPaths): Cluster {
   if (!clusterExists(paths)) {
-    throw new CliError(`no cluster in ${paths.dir}: make one with "trimast up", or name its folder with --dir`);
+    throw new CliError(`no cluster in ${paths.dir}: create one with "trimast up", or name its directory with --dir`);
   }
   let cluster: Cluster;
   try {
     cluster = JSON.parse(readFileSync(paths.clusterFile, 'utf8')) as Cluster;
   } catch (cause) {
-    throw new CliError(`read ${paths.clusterFile}: it is damaged; restore it from a copy`, { cause });
+    throw new CliError(`cannot read ${paths.clusterFile}; if it is damaged, restore it from a copy`, { cause });
   }
   if (cluster.version !== 1) {
     throw new CliError(`${paths.clusterFile} has version ${cluster.version}; this trimast knows version 1`);

@@ -18,7 +18,9 @@ export function withNewMaster(cluster: Cluster, name?: string): Grown {
   const memberId = Math.max(cluster.lastMemberId ?? 0, ...masters.map((master) => master.memberId!)) + 1;
   const chosen = name ?? `master-${memberId}`;
   if (!/^[a-z0-9]([a-z0-9-]{0,40}[a-z0-9])?$/.test(chosen))
-    throw new RangeError(`"${chosen}" is not a valid master name: use lower-case letters, digits and "-"`);
+    throw new RangeError(
+      `"${chosen}" is not a valid master name: use up to 42 lower-case letters, digits and "-", with no "-" at either end`,
+    );
   if (cluster.members.some((member) => member.name === chosen)) throw new RangeError(`"${chosen}" is taken`);
   const where = cluster.network.hostCidr ? inNamespace(cluster, masters, chosen) : onLoopback(cluster, masters);
   const master: Member = { name: chosen, kind: 'master', memberId, ...where };

@@ -25,7 +25,7 @@ export function readPart<T>(option: string, file: string, fields: Fields): T {
   const refuse = (message: string, cause?: unknown) => new CliError(`${option} ${message}`, { cause, exitCode: 2 });
   try {
     return readConfig<T>(file, fields, (message) => {
-      throw refuse(`${message} There are ${Object.keys(fields).join(', ')}`);
+      throw refuse(`${message} The top-level fields are ${Object.keys(fields).join(', ')}`);
     });
   } catch (cause) {
     throw cause instanceof ConfigError ? refuse(cause.message, cause) : cause;

@@ -91,7 +91,7 @@ function send(response: ServerResponse, status: number, text: string, type: stri
 async function certificateOf({ certFile, keyFile }: HealthPortOptions): Promise<{ cert: string; key: string }> {
   if (certFile && keyFile) return { cert: readFileSync(certFile, 'utf8'), key: readFileSync(keyFile, 'utf8') };
   if (certFile || keyFile)
-    throw new CliError('--tls-cert-file and --tls-private-key-file go together', { exitCode: 2 });
+    throw new CliError('--tls-cert-file and --tls-private-key-file must be given together', { exitCode: 2 });
   const ca = await createCa('trimast-loops', selfSignedDays);
   const { certificatePem: cert, keyPem: key } = await issueCertificate(ca, {
     commonName: 'localhost',

@@ -139,6 +139,9 @@ export class LoopClients {
     const what = /User .* cannot .*/.exec(message)?.[0].replace(/ in the namespace .*/, '');
     if (what === undefined || this.#warned.has(what) || this.#warned.size === maxTold) return;
     this.#warned.add(what);
-    this.#options.logger.warn({ error: message }, 'a permission is missing: this loop cannot do all of its work');
+    this.#options.logger.warn(
+      { error: message },
+      'a permission is missing, so a control loop cannot do all of its work',
+    );
   }
 }

@@ -72,7 +72,7 @@ export function duration(text: string): number {
   } catch {
     // Falls through to the error below.
   }
-  throw new InvalidArgumentError('expected a time such as 15s.');
+  throw new InvalidArgumentError('expected a positive duration such as 15s.');
 }
 
 export function wholeNumber(text: string): number {

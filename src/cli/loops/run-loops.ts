@@ -91,7 +91,7 @@ export function accessOf({ kubeconfig = process.env.KUBECONFIG }: LoopOptions): 
   try {
     return loadKubeconfig(kubeconfig);
   } catch (cause) {
-    throw new CliError(`--kubeconfig ${kubeconfig} cannot be used`, { cause, exitCode: 2 });
+    throw new CliError(`the kubeconfig ${kubeconfig} cannot be used`, { cause, exitCode: 2 });
   }
 }
 

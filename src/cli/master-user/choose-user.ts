@@ -22,7 +22,7 @@ export async function chooseUser(
   const problems = (await accountProblems(paths, { ...needs, files })).join('; ');
   if (problems === '') return masterAccountName;
   await returnFilesToRoot(paths);
-  if (config.hardened) throw new CliError(`a hardened master does not run as root, but ${problems}`);
+  if (config.hardened) throw new CliError(`a hardened master must not run as root, but ${problems}`);
   progress.line(
     `  Warning: the master runs as root, because ${problems}. Once that is fixed: "trimast master-user ${masterAccountName}".`,
   );

@@ -23,7 +23,8 @@ export async function checkMachines(reached: MachineCluster | RemoteCluster): Pr
   try {
     const view = await readView(client);
     const nodes = [...view.nodes.values()].flatMap(checkedNode);
-    if (nodes.length === 0) throw new CliError('the cluster has no nodes yet', { exitCode: 2 });
+    if (nodes.length === 0)
+      throw new CliError('the cluster has no nodes yet that report an address and an agent port', { exitCode: 2 });
     const masters = await reached.masters();
     const columns = await Promise.all(masters.map((master) => fromMaster(master, nodes, reached)));
     const rows = nodes.map(({ name }, index) => ({ name, results: columns.map((results) => results[index]!) }));

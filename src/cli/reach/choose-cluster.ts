@@ -45,6 +45,6 @@ export function chooseCluster(options: ClusterOptions, around: Surroundings): Ch
       'this machine is a worker, which has no administrator credentials: run the command on a master, or give --kubeconfig FILE',
     );
   throw new CliError(
-    `no cluster in ${around.defaultDir}: make one with "trimast up", name its folder with --dir, or give --kubeconfig FILE for one on other machines`,
+    `no cluster in ${around.defaultDir}: create one with "trimast up", name its directory with --dir, or give --kubeconfig FILE for one on other machines`,
   );
 }

@@ -31,7 +31,7 @@ export function explainFailure(error: unknown, { cert }: Pick<Identity, 'cert'> 
     if (reason === 'Unauthorized') return `it rejects our credentials: ${explainRefusal(cert)}`;
     if (reason === 'Timeout') return /no answer within .*/.exec(message)?.[0] ?? message;
     if (foreignCodes.has(String(code)))
-      return 'its certificate is signed by another CA, so it belongs to a different cluster';
+      return 'its certificate is signed by another CA, so it belongs to a different cluster, or the CA was replaced';
     const meaning = meanings[String(code)];
     if (meaning !== undefined) return meaning;
     last = message;
@@ -51,5 +51,5 @@ function explainRefusal(cert: string | undefined): string {
   const { validTo } = new X509Certificate(cert);
   return Date.parse(validTo) < Date.now()
     ? `our certificate expired on ${validTo}`
-    : 'our certificate belongs to another cluster';
+    : 'our certificate was revoked, is from a replaced CA, or belongs to another cluster';
 }

@@ -46,7 +46,7 @@ export function refusalByLife({
   if (answering.length + (hasFormerData ? 0 : 1) < quorum) return undefined;
   return (
     `${answering.join(', ')} ${answering.length === 1 ? 'answers' : 'answer'}, which with ${name} is a majority: they may elect a leader at any ` +
-    'time. See "trimast status"; if they never do, stop trimast-master on those whose data is lost'
+    'time. See "trimast status"; if they never elect one, stop trimast-master on those whose data is lost'
   );
 }
 

@@ -82,7 +82,7 @@ function choose(
   const better = others.find(({ answer }) => answer && answer.lastIndex >= from.lastIndex);
   if (better && fromDir === undefined && (from.rebuilding || from.setAsideReason !== undefined))
     throw new CliError(
-      `${better.name} has a log at least as long as ${from.dataDir}: run this there, or insist with --from`,
+      `${better.name} has a log at least as long as ${from.dataDir}: run this there, or choose this data with --from`,
     );
   return from;
 }

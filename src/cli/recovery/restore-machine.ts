@@ -33,7 +33,9 @@ export async function restoreOnMachine(
     const { file, manifest, state } = await findBackup(place, search, progress);
     await refuseRunning(reached);
     if (holdsData(config.dataDir) && !options.replace)
-      throw new CliError(`there is data in ${config.dataDir} already. With --replace it is moved aside (not deleted)`);
+      throw new CliError(
+        `there is data in ${config.dataDir} already. Add --replace to move it aside (it is not deleted) and restore`,
+      );
     const known = manifest.clusterId === config.clusterId ? manifest.epoch : 0;
     const epoch = laterEpoch(Date.now(), config.epoch ?? 1, known);
     adoptKeys(state, config, file, options.key, progress);

@@ -69,10 +69,12 @@ export async function restartMaster(
     }
     if ((error as grpc.ServiceError).code === grpc.status.FAILED_PRECONDITION) {
       throw new CliError(
-        `${name} was not restarted: ${(error as grpc.ServiceError).details}. Fix that, then run "trimast upgrade" again. The others were left alone`,
+        `${name} was not restarted: ${(error as grpc.ServiceError).details}. Fix that, then run "trimast upgrade" again. No further member was restarted`,
       );
     }
-    throw new CliError(`the restart request to ${name} failed: ${describeError(error)}. The others were left alone`);
+    throw new CliError(
+      `the restart request to ${name} failed: ${describeError(error)}. No further member was restarted`,
+    );
   } finally {
     client.close();
   }

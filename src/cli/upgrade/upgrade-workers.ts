@@ -67,12 +67,12 @@ async function restart(api: Api, name: string, onlyIfOutdated: boolean): Promise
   } catch (error) {
     if (error instanceof ApiError && error.reason === 'Conflict') {
       throw new CliError(
-        `${name} was not restarted: ${error.message}. Fix that, then run "trimast upgrade" again. The others were left alone`,
+        `${name} was not restarted: ${error.message}. Fix that, then run "trimast upgrade" again. No further member was restarted`,
       );
     }
     throw new CliError(
       `the restart request to ${name} failed: ${describeError(error)}. Run "systemctl restart trimast-agent" on its machine ` +
-        '(its pods keep running), then "trimast upgrade" again. The others were left alone',
+        '(its pods keep running), then "trimast upgrade" again. No further member was restarted',
     );
   }
 }

@@ -96,6 +96,6 @@ export async function runTransfers(
     }
     return open.size === 0;
   });
-  if (failed.length > 0) throw new CliError(`failed for ${failed.join(', ')}`);
+  if (failed.length > 0) throw new CliError(`the transfer failed for ${failed.join(', ')}`);
   return skipped;
 }

@@ -147,17 +147,17 @@ export class RegistryClient {
       const timer = setTimeout(() => asked.destroy(new Error('no connection')), connectLimitMs);
       for (const event of ['secureConnect', 'close']) socket.once(event, () => clearTimeout(timer));
     });
-    asked.on('timeout', () => asked.destroy(new Error(`silent for ${silenceLimitMs / 1_000} s`)));
+    asked.on('timeout', () => asked.destroy(new Error(`the connection was idle for ${silenceLimitMs / 1_000} s`)));
     asked.on('response', resolve);
     asked.on('error', reject);
     // Defers the rejection, because an early response explains more than the broken connection does.
     if (body) pipeline(Readable.from(body), asked).catch((error: Error) => setImmediate(reject, error));
     else asked.end();
     const answer = await promise.catch((cause: Error) => {
-      throw new TransientError(`${server} does not answer: ${cause.message}`, { cause });
+      throw new TransientError(`the request to ${server} failed: ${cause.message}`, { cause });
     });
     const text = await buffer(answer).catch((cause: Error) => {
-      throw new TransientError(`the answer was cut off: ${cause.message}`, { cause });
+      throw new TransientError(`the response was cut off: ${cause.message}`, { cause });
     });
     const { statusCode = 0 } = answer;
     if (expected.includes(statusCode)) return answer;

@@ -41,7 +41,7 @@ export async function ensureMember(
   if (running && !(await waitForExit(running, endTimeoutMs)))
     throw new CliError(
       `start ${member.name}: process ${running.pid} was killed, but has not exited after ${endTimeoutMs} ms: ` +
-        'it waits for its disk, and holds its files until then',
+        'it probably waits for disk I/O, and holds its files until that completes',
     );
   const unrecorded = findUnrecorded(member, paths);
   if (unrecorded) {

@@ -14,6 +14,7 @@ export function logSize(paths: ClusterPaths, member: string): number {
 export function memberFailure(paths: ClusterPaths, member: string, cause: string): CliError {
   const file = paths.logFile(member);
   const lines = lastLines(file, shownLines).map((line) => `    ${readable(line)}`);
-  const log = lines.length > 0 ? `Last lines of ${file}:\n${lines.join('\n')}` : `Its log ${file} is empty.`;
+  const log =
+    lines.length > 0 ? `Last lines of ${file}:\n${lines.join('\n')}` : `Its log ${file} is empty or cannot be read.`;
   return new CliError(`${member}: ${cause}. ${log}`);
 }

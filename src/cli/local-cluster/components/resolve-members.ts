@@ -11,7 +11,7 @@ export async function resolveMembers(cluster: Cluster, paths: ClusterPaths, name
   const client = new MasterStatusClient(cluster, paths);
   try {
     const leader = leaderOf((await client.askAll()).values());
-    if (!leader) throw new CliError('no master leads now: see "trimast status"');
+    if (!leader) throw new CliError('no master that responds is the leader: see "trimast status"');
     return [findMember(cluster, leader.name)];
   } finally {
     client.close();
