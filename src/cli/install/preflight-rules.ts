@@ -147,7 +147,7 @@ export function networkProblem(request: NetworkRequest, occupied: readonly strin
   if (virtualAddress !== undefined && isIP(virtualAddress) === 0)
     return `--virtual-address "${virtualAddress}" is not an IP address`;
   if (virtualAddress === address)
-    return `--virtual-address ${virtualAddress} is this machine's own: choose a free address in the same subnet, because the virtual address moves to whichever master leads`;
+    return `--virtual-address ${virtualAddress} is this machine's own: choose a free one in the same subnet, because the virtual address moves to whichever master leads`;
   const noName = names.find((name) => isIP(name) === 0 && !domainName.test(name));
   return noName === undefined ? undefined : `--san "${noName}" is neither a host name nor an IP address`;
 }
