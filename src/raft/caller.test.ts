@@ -27,7 +27,7 @@ test('accepts a member that uses a host name for its configured IP address', () 
   const named = { address: 'm2.example:1', displaced: true };
   expect(judgeCaller(at('10.0.0.2:1'), caller(5, { ...named, from: '10.0.0.2' }))).toBe('heard');
   expect(judgeCaller(at('[fd00::2]:1'), caller(5, { ...named, from: 'fd00::2' }))).toBe('heard');
-  // Another host, or another port on the same host.
+  // The connection comes from another host, or the member is configured with another port on the same host.
   expect(judgeCaller(at('10.0.0.2:1'), caller(5, { ...named, from: '10.0.0.3' }))).toBe('elsewhere');
   expect(judgeCaller(at('10.0.0.2:2'), caller(5, { ...named, from: '10.0.0.2' }))).toBe('elsewhere');
   expect(judgeCaller(at('10.0.0.2:1'), caller(5, named))).toBe('elsewhere');

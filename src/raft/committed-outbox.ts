@@ -8,7 +8,7 @@ import { entryBytes } from './core/log.ts';
 import type { Entry } from './core/types.ts';
 
 export const pauseMs = 2;
-/** The application's progress is measured per delivery, so deliveries must stay small. */
+/** The application's progress is measured per delivery, so this limit keeps deliveries small. */
 export const maxWaitingBatches = 8;
 const maxWaitingBytes = 256 << 10;
 

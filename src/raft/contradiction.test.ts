@@ -14,7 +14,7 @@ const entry = (index: number, term: number): Entry => ({
   command: new Uint8Array(),
 });
 
-/** Returns a log with entries 1 to 3 of term 1, of which two are committed. */
+/** Returns a log with entries 1 to 3 of term 1, of which the first two are committed. */
 function log(): RaftLog {
   const storage = new MemoryLogStorage();
   storage.write({ entries: [1, 2, 3].map((index) => entry(index, 1)), sync: true }, () => undefined);

@@ -1,6 +1,6 @@
 /**
- * A joining member replays a log that does not name the initial members, so it must not take a snapshot before the
- * first configuration entry.
+ * A joining member replays a log that does not name the initial members, so it must not take a snapshot before it has
+ * applied a configuration entry.
  */
 import { EventEmitter } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';

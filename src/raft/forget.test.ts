@@ -17,7 +17,6 @@ const secret = 'correct horse battery staple';
 
 test('forget removes the data from the files of every member, including one that was down', async () => {
   cluster = await TestCluster.create(3);
-  // The test's state machine keeps every command in a list.
   await cluster.startAll();
   const { dir, members } = cluster;
   const filesWithText = (id: number) =>

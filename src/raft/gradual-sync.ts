@@ -1,6 +1,6 @@
 /**
  * Syncs a large file in steps while it is written. One large sync at the end would, on most file systems, block the
- * log's syncs until it completes.
+ * Raft log's syncs until it completes.
  */
 import type { FileHandle } from 'node:fs/promises';
 

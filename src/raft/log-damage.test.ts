@@ -90,7 +90,7 @@ async function forgetJournal(): Promise<void> {
 function killed(into = 'killed'): void {
   const open = log;
   log = join(dir, into);
-  // Other threads may still be writing, so the copy is repeated until no file changes during it.
+  // Other threads may still be writing, so the copy is repeated until no file changes while it is being made.
   const stateOf = () =>
     readdirSync(open, { recursive: true, encoding: 'utf8' }).map((name) => {
       const { size, mtimeNs } = statSync(join(open, name), { bigint: true });
@@ -353,7 +353,7 @@ describe('a log that is in use', () => {
     const holder = await RocksLogStorage.open(log, identity);
     await write(holder, { entries: range(1, 3, 1) });
     const opening = RocksLogStorage.open(log, identity, { inUseTimeoutMs: 60_000 });
-    // By the time a second open has failed, the first has been refused at least once.
+    // By the time the next open has failed, the waiting open has been refused at least once.
     await openError();
     await holder.close();
     const next = await opening;
@@ -380,8 +380,8 @@ describe('reading', () => {
   });
 });
 
-// Commit 8b724f9 wrote v3-erased. The logs in v3-erased and v3-layout2 went through one `erase`, and their last entries
-// are only in the journal.
+// Commit 8b724f9 wrote the fixture v3-erased. The logs in v3-erased and v3-layout2 went through one `erase`, and their
+// last entries are only in the journal.
 describe.each(['v1', 'v2', 'v3', 'v3-erased', 'v3-layout2'])('the fixture of %s', (version) => {
   test('opens with the current code', async () => {
     cpSync(join(import.meta.dirname, 'fixtures', version), dir, { recursive: true });
@@ -442,7 +442,8 @@ test('a full disk is reported as such, and no acknowledged write is lost', async
     expect((error as Error).message).toMatch(/Free space/);
     await storage.close();
     execFileSync('mount', ['-o', 'remount,size=64m', disk]);
-    // A failed write ends the process in production, and the binding cannot reopen the same path, so use a copy.
+    // The test continues with a copy, because the binding cannot reopen the same path after a failed write. In
+    // production, that failure ends the process.
     killed();
     const again = await RocksLogStorage.open(log, identity);
     expect(again.lastIndex()).toBeGreaterThanOrEqual(acknowledged);

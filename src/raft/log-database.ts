@@ -30,7 +30,8 @@ const options = {
   noBlockCache: true,
   bloomFilterBitsPerKey: 0,
   parallelismThreads: 1,
-  // A flush takes several fsyncs and a write takes one, so a slow disk needs spare buffers.
+  // Spare write buffers keep writes going on a slow disk, where a flush takes several fsyncs and a write takes only
+  // one.
   writeBufferSize: 4 << 20,
   maxWriteBufferNumber: 6,
   // A single writer needs no conflict detection. The binding treats 0 as the maximum.

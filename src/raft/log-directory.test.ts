@@ -1,4 +1,7 @@
-/** Tests both directory layouts, using the RocksDB binding of the released versions as the reference. */
+/**
+ * Tests both layouts of the log directory (log-directory.ts), using the RocksDB binding of the released versions as the
+ * reference.
+ */
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -75,7 +78,10 @@ test.each([0, 1, 6, 7, 8])(
   },
 );
 
-/** A script that prints the rows or the error, and keeps the database open until its stdin closes. */
+/**
+ * A script that opens the log with the released versions' binding, prints the rows or the error, and keeps the database
+ * open until its stdin closes.
+ */
 const released = `
   const encodings = { keyEncoding: 'buffer', valueEncoding: 'buffer' };
   const db = new (require('@nxtedition/rocksdb').RocksLevel)(process.argv[1], encodings);

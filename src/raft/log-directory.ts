@@ -71,7 +71,8 @@ export class LogDirectory {
   async upgrade(): Promise<void> {
     const dir = this.#dir;
     const found = this.#layout;
-    // Set first: even if the switch fails, CURRENT may name the guard, so `close` must keep db/.
+    // The layout is set before the switch: even if the switch fails, CURRENT may name the guard, so `close` must keep
+    // db/.
     this.#layout = 2;
     if (found !== 2) await switchTo(dir, guardName, { [guardName]: encodeManifest(guardMessage) });
     // Sync before removing the layout 1 files: an earlier process may have died between renaming CURRENT and syncing.
@@ -141,8 +142,8 @@ function readLayout(dir: string): Layout {
 }
 
 /**
- * Opens a copy of layout 1 that consists of hard links, which is safe because RocksDB writes only to files that it
- * creates. Linking LOCK makes this process and an older version exclude each other.
+ * Opens a copy of a layout 1 database. The copy consists of hard links, which is safe because RocksDB writes only to
+ * files that it creates. Linking LOCK makes this process and an older version exclude each other.
  */
 function openCopy(dir: string): LogDatabase {
   const path = databasePath(dir);

@@ -149,7 +149,7 @@ function writeAll(file: number, bytes: Buffer, position: number): void {
     written += writeSync(file, bytes, written, bytes.length - written, position + written);
 }
 
-/** Called when creating a log, since an existing journal would belong to a different log. */
+/** Deletes the journal. Called when creating a log, since an existing journal would belong to a different log. */
 export function removeJournal(path: string): void {
   rmSync(path, { force: true });
 }

@@ -41,7 +41,7 @@ export interface LogStorage extends LogReader {
   erasedTo(): number;
   /**
    * Returns when (performance.now()) the oldest unfinished write was submitted, or undefined if there is none. The node
-   * uses it to detect a stalled disk, with which a leader cannot serve clients.
+   * uses it to detect a stalled disk, because a leader with a stalled disk cannot serve clients.
    */
   pendingSinceMs(): number | undefined;
   close(): Promise<void>;
@@ -58,7 +58,7 @@ export interface LogStorage extends LogReader {
  */
 export type StorageErrorReason = 'corrupt' | 'io' | 'no-space' | 'format' | 'identity' | 'replaced' | 'in-use';
 
-/** A fatal storage failure. The process exits with the message, which names the file, the index and the remedy. */
+/** A fatal storage failure. Its message is written for the operator, and `reason` selects the remedy. */
 export class StorageError extends Error {
   override readonly name = 'StorageError';
   readonly reason: StorageErrorReason;

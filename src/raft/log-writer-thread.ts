@@ -24,7 +24,7 @@ const tail = openSync(tailPath, constants.O_RDWR | constants.O_CREAT);
 const journal = new LogJournal(journalPath, epoch);
 parentPort!.postMessage('opened');
 makeThreadUrgent();
-// Flush now: all code is loaded, and this thread never returns to the event loop to run a timer.
+// Writes the compile cache now: all code is loaded, and this thread never returns to the event loop to run a timer.
 flushCompileCache();
 
 /**
@@ -54,7 +54,10 @@ function checkpoint(job?: Buffer): void {
   mailbox.settle();
 }
 
-/** After a failed sync the state of the disk is unknown. The only safe response is to exit and read it again. */
+/**
+ * Runs `write`, and ends this thread with a StorageError if it fails. After a failed sync the state of the disk is
+ * unknown, so the only safe response is to exit and read it again.
+ */
 function orEnd<T>(write: () => T): T {
   try {
     return write();

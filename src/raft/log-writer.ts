@@ -134,7 +134,9 @@ export class LogWriter {
     return this.#isLoaded;
   }
 
-  /** Resolves when the thread has opened the database. Never settles if that fails. */
+  /**
+   * Resolves when the thread has opened the database. If that fails, `onError` is called and the promise never settles.
+   */
   open(log: OpenLog): Promise<void> {
     this.#isOpen = true;
     this.#port.postMessage(log);

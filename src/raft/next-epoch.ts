@@ -5,7 +5,7 @@
  * The member with the most complete log proposes an epoch. Members without data adopt it and record it outside their
  * data directory. From then on they take part in no earlier epoch, even if their old disk returns. Once all of them
  * have adopted it, the old epoch can never form a majority again, and the proposer starts the new one. A member adopts
- * proposals from only one proposer, so at most one of two competing proposers wins them all.
+ * proposals from only one proposer, so two competing proposers cannot both be adopted by all of them.
  */
 import { allMembers, quorumVote } from './core/quorum.ts';
 import type { Configuration } from './core/types.ts';
@@ -38,8 +38,8 @@ export type EpochPlan =
   /** Member `id` is already in a later epoch. */
   | { readonly type: 'follow'; readonly id: number; readonly epoch: number }
   /**
-   * All others have responded, and this member has the best log. It must propose an epoch to `ids`, which have not
-   * adopted it yet.
+   * All others have responded, and this member has the most complete log. It must propose an epoch to `ids`, the
+   * members without data that have not adopted it yet.
    */
   | { readonly type: 'propose'; readonly ids: readonly number[] }
   | { readonly type: 'begin'; readonly epoch: number };

@@ -34,8 +34,8 @@ const maxUnappliedBytes = 16 << 20;
 const maxUnappliedBatches = 256;
 /**
  * How long a new commit index waits to be piggybacked on entries. It is sent at once if a caller on the follower waits
- * for it, or if the previous commit is older than this: at such a low write rate, waiting would only delay the
- * followers' watchers.
+ * for it, or if the previous commit was longer ago than this delay: at such a low write rate, waiting would only delay
+ * the followers' watchers.
  */
 const commitUpdateDelayMs = 2;
 /** After this uptime, a master has JIT-compiled most of its hot code; see {@link RaftLimits.warmAfterTicks}. */
@@ -49,8 +49,9 @@ const maxKeptFactor = 10;
 /** The disk counts as stalled when a write takes longer than both this and two election timeouts. */
 const minDiskStallMs = 1_000;
 /**
- * A member gives up leadership or campaigning over a slow write only if it takes this many times longer than usual,
- * which matters when all disks are slow.
+ * A slow write makes a member stop campaigning only if it takes this many times longer than the member's usual write,
+ * and makes a leader transfer leadership only if it takes this many times longer than the successor's. This matters
+ * when all disks are slow.
  */
 const diskStallFactor = 4;
 /** See {@link RaftLimits.stallTicks} and {@link RaftLimits.maxDiskTicks}. */
@@ -76,7 +77,10 @@ export interface ForwardRefusal {
 
 /** The peers that the transport must know. */
 export interface PeerSet {
-  /** All other members of the configuration in effect, including both sides of a joint one. */
+  /**
+   * All other members of the configuration in effect, including both sides of a joint one, and briefly also the members
+   * that were just removed.
+   */
   readonly peers: readonly RaftPeer[];
   /**
    * The log index of the newest configuration known to be committed. It is 1 for the bootstrap configuration (index 1

@@ -182,8 +182,8 @@ function* entriesFrom(log: RocksLogStorage, first: number): Generator<Entry> {
 }
 
 /**
- * Returns the log's owner, or undefined if there is no log. The record is JSON. Since format 2, a four-byte checksum
- * precedes it, which is verified when the log is opened.
+ * Returns the cluster ID and member ID stored in the log, or undefined if there is no log. The record is JSON. Since
+ * format 2, a four-byte checksum precedes it, which is verified when the log is opened.
  */
 async function readIdentity(dataDir: string): Promise<MemberIdentity | undefined> {
   const dir = join(dataDir, 'log');

@@ -332,8 +332,8 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
       const answer = await this.#request((requestId) => ({ type: 'forget', requestId, index }));
       if (answer.type !== 'forgotten') throw new ProposalError('stopped', 'this member has stopped');
       if (answer.ok) return;
-      // The first failure usually means that no snapshot covers the index yet. Later failures mean a high write rate,
-      // so wait before retrying.
+      // The first failure usually means that no snapshot covers the index yet. Later failures usually mean a high write
+      // rate, so wait before retrying.
       if (tries > 0) await new Promise((resolve) => setTimeout(resolve, forgetRepeatMs));
       while (this.#snapshot) await this.#snapshot;
       if (this.#maySnapshot() && this.#appliedIndex >= index) await this.#takeSnapshot();

@@ -21,8 +21,8 @@ import type { Stranger } from './types.ts';
 
 const tickMs = 10;
 /**
- * After a process pause, at most this many ticks are replayed, so that queued peer messages are handled before a
- * timeout.
+ * After a process pause, at most this many ticks are replayed, so that queued peer messages are handled before the
+ * election timeout expires.
  */
 const maxCatchUpTicks = 3;
 const pingIntervalMs = 250;

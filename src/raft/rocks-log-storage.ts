@@ -53,7 +53,9 @@ import { TermRuns } from './term-runs.ts';
 export const logFormatVersion = 3;
 /** Recent entries kept in memory: at most this many bytes of commands and headers. */
 const cacheLimitBytes = 4 << 20;
-/** The maximum size of a pack with several entries, so that reading one entry reads little else. */
+/**
+ * The maximum size of a pack with several entries, so that reading one entry does not read much more than that entry.
+ */
 const packLimitBytes = 256 << 10;
 /** The number of packs fetched per database read. */
 const readPacks = 8;

@@ -1,7 +1,7 @@
 /**
- * Paces the writing of a local snapshot. No caller waits for it, so client writes take priority on the thread and the
- * disk. Writing is rate-limited, and pauses after a leader change: all members write snapshots at about the same time,
- * and the requests that waited for a leader arrive in a burst. It is pure.
+ * Paces the writing of a local snapshot. No caller waits for a snapshot, so client writes take priority on the thread
+ * and the disk. Writing is rate-limited, and pauses after a leader change: all members write snapshots at about the
+ * same time, and the requests that waited for a leader arrive in a burst. It is pure.
  */
 import { TokenBucket } from './token-bucket.ts';
 

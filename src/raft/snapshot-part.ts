@@ -41,8 +41,8 @@ export class SnapshotPart {
   }
 
   /**
-   * Resumes any earlier transfer of this snapshot, and removes the partial files of others. Only one may be open at a
-   * time.
+   * Resumes any earlier transfer of this snapshot, and removes the partial files of other snapshots. Only one
+   * SnapshotPart may be open at a time.
    */
   static async open(dir: string, meta: SnapshotMeta): Promise<SnapshotPart> {
     await mkdir(dir, { recursive: true });

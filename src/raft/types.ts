@@ -148,7 +148,7 @@ export interface RaftMember extends Peer {
   readonly promote?: boolean;
 }
 
-/** A removed member. Its certificate could still be used to claim any member ID. */
+/** A removed member, whose certificate could otherwise still be used to claim any member ID. */
 export interface RemovedPeer {
   /** The common name in its certificate. */
   readonly commonName: string;
@@ -235,7 +235,8 @@ export interface RaftNodeOptions {
   /** The pause between two scrubs of the log and the snapshot; default 10 minutes. */
   readonly scrubPauseMs?: number;
   /**
-   * The size of the application's heap. A leader with a large one may pause for longer before it transfers leadership.
+   * Returns the size of the application's heap in bytes. A leader with a large heap may pause for longer before it
+   * transfers leadership.
    */
   readonly heapBytes?: () => number;
   /**

@@ -88,7 +88,8 @@ async function run(port: MessagePort, options: WorkerData): Promise<void> {
     thread.transport.stop();
     port.close();
     await storage.close({ downgrade });
-    // In a worker this exits only the thread. A pending connection attempt must not keep it alive.
+    // In a worker, `process.exit` ends only the thread. It is needed because a pending connection attempt would keep
+    // the thread alive.
     process.exit(0);
   };
 

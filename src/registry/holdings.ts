@@ -27,7 +27,7 @@ import { parseQuota } from './quota.ts';
 import { RegistryError } from './registry-error.ts';
 import { fullName, type Repository } from './repository.ts';
 
-/** Object timestamps have only second precision. */
+/** Added to an object's creation time, because object timestamps have only second precision. */
 const secondMs = 1_000;
 
 type BlobSpec = ImageBlob['spec'];
@@ -172,7 +172,8 @@ export class Holdings {
         const name = `${namespace}/${image.spec.repository}@${image.spec.digest}`;
         throw refusal(`${name} needs this blob: delete that image, and the blob goes with it`);
       }
-      // On a conflict, check again: a push may have just placed a hold on the blob.
+      // Returns once the record is removed. On a conflict the loop checks again, because a push may have just placed a
+      // hold on the blob.
       if (await this.catalog.removeBlob(blob)) return true;
     }
   }
@@ -218,7 +219,10 @@ export class Holdings {
       await this.addManifest(repository, digest, content, facts);
   }
 
-  /** Removes an untagged manifest. Returns false and keeps it if a tag now reaches it, directly or through an index. */
+  /**
+   * Removes an untagged manifest. Returns false and keeps the manifest if a tag now points to it, directly or through
+   * an index.
+   */
   async removeUntagged(repository: Repository, image: Image): Promise<boolean> {
     const { digest, mediaType } = image.spec;
     const isNamed = async () => (await this.#tagsReaching(repository, digest)).length > 0;

@@ -41,7 +41,7 @@ export async function readSettings(client: ApiClient): Promise<RegistrySettings>
   const found = await client
     .get<TypedObject & ImageRegistry>(registryResources.registries, { name: registryName }, options)
     .catch((error: unknown) => {
-      // The object was deleted, or the cluster has not created it yet.
+      // Uses the defaults if the object was deleted, or the cluster has not created it yet.
       if (isReason(error, 'NotFound')) return undefined;
       throw error;
     });

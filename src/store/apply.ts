@@ -62,7 +62,7 @@ export function applyCommand(
         return applyLeaseCommand(state, command, observer);
     }
   } catch (error) {
-    // Commands throw a StoreError only before they change the state.
+    // Returns a StoreError as the result. This is safe because commands throw one only before they change the state.
     if (error instanceof StoreError) return { type: 'error', error };
     throw error;
   }

@@ -29,8 +29,8 @@ export class KeyHistory {
 
   push(version: Version): void {
     if (this.#older) {
-      // Watchers read a change and the version before it. Older versions are rarely read again, so their cached views
-      // are dropped.
+      // Drops the cached view of the third-newest version. Watchers read a change and the version before it, and older
+      // versions are rarely read again.
       forgetView(this.#older.at(-1)!);
       this.#older.push(this.#newest);
     } else this.#older = [this.#newest];
@@ -75,10 +75,7 @@ export class KeyHistory {
     return first > 0 && isNeeded(this.#older[first - 1]!) ? first - 1 : first;
   }
 
-  /**
-   * Returns how many of the `count` oldest versions are needed for their total cost to reach `budget`, or `count` if it
-   * stays below.
-   */
+  /** Returns the smallest number of oldest versions whose total cost reaches `budget`, but at most `count`. */
   affordable(count: number, budget: number, cost: (version: Version) => number): number {
     let spent = 0;
     for (let i = 0; i < count; i++) {

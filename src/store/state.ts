@@ -1,8 +1,8 @@
 /**
  * The replicated state: every key with its versions, the leases, the current revision and the compacted revision. Only
- * `apply.ts` and snapshot loading change it. Reads are synchronous and see whole transactions. It uses no time or
- * randomness, so replicas that apply the same log are identical. The only I/O is in value-memory.ts, and does not
- * affect the content.
+ * `apply.ts`, snapshot loading and a restore from backup change it. Reads are synchronous and see whole transactions.
+ * It uses no time or randomness, so replicas that apply the same log are identical. The only I/O is in value-memory.ts,
+ * and does not affect the content.
  */
 import { assert } from '../lib/assert.ts';
 import { KeyHistory } from './key-history.ts';

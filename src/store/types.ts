@@ -47,11 +47,11 @@ export interface PutOperation {
   readonly value: Uint8Array;
   /** Whether to return the key's previous version. */
   readonly previous?: boolean | undefined;
-  /** The lease to attach the key to; undefined or 0 for none. Fails with `lease-not-found`. */
+  /** The lease to attach the key to; undefined or 0 for none. An unknown lease fails with `lease-not-found`. */
   readonly leaseId?: bigint | undefined;
-  /** Keeps the current value; `value` must be empty. Fails with `key-not-found`. */
+  /** Keeps the current value; `value` must be empty. Fails with `key-not-found` if the key does not exist. */
   readonly ignoreValue?: boolean | undefined;
-  /** Keeps the current lease; `leaseId` must be absent. Fails with `key-not-found`. */
+  /** Keeps the current lease; `leaseId` must be absent. Fails with `key-not-found` if the key does not exist. */
   readonly ignoreLease?: boolean | undefined;
 }
 
@@ -68,7 +68,7 @@ export interface SortOrder {
 }
 
 export interface RangeOptions {
-  /** Default: the current revision, including the earlier writes of the same transaction. */
+  /** The revision to read. Default: the current revision, including the earlier writes of the same transaction. */
   readonly revision?: number | undefined;
   /** 0 or undefined: no limit. */
   readonly limit?: number | undefined;
@@ -253,7 +253,7 @@ export interface Lease {
 }
 
 export interface LeaseGrant extends Lease {
-  /** The store's revision when it was granted. */
+  /** The store's revision when the lease was granted. */
   readonly revision: number;
 }
 
@@ -346,7 +346,7 @@ export interface Store {
   compact(revision: number, options?: WriteOptions): Promise<void>;
 
   /**
-   * Chooses an ID if it is absent or 0. A TTL below the minimum is raised to the minimum.
+   * Grants a lease. The store chooses the ID if `id` is absent or 0. A TTL below the minimum is raised to the minimum.
    *
    * @throws StoreError lease-exists, lease-ttl-too-large, no-space
    */

@@ -2,7 +2,7 @@
  * The spill file for values that do not fit in memory. It is unlinked, so it disappears with the process. The log and
  * the snapshots hold all of its data, so no write waits for a sync, and every start uses an empty file.
  *
- *   file = place* ; all of one size, each holding one slab of value-memory.ts: values, each preceded by its CRC-32
+ *   file = slot* ; all of one size, each holding one slab of value-memory.ts: values, each preceded by its CRC-32
  */
 import { fdatasync, openSync, readSync, statfsSync, unlinkSync, writev } from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +11,10 @@ import { crc32 } from 'node:zlib';
 /** The size of the checksum that precedes each value. */
 export const valueHeadBytes = 4;
 
-/** Sync in small steps. Otherwise the kernel writes everything back at once, and the log's syncs wait behind it. */
+/**
+ * The file is synced after this many bytes. Otherwise the kernel writes everything back at once, and the Raft log's
+ * syncs wait behind it.
+ */
 const syncStepBytes = 2 << 20;
 
 /** A slot in the file. It is reused once this object has been garbage-collected. */
@@ -165,7 +168,8 @@ async function writeAll(descriptor: number, parts: readonly Uint8Array[], positi
   const written = await new Promise<number>((resolve, reject) => {
     writev(descriptor, parts, position, (error, count) => (error ? reject(error) : resolve(count)));
   });
-  // A disk that fills up accepts a short write, and reports the error on the next one.
+  // Writes the rest after a short write. A disk that fills up accepts a short write, and reports the error on the next
+  // one.
   const isWhole = written === parts.reduce((sum, { length }) => sum + length, 0);
   if (!isWhole) await writeAll(descriptor, [Buffer.concat(parts).subarray(written)], position + written);
 }

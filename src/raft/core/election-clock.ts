@@ -77,7 +77,10 @@ export class ElectionClock {
     this.#earlyDeadline = Math.min(this.#earlyDeadline, this.#elapsed + ticks);
   }
 
-  /** Expires one timeout plus `ticks` from now. Unlike a restart, this does not make a silent leader {@link fresh}. */
+  /**
+   * Makes the timer expire one timeout plus `ticks` from now. Unlike a restart, this does not make a silent leader
+   * {@link fresh}.
+   */
   postpone(ticks: number): void {
     this.#postponed = this.#elapsed + ticks;
     this.#earlyDeadline = Number.POSITIVE_INFINITY;

@@ -1,8 +1,9 @@
 /**
  * A starting process cannot know whether its disk was rolled back, for example by restoring a machine snapshot. If so,
  * it may have forgotten a vote or an acknowledged entry, and could help to elect an unsafe leader. Before it takes part
- * in elections, it therefore learns from its peers which terms have had a leader and which entry is committed. Every
- * legitimate winner satisfies both conditions, so the check never blocks one.
+ * in elections, it therefore learns from its peers which terms have had a leader and which entry is committed. It then
+ * votes only for a candidate with a later term whose log holds that entry. Every legitimate winner meets both
+ * conditions, so the check never blocks one.
  */
 
 /** Facts that hold for the whole cluster, whichever member reports them. */

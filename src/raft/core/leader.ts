@@ -13,7 +13,10 @@ import { Replicator, totalBytes } from './replicator.ts';
 import type { Configuration, Entry, MembershipChange, Message, ProposedEntry } from './types.ts';
 
 export type Appended = { readonly ok: true; readonly firstIndex: number; readonly term: number };
-/** `transferring` means that leadership is being transferred or was just acquired. The caller should retry shortly. */
+/**
+ * The reason `transferring` means that leadership is being transferred or, for a membership change, was just acquired.
+ * The caller should retry shortly.
+ */
 export type ProposeResult =
   | Appended
   | { readonly ok: false; readonly reason: 'not-leader' | 'transferring' | 'overloaded' };
@@ -232,8 +235,8 @@ export class Leader {
   }
 
   /**
-   * Acts once the newest configuration is committed. A joint configuration is followed by the final one. If a final
-   * configuration no longer has this leader as a voter, the leader is marked as removed.
+   * Completes a membership change once the newest configuration is committed. If that configuration is joint, the final
+   * one is appended. If it is final and no longer has this leader as a voter, the leader is marked as removed.
    */
   #completeChange(): void {
     const { log, id } = this.#host;
@@ -305,8 +308,8 @@ export class Leader {
   // --- transfer of leadership (dissertation, 3.10) ---
 
   /**
-   * Starts a transfer to `target`, or to the most advanced voter if `target` is 0. Returns false if the target is not a
-   * voter that can take over at once.
+   * Starts a transfer to `target`, or to the most advanced voter if `target` is 0. Returns false if the target is not
+   * an active voter that can take over, or if a named target is not caught up.
    */
   beginTransfer(target: number): boolean {
     const chosen = target === 0 ? this.mostAdvancedVoter() : target;

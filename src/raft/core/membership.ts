@@ -22,8 +22,9 @@ export interface MemberState {
 }
 
 /**
- * The number of election timeouts (about ten seconds) for which a member must be silent before it may move to another
- * address. This lets it restart at its old address; until then, a caller with the same ID elsewhere may be a copy.
+ * The number of maximum election timeouts (about ten seconds by default) for which a member must be silent before it
+ * may move to another address. This gives it time to restart at its old address; until then, a caller with the same ID
+ * elsewhere may be a copy.
  */
 export const movedAfterTimeouts = 32;
 

@@ -19,7 +19,7 @@ export class Progress {
   next: number;
   /** Highest commit index sent to the follower. */
   sentCommit = 0;
-  /** A caller on the follower waits for this index to commit. */
+  /** The index whose commit a caller on the follower is waiting for. */
   expects = 0;
   /** In `snapshot`: the index of the snapshot being sent. */
   pendingSnapshot = 0;
@@ -58,8 +58,8 @@ export class Progress {
   }
 
   /**
-   * Records the end of a snapshot transfer. Failures back off exponentially from `baseTicks` to 32 times that, with
-   * jitter.
+   * Records the end of a snapshot transfer. After failures, the delay before the next transfer grows exponentially from
+   * `baseTicks` to 32 times that, with jitter.
    */
   snapshotEnded(ok: boolean, nowTick: number, baseTicks: number, random: number): void {
     const factor = 2 ** Math.min(this.failedSnapshots, 5);

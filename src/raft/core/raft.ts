@@ -60,14 +60,14 @@ export interface RaftOptions extends Partial<RaftLimits> {
 
 /**
  * The gap between the campaigns of members that see their leader exit at the same time. It covers a pre-vote, a vote
- * with its write, and a margin.
+ * with its disk write, and a margin. Two network round trips are added to it.
  */
 const candidacyTicks = 3;
 
 /** How long a new commit index waits to be written together with entries, before it gets a write of its own. */
 const commitWriteTicks = 10;
 
-/** Timeouts double after each consecutive failure, up to this many times. */
+/** Timeouts double after each consecutive failed election or stalled term, up to this many times. */
 const maxDoublings = 4;
 
 const defaultLimits: RaftLimits = {
@@ -224,8 +224,8 @@ export class Raft {
   }
 
   /**
-   * Transfers leadership to `target`, or to the most advanced voter if `target` is 0. A follower forwards the request.
-   * Returns false if no leader is known or the target cannot take over at once.
+   * Transfers leadership to `target`, or to the most advanced voter if `target` is 0. A follower forwards the request,
+   * and returns false only if it knows no leader. A leader returns false if the target cannot take over at once.
    */
   transferLeadership(target: number): boolean {
     if (this.#leader) return this.#leader.beginTransfer(target);
@@ -500,7 +500,10 @@ export class Raft {
     };
   }
 
-  /** A leader that was removed from the cluster picks a successor, so that the voters need not wait for a timeout. */
+  /**
+   * Steps down after this leader was removed from the cluster. It first tells a successor to campaign, so that the
+   * voters need not wait for a timeout.
+   */
   #handOver(leader: Leader): void {
     const successor = leader.mostAdvancedVoter();
     if (successor !== 0) leader.sendTimeoutNow(successor);
@@ -509,7 +512,10 @@ export class Raft {
 
   // --- elections (dissertation, 3.4 and 9.6) ---
 
-  /** A follower uses the round-trip time that its leader reports. Other members use their own measurements. */
+  /**
+   * Returns the round-trip time that the election timeout adapts to. A follower uses the value that its leader reports,
+   * and other members use their own measurements.
+   */
   #roundTrip(): number {
     const follows = this.leaderId !== 0 && !this.#leader;
     return follows ? this.#roundTrips.told : this.#roundTrips.toQuorum(this.configuration, this.id);
@@ -547,7 +553,7 @@ export class Raft {
 
   #campaign(kind: 'pre-vote' | 'vote', force: boolean): void {
     if (kind === 'pre-vote') {
-      // A pre-vote keeps the term, so a member that cannot win does not disrupt the cluster.
+      // A pre-vote does not increment the term, so a member that cannot win does not disrupt the cluster.
       this.#reset(this.term);
       this.role = 'pre-candidate';
     } else {
@@ -618,8 +624,8 @@ export class Raft {
   }
 
   /**
-   * After granting a pre-vote, this member holds back its own campaign: a split vote costs two synced writes and a
-   * timeout. If two pre-candidates have equal logs, the lower ID continues.
+   * Postpones this member's own campaign after it granted a pre-vote, because a split vote costs two synced writes and
+   * a timeout. If two pre-candidates have equal logs, the lower ID continues.
    */
   #yieldTo({ from, index, logTerm }: Message): void {
     this.#clock.relax();
@@ -633,7 +639,7 @@ export class Raft {
   }
 
   #stepVoteRequest(received: Message): void {
-    // Drop the request. The candidate will retry.
+    // Drops the request while this member still waits for its peers' reports after a start. The candidate will retry.
     if (!this.#isIntroduced()) return;
     const { from, type, context } = received;
     const preVote = type === 'pre-vote';

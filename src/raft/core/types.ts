@@ -47,7 +47,7 @@ export interface SnapshotMeta {
   readonly configuration?: Configuration | undefined;
 }
 
-/** The ID identifies a peer. Its name and address may change. */
+/** A member as its peers know it. The ID identifies it; its address may change. */
 export interface Peer {
   readonly id: number;
   readonly name: string;
@@ -127,12 +127,14 @@ export interface Message {
   readonly from: number;
   readonly to: number;
   /**
-   * The sender's term, or the candidate's next term in a pre-vote. It is 0 in read-index and transfer-leader messages.
+   * The sender's term, or the candidate's next term in a pre-vote and in a response that grants it. It is 0 in
+   * read-index, read-index-response and transfer-leader messages.
    */
   readonly term: number;
   /**
-   * Append: the index before the entries. Append response: the acknowledged index. Votes: the candidate's last index.
-   * Read-index response: the read index. Heartbeat and its response: the tick at which the leader sent it.
+   * Append: the index before the entries. Append response: the acknowledged index or, if rejected, the append's
+   * `index`. Votes: the candidate's last index. Read-index response: the read index. Heartbeat and its response: the
+   * tick at which the leader sent the heartbeat.
    */
   readonly index: number;
   /**

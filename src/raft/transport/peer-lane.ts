@@ -20,7 +20,7 @@ import { certaintyOf, helloTo, type Self } from './channel.ts';
 
 const initialBackoffMs = 20;
 const maxBackoffMs = 500;
-/** A stream that stayed open this long is reopened without backoff. */
+/** A stream that stayed open this long before it broke is reopened without backoff. */
 const steadyMs = 500;
 /** The delay before reconnecting to a peer that reported this member as removed, since the peer may be wrong. */
 const removedBackoffMs = 5_000;

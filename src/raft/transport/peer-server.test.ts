@@ -196,7 +196,7 @@ test('a client that opens 10,000 idle streams is held to the per-connection limi
   expect(await call(tls, hello)).toBe('welcome');
   for (const stream of streams) stream.close();
   session.destroy();
-  // The 10,000 stream objects belong to this test. The server holds only 8.
+  // The limit allows for the 10,000 stream objects of this test's client. The server holds only 8 streams.
   expect(process.memoryUsage().heapUsed - before).toBeLessThan(256 << 20);
 });
 

@@ -1,7 +1,8 @@
 /**
  * The Raft port's server. It accepts streams only from other masters of the same cluster. A caller needs a certificate
- * from the cluster CA. Another organization or cluster fails with PERMISSION_DENIED, and another protocol version with
- * FAILED_PRECONDITION. Garbage closes only its own connection. Connections, streams and messages are all bounded.
+ * from the cluster CA. A caller of another organization or cluster is refused with PERMISSION_DENIED, and one with
+ * another protocol version with FAILED_PRECONDITION. Garbage closes only its own connection. Connections, streams and
+ * messages are all bounded.
  */
 import { crc32 } from 'node:zlib';
 import { create, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
@@ -46,7 +47,7 @@ export const maxConnections = 96;
 export const maxStreamsPerConnection = 8;
 /** How long a new connection or stream may take to send its Hello. */
 export const helloTimeoutMs = 5_000;
-/** The same refusal is logged at most once in this interval. */
+/** A refusal with the same reason as the previous one is logged at most once in this interval. */
 const repeatWarningMs = 60_000;
 /** The maximum number of open InstallSnapshot calls. Only one of them transfers data at a time. */
 export const maxTransfers = 4;

@@ -15,7 +15,7 @@ import type { RaftPeer } from '../types.ts';
 import { helloTo, type Self } from './channel.ts';
 import { messageToWire } from './message-codec.ts';
 
-/** A longer transfer is aborted. The next attempt resumes it, or starts with a newer snapshot. */
+/** A transfer that takes longer than this is aborted. The next attempt resumes it, or starts with a newer snapshot. */
 const transferTimeoutMs = 30 * 60_000;
 /** Small enough that reading, checksumming and encrypting a chunk does not stall this thread. */
 const chunkBytes = 128 << 10;

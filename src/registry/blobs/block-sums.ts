@@ -60,7 +60,7 @@ export interface KnownSums {
   isIntact(blockIndex: number, block: Uint8Array): boolean;
 }
 
-/** Returns undefined if the checksum file itself is damaged. */
+/** Returns undefined if the checksum file itself is damaged or has an unknown version. */
 export function decodeSums(bytes: Buffer): KnownSums | undefined {
   if (bytes.length < headBytes + sumBytes || bytes.toString('latin1', 0, magic.length) !== magic) return undefined;
   if (bytes.readUInt8(magic.length) !== version) return undefined;

@@ -116,7 +116,7 @@ export class KeptBlobs {
     return names;
   }
 
-  /** Pins the blob for a minute, and returns the holders that still have it. */
+  /** Pins the blob for a minute, and returns the ready nodes that confirmed that they still have it. */
   async pin({ digest, nodes }: KeptBlob): Promise<string[]> {
     const asked = await this.#addresses(nodes);
     const found = await Promise.all(

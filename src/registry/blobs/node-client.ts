@@ -213,7 +213,7 @@ async function errorIn(response: IncomingMessage, { name }: NodeAddress): Promis
       ...(offset !== undefined && { headers: { 'upload-offset': String(offset) } }),
     });
   } catch {
-    // The node runs a stock kubelet, or an agent that stores no blobs.
+    // The body is not a registry error. Usually the node runs a stock kubelet, or an agent that stores no blobs.
     return new KeepsNoImagesError('UNAVAILABLE', `node "${name}" keeps no images: it answered ${status}`);
   }
 }

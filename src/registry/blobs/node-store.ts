@@ -60,5 +60,8 @@ export interface NodeRecords {
 /** The node operations needed to reconcile disks with records. */
 export type DiskStore = Pick<NodeStore, 'list' | 'remove'> & Partial<NodeRecords>;
 
-/** The node is a stock kubelet, or an agent that is configured to keep no blobs. */
+/**
+ * The node's response did not come from the blob API. Usually the node is a stock kubelet, or an agent that is
+ * configured to keep no blobs.
+ */
 export class KeepsNoImagesError extends RegistryError {}

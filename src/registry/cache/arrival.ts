@@ -38,7 +38,7 @@ export class Arrival {
     this.ended = this.#run();
   }
 
-  /** Resolves once the registry has responded, or to undefined if it does not provide the blob. */
+  /** Resolves once the registry has responded, or to undefined if every attempt to start the download failed. */
   async blob(): Promise<Omit<Blob, 'close'> | undefined> {
     const file = await this.#begun.promise;
     return file && { sizeBytes: file.sizeBytes, read: (start, end, memory) => file.read(start, end, memory) };

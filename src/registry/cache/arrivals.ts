@@ -33,7 +33,7 @@ export class Arrivals {
     this.#options = options;
   }
 
-  /** Returns undefined if the registry does not provide the blob. The caller must close the result. */
+  /** Returns undefined if the download cannot be started. The caller must close the result. */
   fetch(digest: string): Promise<Blob | undefined> {
     return this.#read(digest, this.#arrivals.get(digest) ?? this.#begin(digest));
   }

@@ -294,7 +294,10 @@ export class ImageCache {
     return { server, ca, login: secret === undefined ? undefined : await this.#login(registry, secret) };
   }
 
-  /** @throws OriginError if the Secret has no login, because an anonymous request would use up the shared rate limit */
+  /**
+   * @throws OriginError if the Secret cannot be read or has no login, because an anonymous request would use up the
+   * shared rate limit
+   */
   async #login(registry: string, name: string): Promise<DockerLogin> {
     const { client } = this.#options;
     const secret = await client

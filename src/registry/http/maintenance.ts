@@ -120,7 +120,7 @@ function parseTagged(text: string): { repository: Repository; tag: string } {
   return { repository: parseRepository(name), tag };
 }
 
-/** An empty `namespace` means all namespaces. */
+/** Throws DENIED unless the user has the right. An empty `namespace` means all namespaces. */
 async function mustBeAllowedIn(
   { access, user }: Call,
   verb: RegistryVerb,

@@ -120,7 +120,7 @@ export class RegistryServer {
     }
   }
 
-  /** The token has no scopes, because permissions are checked on every request. */
+  /** Responds with a new token. It has no scopes, because permissions are checked on every request. */
   #giveToken(call: Call): void {
     if (call.method !== 'GET') throw new RegistryError('UNSUPPORTED', 'request tokens with GET');
     const asked = Number(call.query.get('seconds') ?? tokenSeconds);
@@ -186,7 +186,9 @@ function parsePath(pathname: string): Path {
   }
 }
 
-/** Clients use the first challenge that they support. */
+/**
+ * Returns the `WWW-Authenticate` challenges. The order matters, because clients use the first one that they support.
+ */
 function challenges({ headers }: IncomingMessage): string[] {
   const host = headers[':authority'] ?? headers.host ?? '';
   return ['Basic realm="trimast"', `Bearer realm="https://${host}${tokenPath}",service="trimast"`];

@@ -18,7 +18,10 @@ export interface Disk {
 
 export interface Survey extends RegistryState {
   readonly disks: readonly Disk[];
-  /** The ready nodes that did not respond, each with the reason. */
+  /**
+   * The ready nodes whose disks could not be read, each with the reason. Nodes that seem to store no images are left
+   * out.
+   */
   readonly silent: ReadonlyMap<string, string>;
 }
 

@@ -56,8 +56,8 @@ export class Download implements Blob {
   }
 
   /**
-   * Resolves once a source has responded, or to undefined if no node has the blob. `offset` is where reading will
-   * start. The caller must close the result.
+   * Resolves once a source has responded, or to undefined if no node has the blob or the first sources all fail.
+   * `offset` is where reading will start. The caller must close the result.
    */
   static async begin(digest: string, peers: Peers, logger: Logger, offset = 0): Promise<Download | undefined> {
     const download = new Download(digest, peers, logger);

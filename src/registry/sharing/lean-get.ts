@@ -33,7 +33,7 @@ export interface LeanRequest {
 export interface LeanAnswer {
   readonly status: number;
   readonly contentLength: number;
-  /** Chunks of 1 MiB, each valid until the next is requested. The caller must consume or close the generator. */
+  /** Chunks of up to 1 MiB, each valid until the next is requested. The caller must consume or close the generator. */
   readonly body: AsyncGenerator<Buffer>;
 }
 

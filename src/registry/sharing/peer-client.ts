@@ -9,7 +9,9 @@ export const contentPath = '/content/';
 const connectLimitMs = 2_000;
 /** How long an unreachable node is skipped. A firewall may block its port. */
 const unreachableMs = 30_000;
-/** The limit is long because a node verifies a whole blob before it first serves it. */
+/**
+ * The time limit for the response headers. It is long because a node verifies a whole blob before it first serves it.
+ */
 const answerLimitMs = 60_000;
 /** The idle timeout. It allows for a node that is relaying its own download and has to switch to another source. */
 const silenceLimitMs = 15_000;

@@ -28,8 +28,8 @@ export class SharedBlobs {
   }
 
   /**
-   * Fetches a blob from another node for the local containerd, which will read from `offset`. Returns undefined if no
-   * node has it. The caller must close it.
+   * Fetches a blob from another node, or from the cluster's cache, for the local containerd, which will read from
+   * `offset`. Returns undefined if no source provides it. The caller must close it.
    */
   fetch(digest: string, offset?: number): Promise<Blob | undefined> {
     const { peers, logger } = this.#options;

@@ -31,8 +31,8 @@ import { type NodeFacts, neededBlobs, neededKey, type Observed, type Plan, planU
 /** Changes within this time share one pass. */
 const settleMs = 1_000;
 /**
- * After each pass, wait this many times its duration, so that constant pushes to a large registry do not saturate the
- * leader.
+ * After each pass, the next one waits this many times its duration, up to `maxRestMs`, so that constant pushes to a
+ * large registry do not saturate the leader.
  */
 const restFactor = 20;
 const maxRestMs = 20_000;
@@ -40,11 +40,15 @@ const retryMs = 10_000;
 /** The interval between audits of the disks. */
 const auditMs = 600_000;
 /**
- * An audit connects to every node. Beyond the first few, each node adds this much to the minimum pause between audits.
+ * An audit connects to every node. Each node beyond `nodesWithoutPause` adds this much to the minimum pause between
+ * audits.
  */
 const auditPauseMsPerNode = 100;
 const nodesWithoutPause = 20;
-/** Limits a new leader's first pause. Otherwise leaders that change often would never audit a large cluster. */
+/**
+ * Limits a new leader's pause before its first audit. Otherwise leaders that change often would never audit a large
+ * cluster.
+ */
 const maxFirstPauseMs = 30_000;
 const copiesAtOnce = 2;
 
@@ -141,7 +145,7 @@ export class Upkeep {
       ...plan.remove.map((blob) => this.#catalog.removeBlob(blob)),
     ]);
     const hasRemoved = plan.remove.length + plan.trim.length > 0;
-    // Cap the time, in case the clock was set back.
+    // Caps the time of the next audit, in case the clock was set back.
     this.#nextAuditMs = Math.min(this.#nextAuditMs, clock.nowMs() + Math.max(auditMs, pinMs));
     if (hasRemoved || hasFailed || this.#isAuditDue || clock.nowMs() >= this.#nextAuditMs)
       await this.#auditUnlessPausing(observed.nodes.size);

@@ -16,7 +16,7 @@ class FakeDisk {
   isFrozen = false;
   isTracking = false;
   canTrack = true;
-  /** Another process thaws the volume. */
+  /** Simulates another process that thaws the volume. */
   ignoresFreeze = false;
   losesWrites = false;
   failingCall = -1;

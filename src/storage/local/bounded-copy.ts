@@ -15,7 +15,10 @@ import type { WriteTracker } from './write-tracker.ts';
 
 /** The limits on catch-up passes. A pre hook may hold a lock in a database, so few passes run between the hooks. */
 const maxPasses = { beforeHooks: 10, betweenHooks: 3 };
-/** Catch-up passes stop once one takes no longer than this. */
+/**
+ * Catch-up passes stop once one takes no longer than this and is within its share of the pause limit. After half of the
+ * allowed passes, the share alone decides.
+ */
 const shortPassMs = 1_000;
 /**
  * The share of the pause limit that a trial copy may take. The rest is a margin for variation and for the freeze
@@ -76,7 +79,10 @@ export async function copyWithinPause(steps: CopySteps, limits: CopyLimits): Pro
   return false;
 }
 
-/** Resolves to why the copy is invalid, if the trace missed writes. */
+/**
+ * Copies the image while tracking its writes. Resolves to undefined on success, or to the reason why the copy is
+ * invalid if the trace missed writes.
+ */
 async function copyTracked(
   steps: CopySteps,
   tracker: WriteTracker,

@@ -9,7 +9,7 @@ import { type MountedVolume, writtenSectors } from './loop-devices.ts';
 import { RangeCopier } from './range-copier.ts';
 import { trackWrites } from './write-tracker.ts';
 
-/** A file's modification time advances with the kernel's tick, which lasts at most 10 ms. */
+/** Twice the longest kernel tick (10 ms), which is the resolution of a file's modification time. */
 const tickMs = 20;
 
 export function copySteps(volume: MountedVolume, to: string, canceled?: AbortSignal): CopySteps {

@@ -12,8 +12,8 @@ const superblock = { offset: 1024, inodes: 0, incompatibleFeatures: 0x60 };
 const needsRecovery = 0x4;
 
 /**
- * Reserves no blocks for root, and lets every user write. After a disk error the file system becomes read-only. It has
- * at least `inodes` inodes, and never fewer than the default for its size.
+ * Creates an ext4 file system in the image. It reserves no blocks for root, lets every user write, and becomes
+ * read-only after a disk error. It has at least `inodes` inodes, and never fewer than the default for its size.
  */
 export async function formatImage(image: string, inodes = 0): Promise<void> {
   const format = (...options: string[]) =>
@@ -70,7 +70,7 @@ export async function growFileSystem(device: string): Promise<void> {
   await run('resize2fs', [device]);
 }
 
-/** The image must not be mounted. */
+/** Checks the file system and grows it to fill its image. The image must not be mounted. */
 export async function growUnmounted(image: string): Promise<void> {
   // resize2fs refuses to run without this check.
   if ((await runForCode('e2fsck', ['-f', '-p', image])) > mended)

@@ -48,7 +48,7 @@ export async function whileFrozen(
   await Promise.race([working.catch(() => undefined), guard.ended]);
   const lines = await guard.release();
   const verdict = lines.findLast((line) => ['refused', 'released', 'late', 'stolen'].includes(line));
-  // The guard was killed. The thaw fails harmlessly if it had not frozen the volume yet.
+  // Thaws the volume if the guard was killed. The thaw fails harmlessly if the guard had not frozen the volume yet.
   if (verdict === undefined) await run('fsfreeze', ['--unfreeze', mountPoint]).catch(() => undefined);
   const failure = await working.then(
     () => undefined,

@@ -23,7 +23,7 @@ export async function makeImage(path: string, bytes: number): Promise<void> {
   }
 }
 
-/** Never shrinks the image, which would cut off data. */
+/** Grows the image file to `bytes`. It never shrinks the image, which would cut off data. */
 export async function growImage(path: string, bytes: number): Promise<void> {
   if ((await stat(path)).size < bytes) await truncate(path, bytes);
 }

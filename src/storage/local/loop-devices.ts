@@ -42,7 +42,10 @@ export async function loopDevicesOf(image: string): Promise<LoopDevice[]> {
   return found.flat();
 }
 
-/** True only if no mount namespace has the image mounted. */
+/**
+ * Whether the image has no loop device, which proves that no mount namespace has it mounted. Waits up to two seconds
+ * for a pending detach.
+ */
 export async function isDetached(image: string): Promise<boolean> {
   for (let tries = 0; tries < detachWait.tries; tries++) {
     if ((await loopDevicesOf(image)).length === 0) return true;

@@ -84,7 +84,8 @@ export class Mounting {
   }
 
   unstage(id: string, path: string): Promise<void> {
-    // Cancels a backup's snapshot in progress, or the next pod would wait for the backup's hooks and its whole copy.
+    // Cancels a backup's snapshot that is in progress, because otherwise the next pod would wait for the backup's hooks
+    // and its whole copy.
     this.#volumes.readers.cancelCopies(id);
     return this.#turns.run(id, async () => {
       await unmountAll(await realPlace(path));

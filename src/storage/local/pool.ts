@@ -1,6 +1,6 @@
 /**
- * All disks of the node. A volume is placed on the disk with the most free space. A clone or restored snapshot prefers
- * the disk of its source.
+ * All disks of the node. A volume is placed on the disk with the most uncommitted space. A clone or restored snapshot
+ * prefers the disk of its source.
  */
 import { existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
@@ -86,8 +86,8 @@ export class Pool {
   }
 
   /**
-   * Allocates holes in a volume's image, which fstrim, resizing and versions with sparse images leave. Never rejects: a
-   * volume on a disk without space for that stays usable.
+   * Allocates the holes in a volume's image. Holes are left by fstrim, by resizing, and by earlier versions that used
+   * sparse images. Never rejects: if the disk lacks the space, it logs a warning and the volume stays usable.
    */
   async reallocate({ disk, record }: Found<VolumeRecord>): Promise<void> {
     const image = disk.volumes.imageOf(record.id);

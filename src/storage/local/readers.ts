@@ -14,7 +14,10 @@ export class Readers {
   readonly #readers = new Map<string, Reader>();
   readonly #copies = new Map<AbortController, string>();
 
-  /** `copy` takes the volume's lock, and must release it when its signal is aborted. */
+  /**
+   * Runs `copy` so that {@link cancelCopies} can abort it. `copy` takes the volume's lock, and must release it when its
+   * signal is aborted.
+   */
   async copying(id: string, copy: (signal: AbortSignal) => Promise<void>): Promise<void> {
     const abort = new AbortController();
     this.#copies.set(abort, id);
@@ -28,15 +31,15 @@ export class Readers {
     }
   }
 
-  /** Call this before waiting for the volume's lock. */
+  /** Aborts the snapshots of the volume that are in progress. Call this before waiting for the volume's lock. */
   cancelCopies(id: string): void {
     for (const [abort, copied] of this.#copies)
       if (copied === id) abort.abort(new Error('the volume was unmounted during the snapshot'));
   }
 
   /**
-   * The caller must hold the volume's lock. `read` continues after the lock is released, and must not need it. Rejects
-   * if the reader is aborted.
+   * Registers and starts a reader. The caller must hold the volume's lock. `read` continues after the lock is released,
+   * and must not need it. Rejects if the reader is aborted, or if the volume already has one.
    */
   start<T>(id: string, isExclusive: boolean, read: (signal: AbortSignal) => Promise<T>): Promise<T> {
     if (this.#readers.has(id)) return Promise.reject(new Error('another backup is reading the volume'));

@@ -8,7 +8,10 @@ export interface VolumeRecord {
   readonly capacityBytes: number;
   /** Whether pods get the raw device. Otherwise the volume has a file system. */
   readonly isBlock: boolean;
-  /** The file system's current size, which grows to the capacity on mount. 0 if there is no file system. */
+  /**
+   * The file system's current size, which grows to the capacity on mount. 0 if there is no file system, or if the
+   * record was rebuilt from the image.
+   */
   readonly fileSystemBytes: number;
   /**
    * The bytes that were shared with another image at the time of the copy. They take no extra space until one of the

@@ -8,7 +8,7 @@ export interface SizeRange {
 }
 
 const mib = 1024 ** 2;
-/** A smaller volume is too small for a useful file system. */
+/** The minimum volume size. A smaller volume cannot hold a useful file system. */
 export const minVolumeBytes: number = 16 * mib;
 /** The default size for a request that specifies none. */
 const usualBytes = 1024 * mib;

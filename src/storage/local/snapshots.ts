@@ -58,8 +58,8 @@ export class Snapshots {
       };
       return disk.snapshots.add(draft, async (image) => {
         let { createdMs } = draft;
-        // Sets the creation time after the copy, which shows the volume as of the freeze. That can be long after the
-        // start.
+        // Sets the creation time after the copy, because the copy shows the volume as of the freeze, which can be long
+        // after the start.
         const around: Around = async (take) => {
           await take();
           createdMs = Date.now();

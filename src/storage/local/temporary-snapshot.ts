@@ -170,7 +170,7 @@ async function trimFor(roomBytes: number, mountPoint: string, disk: Disk): Promi
   // Skips the trim if the live data would not fit anyway, or if the disk is full, because the holes must be allocated
   // again afterwards.
   if ((blocks - bfree) * bsize > roomBytes || (await disk.room()) === 0) return false;
-  // If the disk does not support discards, the snapshot is refused for its size.
+  // Ignores a failure: if the disk does not support discards, the snapshot is refused for its size.
   await run('fstrim', [mountPoint]).catch(() => undefined);
   return true;
 }

@@ -78,7 +78,10 @@ export class Transfers {
     return this.#volumes.delete(id);
   }
 
-  /** The volume appears only after `fill` has created and synced its image. An existing one is left as it is. */
+  /**
+   * Adds a volume, which appears only after `fill` has created and synced its image. An existing volume with that ID is
+   * left as it is.
+   */
   add(record: VolumeRecord, fill: (image: string) => Promise<void>): Promise<void> {
     return this.#turns.run(record.id, async () => {
       if (await this.#pool.volume(record.id)) return;

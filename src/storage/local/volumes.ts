@@ -153,7 +153,7 @@ export class Volumes {
         if (!content) {
           await makeImage(image, capacityBytes);
           if (!isBlock) await formatImage(image);
-          // Allocates last, because mkfs discards the whole image.
+          // Allocates the image last, because mkfs discards the whole image.
           await allocateImage(image);
           return draft;
         }
