@@ -28,7 +28,7 @@ test('the only member of three with data proposes an epoch, and starts it once b
   expect(plan(blank(7, 3), blank(7, 2), 7)).toEqual({ type: 'propose', ids: [2] });
 });
 
-test('a member waits if a peer is silent, a majority has data, or a peer has a more complete log', () => {
+test('a member waits if a peer is silent, a majority has data, or a peer has a more complete log, and follows a peer that is in a later epoch', () => {
   const five = (holdings: Record<number, Holding>, configuration = voters(1, 2, 3, 4, 5)) =>
     planNextEpoch({ ...self, proposed: 7 }, configuration, others(holdings));
   const rest = { 1: blank(7, 3), 2: blank(7, 3), 4: blank(7, 3) };

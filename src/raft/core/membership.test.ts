@@ -107,7 +107,7 @@ test('election timeouts stay as configured on a fast network and grow within a l
   expect(adaptedElectionTicks([15, 30], 1e6)).toEqual([300, 600]);
 });
 
-test('the quorum round trip is the median of the slowest link that a majority needs', () => {
+test('the quorum round trip is the median round trip to the slowest member that a majority needs', () => {
   const trips = new RoundTrips();
   const voters = initialConfiguration([1, 2, 3, 4, 5].map(peer));
   for (const [id, ticks] of [
