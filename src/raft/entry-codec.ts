@@ -170,7 +170,7 @@ const headerBytesV1 = 34;
  */
 export function decodeEntryV1(source: Buffer): Entry {
   if (source.length < headerBytesV1 || source.length !== headerBytesV1 + source.readUInt32LE(4))
-    throw new EntryCorruptError('it is cut short');
+    throw new EntryCorruptError('its length does not match its header');
   if (crc32(source.subarray(4)) !== source.readUInt32LE(0)) throw new EntryCorruptError('it fails its checksum');
   if (source[32] !== 1) throw new EntryCorruptError(`it has format version ${source[32]} in a log of version 1`);
   const entry = {

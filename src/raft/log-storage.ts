@@ -107,7 +107,7 @@ export function reasonOf(error: unknown): StorageErrorReason {
 export const remedies: Record<StorageErrorReason, string> = {
   corrupt:
     'If the other members are healthy, stop this one, move its Raft directory away and start it again: it is rebuilt from them.',
-  io: 'Check the disk and its mount (dmesg), then start this member again: it reads what the disk really has.',
+  io: 'Check the disk and its mount (dmesg), then start this member again: it resumes from the data that reached the disk.',
   'no-space': 'Free space on this disk, then start this member again.',
   format: 'Start the version of the program that wrote it, or a newer one.',
   identity: 'Check the data directory in the configuration.',

@@ -123,20 +123,29 @@ export class ProposalTracker {
     this.#committedTerm = Math.max(this.#committedTerm, term);
     const lost = [...this.#sent.values()].filter((sent) => sent.term <= term);
     for (const { proposed } of lost) this.#sent.delete(proposed.sequence);
-    if (lost.length > 0) this.failed(lost, 'unknown', 'this member caught up by a snapshot; read before trying again');
+    if (lost.length > 0)
+      this.failed(
+        lost,
+        'unknown',
+        'this member caught up from a snapshot, so it is unknown whether the write was committed; read before trying again',
+      );
   }
 
   expire(nowMs: number): void {
     const late = this.#waiting.filter((pending) => pending.deadlineMs <= nowMs);
     if (late.length > 0) {
       this.#waiting = this.#waiting.filter((pending) => pending.deadlineMs > nowMs);
-      this.failed(late, 'no-leader', 'no leader took the proposal before its deadline');
+      this.failed(late, 'no-leader', 'no leader accepted the proposal before its deadline');
     }
     const unknown: SentProposal[] = [];
     for (const sent of this.#sent.values()) if (sent.deadlineMs <= nowMs) unknown.push(sent);
     for (const { proposed } of unknown) this.#sent.delete(proposed.sequence);
     if (unknown.length > 0)
-      this.failed(unknown, 'unknown', 'not committed before the deadline; read before trying again');
+      this.failed(
+        unknown,
+        'unknown',
+        'the write was not seen committed before the deadline, but may still take effect; read before trying again',
+      );
   }
 
   #release(which: (sent: SentProposal) => boolean): number {

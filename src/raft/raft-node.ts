@@ -146,7 +146,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
     worker.on('message', (message: FromWorker) => this.#orFatal(() => this.#receive(message)));
     worker.on('error', (error: Error) => this.#fatal(error));
     worker.on('exit', (code) => {
-      if (!this.#stopped) this.#fatal(new Error(`the Raft thread ended with code ${code}`));
+      if (!this.#stopped) this.#fatal(new Error(`the Raft thread exited unexpectedly with code ${code}`));
     });
   }
 
@@ -256,7 +256,10 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
     const late = () =>
       begun
         ? new ProposalError('unknown', `leadership did not move within ${timeoutMs} ms`)
-        : new ProposalError('refused', 'no leader is known, or no voter answers and is caught up');
+        : new ProposalError(
+            'refused',
+            'no leader is known, or no voter that could take over is responding and caught up',
+          );
     const timer = setTimeout(() => reject(late()), timeoutMs);
     const abort = () => reject(new ProposalError('unknown', 'the caller gave up'));
     options.signal?.addEventListener('abort', abort, { once: true });
@@ -295,7 +298,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
       const outcome = changeOutcome(change, this.#configuration);
       if (outcome === 'complete' || (this.#removed && leaves(change, this.#options.memberId))) resolve();
       else if (outcome === 'cancelled')
-        reject(new ProposalError('refused', 'the new member was removed again before it could take its place'));
+        reject(new ProposalError('refused', 'the new member was removed again before it could replace the old one'));
       else if (this.#stopped) reject(new ProposalError('unknown', 'this member has stopped; the change continues'));
     };
     const done = this.onMembers(check);
@@ -624,7 +627,9 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
         if (!this.#stopped) this.#post({ type: 'snapshot-taken', snapshot });
       },
       (error: Error) =>
-        this.#fatal(new Error(`snapshot at ${snapshot.index} failed: ${error.message}`, { cause: error })),
+        this.#fatal(
+          new Error(`writing the snapshot at index ${snapshot.index} failed: ${error.message}`, { cause: error }),
+        ),
     );
     return this.#snapshot;
   }

@@ -154,8 +154,13 @@ export class RaftThread<Network extends ThreadTransport> {
     if (loop.core.role === role) return;
     // `lateMs` shows whether this thread was delayed itself, rather than its peers.
     const fields = { term, lateMs: (dueTicks - 1) * tickMs };
-    if (role === 'leader') this.#log.warn(fields, 'stepped down: no quorum responds to heartbeats and stores entries');
-    else if (role === 'follower') this.#log.info({ ...fields, leaderId }, 'the leader is silent: starting an election');
+    if (role === 'leader')
+      this.#log.warn(
+        fields,
+        'stepped down as leader: no quorum responds to heartbeats, or no quorum stores new entries',
+      );
+    else if (role === 'follower')
+      this.#log.info({ ...fields, leaderId }, 'no leader was heard from in time: starting an election');
   }
 
   #ping(): void {
@@ -164,7 +169,7 @@ export class RaftThread<Network extends ThreadTransport> {
     const { transferring } = core;
     const stalled = this.loop.checkProgress(this.#silence.asked(performance.now()), this.#stallMs);
     if (stalled && core.transferring && !transferring)
-      this.#log.error({ stalled }, 'no progress on this leader: transferring leadership');
+      this.#log.error({ stalled }, "this leader's API thread or disk is stalled: transferring leadership");
   }
 
   #receive(message: ToWorker): void {
@@ -238,7 +243,7 @@ export class RaftThread<Network extends ThreadTransport> {
         fail(
           new StorageError(
             'replaced',
-            `member ${memberId} has rejoined with a disk other than ${dataDir}, as of entry ${configurationIndex}`,
+            `member ${memberId} was added to the cluster again with a data directory other than ${dataDir}, as of log entry ${configurationIndex}`,
           ),
         ),
       onCorrupt: fail,

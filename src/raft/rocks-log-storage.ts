@@ -577,7 +577,7 @@ export class RocksLogStorage implements LogStorage {
     const mark = this.#readMark();
     if (!version) {
       if (owner || epoch || anyHard || anySnapshot || (mark && mark.index + mark.term > 0))
-        throw this.#error('corrupt', 'its format version is missing, but it was in use');
+        throw this.#error('corrupt', 'its format version is missing, although it holds other data');
       removeJournal(this.#journalPath);
       this.#db.write([sealedRow('v', { version: logFormatVersion }), sealedRow('i', identity)]);
       return;
@@ -586,7 +586,7 @@ export class RocksLogStorage implements LogStorage {
     const known = isV1 ? 1 : (this.#unseal(version, 'format version') as { version: number }).version;
     if (known < 1 || known > logFormatVersion)
       throw this.#error('format', `it has format version ${known}, this program knows 1 to ${logFormatVersion}`);
-    if (!owner) throw this.#error('corrupt', 'the record of its owner is missing');
+    if (!owner) throw this.#error('corrupt', 'the record of its cluster ID and member ID is missing');
     const found = (isV1 ? JSON.parse(owner.toString()) : this.#unseal(owner, "owner's record")) as MemberIdentity;
     if (found.clusterId !== identity.clusterId || found.memberId !== identity.memberId)
       throw this.#error(
@@ -629,7 +629,9 @@ export class RocksLogStorage implements LogStorage {
       if (recovered.changes.length > 0) this.#db.write(recovered.changes);
       this.#epoch = recovered.epoch;
     } catch (error) {
-      throw this.#error(reasonOf(error), `its journal cannot be read: ${(error as Error).message}`, { cause: error });
+      throw this.#error(reasonOf(error), `its journal cannot be replayed: ${(error as Error).message}`, {
+        cause: error,
+      });
     }
   }
 
@@ -647,7 +649,7 @@ export class RocksLogStorage implements LogStorage {
     if (this.#last < index)
       throw this.#error(
         'corrupt',
-        `it ends at entry ${this.#last}, but entry ${index} was synced and acknowledged: its write-ahead log is damaged`,
+        `it ends at entry ${this.#last}, but entry ${index} was synced and acknowledged: its journal or write-ahead log is damaged`,
       );
     const found = this.term(index);
     if (found !== undefined && found < indexTerm)
@@ -655,10 +657,13 @@ export class RocksLogStorage implements LogStorage {
     if (own.term < term || (own.term === term && vote !== 0 && own.vote !== vote))
       throw this.#error(
         'corrupt',
-        `it knows term ${own.term} and vote ${own.vote}, but term ${term} and vote ${vote} were synced`,
+        `it holds term ${own.term} and vote ${own.vote}, but term ${term} and vote ${vote} were synced`,
       );
     if (this.#snapshot.index < snapshotIndex)
-      throw this.#error('corrupt', `it knows snapshot ${this.#snapshot.index}, but ${snapshotIndex} was recorded`);
+      throw this.#error(
+        'corrupt',
+        `it refers to the snapshot at index ${this.#snapshot.index}, but the one at index ${snapshotIndex} was synced`,
+      );
   }
 
   /** Reads every entry once, to build the term index and the cache and to detect damage at startup. */

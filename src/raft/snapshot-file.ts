@@ -168,10 +168,12 @@ export async function* readSnapshot(path: string, meta: SnapshotMeta): AsyncGene
       const head = await readExactly(file, 8, path);
       const [length, check] = [head.readUInt32LE(0), head.readUInt32LE(4)];
       if (length === 0) {
-        if (check !== chunks) throw damaged(`snapshot "${path}" has ${chunks} chunks of ${check}`);
+        if (check !== chunks)
+          throw damaged(`snapshot "${path}" has ${chunks} chunks, but its end marker records ${check}`);
         return;
       }
-      if (length > maxChunkBytes) throw damaged(`snapshot "${path}": chunk ${chunks} has ${length} bytes`);
+      if (length > maxChunkBytes)
+        throw damaged(`snapshot "${path}": chunk ${chunks} has an impossible length of ${length} bytes`);
       const chunk = await readExactly(file, length, path);
       if (crc32(chunk) !== check) throw damaged(`snapshot "${path}": chunk ${chunks} fails its checksum`);
       yield chunk;

@@ -84,7 +84,7 @@ export class SnapshotPart {
     if (this.#bytes !== fileBytes || this.#checksum !== fileChecksum) {
       await this.discard();
       throw new Error(
-        `the received snapshot differs from the one sent: ${this.#bytes} bytes of ${fileBytes}; the next attempt starts over`,
+        `the received snapshot (${this.#bytes} bytes) differs in size or checksum from the one sent (${fileBytes} bytes); the next attempt starts over`,
       );
     }
     try {

@@ -158,7 +158,7 @@ export class TestCluster {
   /** Returns a running member other than the leader. */
   follower(leaderId: number): TestMember {
     for (const [id, member] of this.members) if (id !== leaderId) return member;
-    throw new Error('no follower runs');
+    throw new Error('no follower is running');
   }
 
   async close(): Promise<void> {

@@ -170,7 +170,9 @@ export class Holdings {
       const image = (await this.catalog.images(namespace)).find(({ spec }) => spec.blobs?.includes(digest));
       if (image) {
         const name = `${namespace}/${image.spec.repository}@${image.spec.digest}`;
-        throw refusal(`${name} needs this blob: delete that image, and the blob goes with it`);
+        throw refusal(
+          `${name} needs this blob: delete that image instead; a blob is removed automatically once no image needs it`,
+        );
       }
       // Returns once the record is removed. On a conflict the loop checks again, because a push may have just placed a
       // hold on the blob.

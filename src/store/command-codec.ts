@@ -136,7 +136,8 @@ export function decodeCommand(bytes: Uint8Array): Command {
   const fenceTerm = flag(reader) ? reader.number() : undefined;
   const command = readBody(reader, kind, fenceTerm);
   if (!reader.atEnd) reader.fail('bytes after the end of the command');
-  if (reader.needed !== reader.format) reader.fail(`format ${reader.format} where ${reader.needed} would do`);
+  if (reader.needed !== reader.format)
+    reader.fail(`the command declares format ${reader.format}, but needs only format ${reader.needed}`);
   return command;
 }
 
@@ -366,7 +367,7 @@ function writeRangeOperation(writer: CommandWriter, range: RangeOperation): void
 
 function readRangeOperation(reader: CommandReader): RangeOperation {
   const flags = reader.byte();
-  if (flags === 0) reader.fail('a range of the wrong kind');
+  if (flags === 0) reader.fail('an extended range operation without any option');
   const limit = reader.number();
   const range = readRange(reader);
   const revision = flags & 1 ? present(reader) : undefined;
@@ -392,7 +393,7 @@ function readRangeOperation(reader: CommandReader): RangeOperation {
 function readSort(reader: CommandReader): SortOrder {
   const target = sortTargets[reader.byte()] ?? reader.fail('an unknown target of a sort');
   const order = sortOrders[reader.byte()] ?? reader.fail('an unknown order of a sort');
-  if (target === 'key' && order === 'none') reader.fail('a sort that does not sort');
+  if (target === 'key' && order === 'none') reader.fail('a sort by key with the order "none", which must be omitted');
   return { target, order };
 }
 

@@ -62,7 +62,7 @@ function checkItems(transaction: Transaction, left: { items: number }, depth: nu
     if (items.length > maxTransactionItems || left.items < 0)
       throw new StoreError(
         'too-many-operations',
-        `${items.length} items in a transaction; the limit is ${maxTransactionItems}, and 3 times that with those nested in it`,
+        `too many compares or operations in a transaction (${items.length} in one list); the limit is ${maxTransactionItems} per list, and 3 times that in total, including nested transactions`,
       );
   }
   for (const item of compare) {

@@ -26,7 +26,7 @@ export class IntervalTree<V> {
   }
 
   add(id: string, start: string, end: string, value: V): void {
-    assert(!this.#byId.has(id), 'a range is added once', { id });
+    assert(!this.#byId.has(id), 'a range with this ID was already added', { id });
     const priority = scatter(++this.#sequence);
     const node: Node<V> = { start, end, id, value, priority, left: undefined, right: undefined, reach: end };
     this.#byId.set(id, node);

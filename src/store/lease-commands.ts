@@ -69,7 +69,8 @@ function grant(state: State, id: bigint, ttlSeconds: number): LeaseRecord {
   if (ttlSeconds > maxLeaseTtlSeconds)
     throw new StoreError('lease-ttl-too-large', `a TTL of ${ttlSeconds} s; the limit is ${maxLeaseTtlSeconds} s`);
   if (state.leases.get(id)) throw new StoreError('lease-exists', `lease ${id} exists already`);
-  if (state.leases.size >= maxLeases) throw new StoreError('no-space', `${maxLeases} leases, which is the limit`);
+  if (state.leases.size >= maxLeases)
+    throw new StoreError('no-space', `the store already holds ${maxLeases} leases, which is the limit`);
   return state.leases.add(id, Math.max(ttlSeconds, minLeaseTtlSeconds));
 }
 

@@ -13,7 +13,9 @@ export class RevisionWaiters {
   /** @throws StoreError future-revision on timeout; unavailable if aborted or if too many callers wait */
   wait(revision: number, signal?: AbortSignal, timeoutMs = defaultRevisionWaitMs): Promise<void> {
     if (this.#waiters.size >= maxRevisionWaiters)
-      return Promise.reject(new StoreError('unavailable', `${maxRevisionWaiters} callers wait for a revision already`));
+      return Promise.reject(
+        new StoreError('unavailable', `too many callers (${maxRevisionWaiters}) are already waiting for a revision`),
+      );
     if (signal?.aborted) return Promise.reject(aborted(revision, signal));
     return new Promise((resolve, reject) => {
       const onAbort = (): void => waiter.settle(aborted(revision, signal));

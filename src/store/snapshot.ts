@@ -210,7 +210,7 @@ class BlockReader {
       if (!(await this.#nextBlock())) damaged('it was cut short');
     }
     const result = this.tryRead(size);
-    assert(result, 'content was just read');
+    assert(result, 'the requested bytes are not buffered after reading them');
     return result;
   }
 

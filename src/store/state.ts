@@ -228,7 +228,7 @@ export class State {
 
   /** Adds a version from a snapshot. Versions must come after the leases, ordered by key and then by revision. */
   load(version: Version, value: Uint8Array): void {
-    assert(version.modRevision <= this.#revision, 'version from the future', {
+    assert(version.modRevision <= this.#revision, "a version in the snapshot is newer than the snapshot's revision", {
       key: version.key,
       revision: version.modRevision,
     });
@@ -240,7 +240,7 @@ export class State {
 
   /** Sets the revisions from a snapshot's header. */
   loadRevisions(revision: number, compactedRevision: number, keepsDeletions: boolean): void {
-    assert(this.#keys.size === 0, 'a snapshot is loaded into an empty state');
+    assert(this.#keys.size === 0, 'a snapshot can be loaded only into an empty state');
     this.#revision = revision;
     this.#compactedRevision = compactedRevision;
     this.#keepsDeletions = keepsDeletions;

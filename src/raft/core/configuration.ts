@@ -46,7 +46,9 @@ export function decodeConfiguration(bytes: Uint8Array): Configuration {
     version: number;
   } & Configuration;
   if (version !== formatVersion)
-    throw new Error(`a configuration has format version ${version}, this program knows ${formatVersion}`);
+    throw new Error(
+      `a Raft configuration has format version ${version}, but this version of Trimast reads only version ${formatVersion}`,
+    );
   const configuration: Configuration = { members, incoming, outgoing, learners };
   assertConsistent(configuration);
   return configuration;

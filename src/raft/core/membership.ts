@@ -86,7 +86,7 @@ function stillThere({ configuration, state }: MembershipView, id: number, addres
     );
   if (silentTimeouts < movedAfterTimeouts)
     return refuse(
-      `${who} was at ${member.address} a moment ago: ${address} can replace it once the old address stays silent`,
+      `${who} was at ${member.address} a moment ago: the caller at ${address} can replace it once the old address has been silent for longer`,
     );
   return undefined;
 }
@@ -98,8 +98,8 @@ function notMoved(view: MembershipView, change: MembershipChange & { type: 'upda
   const member = memberOf(view.configuration, id);
   if (member && moved!.lastIndex > 0 && moved!.lastIndex < matchIndex)
     return refuse(
-      `${copyRefusal}member ${id} (${member.name}): it is at ${member.address}, and the caller at ${address} lacks entries that it has acknowledged, ` +
-        'so that is an old copy of it',
+      `${copyRefusal}member ${id} (${member.name}): it is at ${member.address}, and the caller at ${address} lacks entries that the member has acknowledged,` +
+        'so the caller is an old copy of it',
     );
   const refusal = stillThere(view, id, address);
   if (refusal || !member || !inherited) return refusal;
@@ -169,7 +169,9 @@ function planRemove(view: MembershipView, id: number): ChangePlan {
 function planReplace(configuration: Configuration, id: number, by: Member): ChangePlan {
   if (!memberOf(configuration, id)) return refuse(unknownMember(configuration, id));
   if (!configuration.incoming.includes(id))
-    return refuse(`member ${id} is a learner: remove it and add the other one instead`);
+    return refuse(
+      `member ${id} is a learner, and only a voter can be replaced: remove it and add the new member instead`,
+    );
   const successor = configuration.members.find(({ replaces }) => replaces === id);
   if (successor) return refuse(`member ${successor.id} is already replacing member ${id}`);
   return planAdd(configuration, { ...peerOf(by), replaces: id });

@@ -257,7 +257,11 @@ export class GrpcTransport implements Transport {
       if (peer?.address === link.peer.address) continue;
       this.#links.delete(id);
       link.stop();
-      if (!peer) this.#options.logger.info({ peer: link.peer.name }, 'peer is not part of the configuration any more');
+      if (!peer)
+        this.#options.logger.info(
+          { peer: link.peer.name },
+          'closed the link to a peer that is not in the configuration',
+        );
     }
     for (const peer of wanted.values()) if (!this.#links.has(peer.id)) this.#links.set(peer.id, this.#link(peer));
   }
@@ -272,7 +276,7 @@ export class GrpcTransport implements Transport {
       onMet: (said) => onPeerMet?.(peer.id, said),
       onLost: () => onPeerLost(peer.id),
       onEnded: () => {
-        logger.info({ peer: peer.name }, "the peer's process has exited");
+        logger.info({ peer: peer.name }, "the peer's process appears to have exited");
         onPeerGone(peer.id);
       },
       onRefused: () => this.#checkGone(peer.id),

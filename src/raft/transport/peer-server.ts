@@ -210,7 +210,7 @@ export class PeerServer {
     if (hello.protocolVersion !== protocolVersion)
       throw new Refusal(
         `member ${self.memberId} speaks version ${protocolVersion} of the protocol between masters, ` +
-          `member ${hello.from} version ${hello.protocolVersion}: run the same program on both`,
+          `but member ${hello.from} speaks version ${hello.protocolVersion}: run the same version of Trimast on both`,
         grpcStatus.failedPrecondition,
       );
     if (hello.clusterId !== self.clusterId)
@@ -219,7 +219,8 @@ export class PeerServer {
     const { name, address, disk, displaced } = hello;
     const configurationIndex = Number(hello.configurationIndex);
     const caller = { id: Number(hello.from), name, address, disk, displaced, configurationIndex, from, commonName };
-    if (caller.id === self.memberId) throw new Refusal(`this is member ${self.memberId} itself`);
+    if (caller.id === self.memberId)
+      throw new Refusal(`the caller claims to be member ${self.memberId}, which is this member's own ID`);
     if (!accepts(caller, configurationIndex)) throw new RemovedCaller(caller.id);
     return caller;
   }

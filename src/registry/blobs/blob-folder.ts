@@ -336,9 +336,13 @@ export class BlobFolder {
   async #mustHaveSpace(bytes: number): Promise<void> {
     const { freeBytes } = await this.space();
     if (freeBytes >= bytes) return;
-    throw new RegistryError('UNAVAILABLE', 'this node has no more space for images: delete some, or give it more', {
-      status: 507,
-    });
+    throw new RegistryError(
+      'UNAVAILABLE',
+      'this node has no more space for images: delete unused images, or give the node more space',
+      {
+        status: 507,
+      },
+    );
   }
 
   async #removeOldUploads(): Promise<void> {

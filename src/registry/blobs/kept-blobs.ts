@@ -55,7 +55,13 @@ export class KeptBlobs {
         reason = error;
       }
     }
-    throw reason ?? new RegistryError('UNAVAILABLE', 'no ready node has space for images');
+    throw (
+      reason ??
+      new RegistryError(
+        'UNAVAILABLE',
+        'no ready node can store images: each is full, stores no images or does not respond',
+      )
+    );
   }
 
   async offset(upload: string): Promise<number> {
@@ -86,7 +92,8 @@ export class KeptBlobs {
     // Copying may have taken long. Pin the copies, so that they are not garbage-collected before the caller records
     // them.
     const nodes = await this.pin({ digest, sizeBytes, nodes: copies });
-    if (nodes.length === 0) throw new RegistryError('UNAVAILABLE', `no node has ${digest} any more: push it again`);
+    if (nodes.length === 0)
+      throw new RegistryError('UNAVAILABLE', `no node could confirm that it still has ${digest}: push it again`);
     return { digest, sizeBytes, nodes };
   }
 
@@ -157,7 +164,7 @@ export class KeptBlobs {
       if (error instanceof RegistryError && error.code === 'BLOB_UNKNOWN') onMissing(node.name);
       logger.warn(
         { node: node.name, digest, reason: (error as Error).message },
-        'cannot read a blob from a node; trying the next copy',
+        'cannot read a blob from a node; trying the next copy, if there is one',
       );
     };
     const open = async (at: number): Promise<{ node: NodeAddress; content: AsyncIterable<Buffer> }> => {
@@ -179,7 +186,7 @@ export class KeptBlobs {
             at += chunk.length;
             yield chunk;
           }
-          if (at < end) throw new Error(`it ended ${end - at} bytes early`);
+          if (at < end) throw new Error(`the node's response ended ${end - at} bytes early`);
         } catch (error) {
           signal?.throwIfAborted();
           failed(current.node, error);
@@ -227,7 +234,10 @@ export class KeptBlobs {
     const dot = upload.indexOf('.');
     const [node] = dot < 0 ? [] : await this.#addresses([upload.slice(dot + 1)]);
     if (node) return { node, id: upload.slice(0, dot) };
-    throw new RegistryError('BLOB_UPLOAD_UNKNOWN', 'the node of this upload is no longer ready: start a new upload');
+    throw new RegistryError(
+      'BLOB_UPLOAD_UNKNOWN',
+      'this upload is unknown, or its node is no longer ready: start a new upload',
+    );
   }
 }
 

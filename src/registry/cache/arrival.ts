@@ -84,7 +84,7 @@ export class Arrival {
         this.#begun.resolve(this.#file);
         await this.#take(this.#file, body, hash);
         if (this.#file.writtenBytes === sizeBytes) break;
-        throw new Error(`ended after ${this.#file.writtenBytes} of ${sizeBytes} bytes`);
+        throw new Error(`the download ended after ${this.#file.writtenBytes} of ${sizeBytes} bytes`);
       } catch (error) {
         if (signal.aborted) throw error;
         logger.info(
@@ -114,7 +114,7 @@ export class Arrival {
     try {
       for await (const piece of body) {
         if (piece.length > file.sizeBytes - file.writtenBytes - bytes)
-          throw new Error(`sends more than ${file.sizeBytes} bytes`);
+          throw new Error(`the registry sent more than the ${file.sizeBytes} bytes that it announced`);
         batch ??= Buffer.allocUnsafe(batchBytes);
         for (let at = 0; at < piece.length; ) {
           const copied = piece.copy(batch, bytes, at);

@@ -137,7 +137,7 @@ export class ImageCache {
     await mkdir(this.#options.folder, { recursive: true, mode: 0o700 });
     this.#sources.set(digest, name, readLimitMs);
     const blob = await this.#arriving.fetch(digest);
-    if (!blob) throw new RegistryError('BLOB_UNKNOWN', `${name.registry} does not serve ${digest}`);
+    if (!blob) throw new RegistryError('BLOB_UNKNOWN', `cannot download ${digest} from ${name.registry}`);
     return blob;
   }
 
@@ -307,7 +307,10 @@ export class ImageCache {
     const [, entry] = entries.find(([host]) => hostOf(host) === registry) ?? [];
     const login = entry && loginOf(entry);
     if (login) return login;
-    throw new OriginError('away', `the Secret ${secretNamespace}/${name} has no credentials for ${registry}`);
+    throw new OriginError(
+      'away',
+      `the Secret ${secretNamespace}/${name} cannot be read, or has no credentials for ${registry}`,
+    );
   }
 
   async #mark(name: OriginName, tag: string, known: ImageTag | undefined, keys: readonly string[]): Promise<void> {

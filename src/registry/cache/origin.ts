@@ -186,7 +186,10 @@ export class Origins {
     const { statusCode = 0 } = answer;
     if (statusCode === 429) throw this.#limit(url.host, answer);
     if (refusals.includes(statusCode))
-      throw new OriginError('refused', `${url.host} does not accept the account of the cache`);
+      throw new OriginError(
+        'refused',
+        `${url.host} does not accept the account of the cache, or denies access to this repository (status ${statusCode})`,
+      );
     const token = statusCode === 200 ? tokenIn(text) : undefined;
     if (token === undefined)
       throw new OriginError('away', `the token service ${url.host} answers ${statusCode} without a token`);

@@ -61,7 +61,7 @@ export function readManifest(content: Buffer, contentType: string | undefined): 
     given !== undefined && given !== '' && given !== 'application/octet-stream' && given !== 'application/json';
   const own = manifest.mediaType;
   if (own !== undefined && isUseful && own !== given)
-    throw invalid(`it says that it is "${own}", and was sent as "${given}"`);
+    throw invalid(`its mediaType is "${own}", but it was sent with the Content-Type "${given}"`);
   const mediaType = own ?? (isUseful ? given : manifest.manifests ? mediaTypes.index : mediaTypes.image);
   if (typeof mediaType !== 'string' || !mediaTypePattern.test(mediaType) || renderedTypePattern.test(mediaType))
     throw invalid(`${JSON.stringify(mediaType).slice(0, 100)} is not a manifest media type`);
@@ -69,7 +69,7 @@ export function readManifest(content: Buffer, contentType: string | undefined): 
   if (manifest.schemaVersion !== undefined && manifest.schemaVersion !== 2) throw invalid('its schemaVersion is not 2');
   const { config, layers = [], blobs = [], manifests = [], subject, annotations } = manifest;
   for (const list of [layers, blobs, manifests])
-    if (!Array.isArray(list)) throw invalid('layers and manifests must be lists');
+    if (!Array.isArray(list)) throw invalid('layers, blobs and manifests must be lists');
   const all = [...(config ? [config] : []), ...layers, ...blobs];
   const digests = (list: readonly Descriptor[]) => [...new Set(list.map(digestIn))];
   const configType = config?.mediaType;

@@ -32,7 +32,7 @@ async function sendBlob(holdings: Holdings, call: RepositoryCall, blob: ImageBlo
   const { sizeBytes } = blob.spec;
   const range = parseRange(request.headers.range, sizeBytes);
   if (range === 'none')
-    throw new RegistryError('SIZE_INVALID', `the blob has ${sizeBytes} bytes`, {
+    throw new RegistryError('SIZE_INVALID', `the requested range is outside the blob, which has ${sizeBytes} bytes`, {
       status: 416,
       headers: { 'content-range': `bytes */${sizeBytes}` },
     });

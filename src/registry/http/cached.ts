@@ -26,7 +26,7 @@ export async function answerCached(cache: ImageCache, call: Call, registry: stri
   if (!mayAsk.some((group) => user.groups.includes(group)))
     throw new RegistryError('DENIED', `images of ${registry} are for the nodes of this cluster: pull them there`);
   if ((method !== 'GET' && method !== 'HEAD') || (what !== 'manifests' && what !== 'blobs'))
-    throw new RegistryError('UNSUPPORTED', `${method} is not possible for images of ${registry}`);
+    throw new RegistryError('UNSUPPORTED', `${method} on ${what} is not supported for images of ${registry}`);
   if (!isRepositoryName(path) || !(isDigest(reference) || isTag(reference)))
     throw new RegistryError('NAME_INVALID', `"${path}:${reference}" is not a valid image name for ${registry}`);
   const name = { registry, path };

@@ -75,7 +75,7 @@ export function pageOf({ query, response }: Call, path: string, all: readonly st
   const asked = query.get('n');
   const count = asked === null ? maxEntries : Number(asked);
   if (!Number.isInteger(count) || count < 0)
-    throw new RegistryError('UNSUPPORTED', `n=${asked} is not a number`, { status: 400 });
+    throw new RegistryError('UNSUPPORTED', `n=${asked} is not a whole number of 0 or more`, { status: 400 });
   const rest = all.toSorted(byCode).filter((one) => last === null || byCode(one, last) > 0);
   const page = rest.slice(0, Math.min(count, maxEntries));
   const end = page.at(-1);

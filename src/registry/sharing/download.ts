@@ -72,7 +72,7 @@ export class Download implements Blob {
     for (let at = start; at < end; ) {
       if (this.#answer?.offset !== at) this.#leave();
       const answer = this.#answer ?? (await this.#ask(at, maxSources));
-      if (!answer) throw new Error(`no other node has ${this.#digest} any more`);
+      if (!answer) throw new Error(`no other source can provide the rest of ${this.#digest}`);
       try {
         for await (const piece of answer.body) {
           const wanted = piece.subarray(0, end - at);
@@ -80,7 +80,7 @@ export class Download implements Blob {
           yield wanted;
           if (at === end && end < answer.sizeBytes) return;
         }
-        if (at < end) throw new Error(`ended after ${at} of ${end} bytes`);
+        if (at < end) throw new Error(`the response ended after ${at} of ${end} bytes`);
       } catch (error) {
         this.#giveUp(answer.source, error as Error);
       } finally {

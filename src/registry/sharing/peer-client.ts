@@ -28,7 +28,8 @@ export class PeerClient {
 
   /** @throws Error if the node does not have the blob or does not respond */
   async fetch({ host, port }: Source, digest: string, offset: number, signal: AbortSignal): Promise<SourceAnswer> {
-    if (performance.now() < (this.#unreachable.get(host) ?? 0)) throw new Error('could not be reached a moment ago');
+    if (performance.now() < (this.#unreachable.get(host) ?? 0))
+      throw new Error('the node is skipped because it could not be reached a moment ago');
     let isConnected = false;
     const answer = await leanGet({
       ...{ tls: this.#certificates.current, host, port, path: `${contentPath}${digest}` },

@@ -33,7 +33,10 @@ export async function auditDisks(options: AuditOptions, wantedCopies: number): P
   for (const { node, digest, others } of plan.remove) {
     const isSafe = !others || (await areIntact(options, others, digest));
     if (isSafe && (await remover.remove(node, digest).catch(() => false)))
-      logger.info({ node: node.name, digest }, 'a blob that no image needs was removed');
+      logger.info(
+        { node: node.name, digest },
+        'removed a blob from a node: no image needs it, or it is a surplus copy',
+      );
     else isComplete = false;
   }
   for (const { node, blobs } of survey.disks)

@@ -74,7 +74,7 @@ export async function copyWithinPause(steps: CopySteps, limits: CopyLimits): Pro
   const tracker = await steps.track();
   const obstacle = tracker
     ? await copyTracked(steps, tracker, maxPauseMs, around).finally(() => tracker.stop())
-    : 'this kernel cannot trace writes';
+    : 'this kernel does not support or allow the tracing of writes';
   if (obstacle !== undefined) await copyWhole(steps, maxPauseMs, around, obstacle);
   return false;
 }

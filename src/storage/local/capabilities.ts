@@ -17,7 +17,8 @@ export function whyNot(capabilities: readonly VolumeCapability[]): string | unde
     if (!modes.has(accessMode?.mode ?? Mode.UNKNOWN))
       return 'a local volume can be used only by pods on its node: ReadWriteOnce or ReadWriteOncePod';
     const type = accessType.case === 'mount' ? accessType.value.fsType : '';
-    if (type !== '' && type !== fileSystem) return `the file system is ${fileSystem}, not "${type}"`;
+    if (type !== '' && type !== fileSystem)
+      return `local volumes support only the file system ${fileSystem}, not "${type}"`;
   }
   return kindsOf(capabilities).size > 1 ? 'a volume is a device or has a file system, not both' : undefined;
 }

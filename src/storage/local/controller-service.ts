@@ -85,7 +85,9 @@ export function controllerService(parts: ControllerParts): UnaryMethods<typeof C
       if (volumeCapabilities.length === 0)
         throw new GrpcError(grpcStatus.invalidArgument, 'volume_capabilities are missing');
       const isOther = (volumeCapabilities[0]?.accessType.case === 'block') !== record.isBlock;
-      const message = whyNot(volumeCapabilities) ?? (isOther ? 'the volume has the other volume mode' : undefined);
+      const message =
+        whyNot(volumeCapabilities) ??
+        (isOther ? 'the volume mode (Block or Filesystem) differs from that of the existing volume' : undefined);
       return message === undefined ? { confirmed: { volumeCapabilities, volumeContext, parameters } } : { message };
     },
     async controllerGetVolume({ volumeId }) {
@@ -175,5 +177,6 @@ function sourceMessage({ kind, id }: ContentSource): MessageInitShape<typeof Vol
  */
 function refuseParameters(parameters: Readonly<Record<string, string>>): void {
   const unknown = Object.keys(parameters).find((name) => !name.startsWith('csi.storage.k8s.io/'));
-  if (unknown !== undefined) throw new GrpcError(grpcStatus.invalidArgument, `there is no parameter "${unknown}"`);
+  if (unknown !== undefined)
+    throw new GrpcError(grpcStatus.invalidArgument, `the local volume driver has no parameter "${unknown}"`);
 }

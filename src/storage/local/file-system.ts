@@ -74,6 +74,6 @@ export async function growFileSystem(device: string): Promise<void> {
 export async function growUnmounted(image: string): Promise<void> {
   // resize2fs refuses to run without this check.
   if ((await runForCode('e2fsck', ['-f', '-p', image])) > mended)
-    throw new Error('the file system has errors that e2fsck cannot repair automatically');
+    throw new Error('e2fsck could not check the file system, or found errors that it cannot repair automatically');
   await growFileSystem(image);
 }

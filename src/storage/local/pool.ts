@@ -216,7 +216,9 @@ export class Pool {
     const disk = new Disk(folder, systemFolders);
     try {
       if (used.includes(folder) && !(await isShelved(folder)))
-        throw new Error('it held volumes, and none of them is there: is it mounted?');
+        throw new Error(
+          'this directory was used for volumes before, but its "volumes" subdirectory is missing: is it mounted?',
+        );
       const unreadable = await disk.load();
       if (unreadable.length > 0)
         logger.error({ folders: unreadable }, 'volumes or snapshots without a readable record or image');

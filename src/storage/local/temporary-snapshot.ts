@@ -190,5 +190,5 @@ function noRoom(bytes: number, roomBytes: number): NoRoomError {
 }
 
 function filledUp({ folder }: Disk): NoRoomError {
-  return new NoRoomError(`the node has no room for a snapshot: ${folder} filled up during the copy`);
+  return new NoRoomError(`the node has no room for a snapshot: ${folder} has run out of free space`);
 }
