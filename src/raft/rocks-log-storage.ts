@@ -530,7 +530,9 @@ export class RocksLogStorage implements LogStorage {
       const entries = decodePack(bytes);
       const wrong = entries.findIndex(({ index }, position) => index !== first + position);
       if (wrong < 0 && entries.length > 0) return entries;
-      throw new Error(wrong < 0 ? 'the pack is empty' : `found index ${entries[wrong]!.index} in place ${wrong}`);
+      throw new Error(
+        wrong < 0 ? 'the pack is empty' : `found index ${entries[wrong]!.index} instead of ${first + wrong}`,
+      );
     } catch (error) {
       throw this.#error(
         packErrorReason(error),

@@ -1,6 +1,7 @@
 import { totalmem } from 'node:os';
 import { afterEach, expect, test, vi } from 'vitest';
-import { defaultQuota } from './quota.ts';
+import { alarmReason, defaultQuota, usageOf } from './quota.ts';
+import { State } from './state.ts';
 
 const mib = 2 ** 20;
 afterEach(() => void vi.restoreAllMocks());
@@ -17,4 +18,11 @@ test('the default quota follows the cgroup limit, and is never zero', () => {
 
 test.each([0, 2 ** 64])('a cgroup limit of %d counts as no limit', (limitBytes) => {
   expect(quotaUnder(limitBytes)).toBe(quotaUnder(totalmem()));
+});
+
+test('the alarm advises raising storeQuotaBytes only if the byte quota is the limit that was reached', () => {
+  const state = new State();
+  state.put('key', Buffer.from('value'), undefined, 2);
+  expect(alarmReason(usageOf(state, { bytes: 1, heapBytes: mib }))).toContain('raise storeQuotaBytes');
+  expect(alarmReason(usageOf(state, { bytes: mib, heapBytes: 1 }))).toMatch(/share of the heap: .*automatically$/);
 });

@@ -47,6 +47,9 @@ export function defaultQuota(): Quota {
 
 export function alarmReason({ alarm, bytes, quotaBytes }: StoreUsage): string | undefined {
   if (!alarm) return undefined;
+  // Below the byte quota, the alarm comes from the heap limit, which `storeQuotaBytes` does not raise.
+  if (bytes < quotaBytes)
+    return "the store's keys and their history fill its share of the heap: delete keys or compact, and writes resume automatically";
   return `the store holds ${bytes} bytes of the ${quotaBytes} it may hold: delete keys or compact, and writes resume automatically. For more space, add memory or raise storeQuotaBytes`;
 }
 

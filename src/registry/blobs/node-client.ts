@@ -214,6 +214,7 @@ async function errorIn(response: IncomingMessage, { name }: NodeAddress): Promis
     });
   } catch {
     // The body is not a registry error. Usually the node runs a stock kubelet, or an agent that stores no blobs.
-    return new KeepsNoImagesError('UNAVAILABLE', `node "${name}" keeps no images: it answered ${status}`);
+    const problem = status === 404 ? 'keeps no images' : 'did not serve the request for image data';
+    return new KeepsNoImagesError('UNAVAILABLE', `node "${name}" ${problem}: it answered ${status}`);
   }
 }

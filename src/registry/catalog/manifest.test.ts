@@ -21,7 +21,7 @@ test('derives the media type from the manifest if the Content-Type is generic or
 });
 
 test.each([
-  ['another type than it was sent as', { mediaType: mediaTypes.index }, 'and was sent as'],
+  ['another type than it was sent as', { mediaType: mediaTypes.index }, 'was sent with the Content-Type'],
   ['a digest that is none', { layers: [{ digest: 'sha256:abc' }] }, 'is not a valid digest'],
   ['a layer that is nothing', { layers: [null] }, 'is not a valid digest'],
   ['layers that are no list', { layers: {} }, 'must be lists'],
