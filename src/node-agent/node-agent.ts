@@ -53,6 +53,7 @@ import { createPodLookup } from './pod/lookup.ts';
 import { PodManager } from './pod/pod-manager.ts';
 import { ImagePuller } from './pod/pull-image.ts';
 import { runtimeHandler } from './pod/runtime-handler.ts';
+import { StartGate } from './pod/start-gate.ts';
 import type { WantedPod } from './pod/types.ts';
 import type { PodLookup } from './pod-lookup.ts';
 import { probeEvent } from './probes/probe-event.ts';
@@ -206,6 +207,7 @@ class RunningNode implements NodeAgent {
   readonly #housekeeping: Housekeeping | undefined;
   readonly #options: NodeAgentOptions;
   readonly #pods: PodManager;
+  readonly #startGate: StartGate;
   readonly #probes: ProbeManager;
   readonly #tokens: PodTokens | undefined;
   readonly #abort = new AbortController();
@@ -277,6 +279,14 @@ class RunningNode implements NodeAgent {
     const addresses =
       dataDir === undefined ? undefined : new AddressReservations(dataPaths(dataDir).ipam, runtime, logger);
     const terminations = runtime.kind === 'hollow' ? undefined : new TerminationCounter();
+    const objects: WorkerContext['objects'] = (namespace) => ({
+      configMap: (name) => this.#wanted.get('configmaps', namespace, name) as ConfigMap | undefined,
+      secret: (name) => this.#wanted.get('secrets', namespace, name) as Secret | undefined,
+      claim: (name) => this.#wanted.get('persistentvolumeclaims', namespace, name) as PersistentVolumeClaim | undefined,
+      volumeOfClaim: (claim) => this.#wanted.get('persistentvolumes', namespace, claim) as PersistentVolume | undefined,
+      ...(options.services && { services: options.services }),
+    });
+    this.#startGate = new StartGate({ clock, logger, objects, wake: (podUid) => this.#pods.wake(podUid) });
     this.#pods = new PodManager({
       runtime,
       storage,
@@ -313,15 +323,8 @@ class RunningNode implements NodeAgent {
           hasAppArmor: options.hasAppArmor === true,
         },
       },
-      objects: (namespace) => ({
-        configMap: (name) => this.#wanted.get('configmaps', namespace, name) as ConfigMap | undefined,
-        secret: (name) => this.#wanted.get('secrets', namespace, name) as Secret | undefined,
-        claim: (name) =>
-          this.#wanted.get('persistentvolumeclaims', namespace, name) as PersistentVolumeClaim | undefined,
-        volumeOfClaim: (claim) =>
-          this.#wanted.get('persistentvolumes', namespace, claim) as PersistentVolume | undefined,
-        ...(options.services && { services: options.services }),
-      }),
+      objects,
+      startGate: this.#startGate,
       ...(options.policies && { protect: options.policies.protect }),
       ...(addresses && { ensureAddresses: () => addresses.ensure() }),
       tokens: this.#tokens,
@@ -444,6 +447,7 @@ class RunningNode implements NodeAgent {
       node: () => nodeObject(this.#identity(), this.#status),
       podStatuses: () => this.#reportedStatuses(),
       onChanges: (changes, complete) => this.#onChanges(changes, complete),
+      onRefused: (reason) => this.#startGate.refuse(reason),
     });
     this.#options.volumeLeases?.start({
       api: this.#session.api,
@@ -465,6 +469,7 @@ class RunningNode implements NodeAgent {
     // Loads static pods before the session starts, so that they are not removed as leftovers.
     await this.#manifests?.start();
     await this.#checkHealth();
+    this.#startGate.start();
     this.#session.start();
   }
 
@@ -549,6 +554,7 @@ class RunningNode implements NodeAgent {
     this.#cancelHealth?.();
     this.#options.volumeLeases?.stop();
     this.#session?.stop();
+    this.#startGate.stop();
     this.#probes.stop();
     this.#stats?.stop();
     this.#housekeeping?.stop();
@@ -592,6 +598,7 @@ class RunningNode implements NodeAgent {
 
   #onChanges(changes: readonly WantedChange[], complete: boolean): void {
     this.#take(changes, complete);
+    if (complete) this.#startGate.confirm();
     const isFirst = complete && this.#mirrors.confirm();
     const touches = ({ resource, object }: WantedChange) => resource === 'pods' && (!object || isMirror(object));
     if (isFirst || changes.some(touches)) this.#mirrors.sync();

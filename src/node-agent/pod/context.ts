@@ -15,6 +15,7 @@ import type { ResizeVerdict } from './allocation.ts';
 import type { PodObjects } from './env.ts';
 import type { NodePolicy } from './node-policy.ts';
 import type { ImagePuller } from './pull-image.ts';
+import type { StartGate } from './start-gate.ts';
 import type { WantedPod } from './types.ts';
 import type { UserIds } from './user-ids.ts';
 
@@ -51,6 +52,8 @@ export interface WorkerContext {
   ensureAddresses?(): Promise<void>;
   /** The lease for pods whose volumes fail over when the node is lost. Absent on hollow nodes. */
   readonly volumeLeases?: VolumeLeases | undefined;
+  /** Delays cached pods until a master confirms them. If absent, no pod waits. */
+  readonly startGate?: Pick<StartGate, 'holds'> | undefined;
   /** Issues the pods' service account tokens. Absent on hollow nodes. */
   readonly tokens?: PodTokens | undefined;
   /**

@@ -188,7 +188,7 @@ export class PodWorker {
       const startedMs = performance.now();
       try {
         if (this.#volumes.areOutdated && !this.#ending.current && !this.#noLease()) await this.#volumes.refresh();
-        const step = await this.#observeAndPlan();
+        const step = this.#unlessHeld(await this.#observeAndPlan());
         if (step.do === 'finished' || !this.admitted) this.#cpus.release();
         if (step.do === 'finished' && this.#removed) break;
         if (step.do === 'finished') this.#reportGone();
@@ -250,6 +250,12 @@ export class PodWorker {
     if (isToTell || pod.seen.containers.length > 0)
       this.#report.update({ observed, ending, next, hasRecursiveReadOnly }, !this.#removed);
     return next;
+  }
+
+  /** Keeps a pod without a running sandbox from mounting its volumes or starting while the start gate is closed. */
+  #unlessHeld(step: Step): Step {
+    const isStart = (step.do === 'prepare-volumes' || step.do === 'create-sandbox') && !this.seen.sandboxes[0]?.ready;
+    return isStart && this.#context.startGate?.holds(this.pod) ? { do: 'wait' } : step;
   }
 
   #noLease(): Ending | undefined {

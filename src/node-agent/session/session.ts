@@ -7,7 +7,7 @@
  * without a master, nothing changes on the node.
  */
 import { randomUUID } from 'node:crypto';
-import type * as grpc from '@grpc/grpc-js';
+import * as grpc from '@grpc/grpc-js';
 import type { Node, NodeStatus, PodStatus } from '../../api/generated/types/core-v1.ts';
 import type { KubernetesObject } from '../../api/types.ts';
 import {
@@ -94,6 +94,8 @@ export interface SessionOptions {
    * complete.
    */
   readonly onChanges: (changes: readonly WantedChange[], complete: boolean) => void;
+  /** Called each time that a master ends a session because it does not accept this node, as after a revocation. */
+  readonly onRefused?: (reason: string) => void;
 }
 
 const KIND_NAMES: Readonly<Record<number, string>> = Object.fromEntries(
@@ -589,11 +591,17 @@ export class Session {
     this.#isWelcome = false;
     this.#cancelWatchdog?.();
     if (this.#stopped) return;
+    if (isRefusal(reason)) this.#options.onRefused?.(String(reason));
     const wait = Math.min(FIRST_RETRY_MS * 2 ** Math.min(this.#failures++, 10), MAX_RETRY_MS);
     const delayMs = Math.max(FIRST_RETRY_MS / 2, wait * (0.5 + random()) - spentMs);
     logger.info({ master: address, reason: String(reason), delayMs: Math.round(delayMs) }, 'session lost');
     this.#cancelRetry = clock.setTimer(delayMs, () => this.#connect());
   }
+}
+
+function isRefusal(reason: unknown): boolean {
+  const code = (reason as Partial<grpc.ServiceError> | undefined)?.code;
+  return code === grpc.status.UNAUTHENTICATED || code === grpc.status.PERMISSION_DENIED;
 }
 
 function hasNodeStatus({ updates }: Batch): boolean {

@@ -32,6 +32,8 @@ export class FakeDispatcher {
   acknowledges = true;
   /** Whether a pod that is reported as gone is removed from the assignments, as a real master does. */
   removesGonePods = true;
+  /** While set, each Hello is recorded and its session ends with this status. */
+  refusal: grpc.status | undefined;
   address = '';
   readonly #objects = new Map<string, TypedObject>();
   readonly #streams = new Set<Stream>();
@@ -137,6 +139,10 @@ export class FakeDispatcher {
 
   #hello(stream: Stream, hello: Hello): void {
     this.hellos.push(hello);
+    if (this.refusal !== undefined) {
+      stream.emit('error', { code: this.refusal, details: 'the node is refused' });
+      return;
+    }
     const full = hello.resumeRevision === 0n || hello.resumeRevision !== this.#revision;
     stream.write({ message: { case: 'welcome', value: { master: 'fake', heartbeatIntervalMs: 50n, full } } });
     this.#revision ||= 1n;

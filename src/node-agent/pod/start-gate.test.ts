@@ -1,0 +1,47 @@
+import { expect, test } from 'vitest';
+import type { PersistentVolumeSpec } from '../../api/generated/types/core-v1.ts';
+import { ManualClock } from '../../lib/clock.ts';
+import { silentLogger } from '../../lib/logger.ts';
+import { configAnnotations } from '../static-pods/annotations.ts';
+import { testPod } from '../testing/pods.ts';
+import { isExclusive, MASTER_WAIT_MS, StartGate } from './start-gate.ts';
+
+const labels = { 'statefulset.kubernetes.io/pod-name': 'db-0' };
+const nfs = { server: 'files.example', path: '/data' };
+
+test('a pod is exclusive if it belongs or belonged to a StatefulSet, unless it is static', () => {
+  const ownedBy = (kind: string) =>
+    testPod({}, { ownerReferences: [{ apiVersion: 'apps/v1', kind, name: 'db', uid: 'db' }] });
+  expect(isExclusive(ownedBy('StatefulSet'), {})).toBe(true);
+  expect(isExclusive(ownedBy('ReplicaSet'), {})).toBe(false);
+  expect(isExclusive(testPod({}, { labels }), {})).toBe(true);
+  expect(isExclusive(testPod({}, { labels, annotations: { [configAnnotations.source]: 'file' } }), {})).toBe(false);
+});
+
+test('a pod is exclusive if another node may reach its storage', () => {
+  const pod = testPod({ volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }] });
+  const withVolume = (spec: PersistentVolumeSpec) => isExclusive(pod, { volumeOfClaim: () => ({ spec }) });
+  expect(withVolume({ nfs })).toBe(true);
+  expect(withVolume({ csi: { driver: 'san.example', volumeHandle: 'a' } })).toBe(true);
+  expect(withVolume({ local: { path: '/data' } })).toBe(false);
+  expect(isExclusive(pod, { volumeOfClaim: () => undefined })).toBe(true);
+  expect(isExclusive(testPod({ volumes: [{ name: 'data', nfs }] }), {})).toBe(true);
+  expect(isExclusive(testPod({ volumes: [{ name: 'data', emptyDir: {} }] }), {})).toBe(false);
+});
+
+test('a refusal closes the gate even after the timeout, but not after a confirmation', () => {
+  const clock = new ManualClock();
+  const objects = () => ({ configMap: () => undefined, secret: () => undefined });
+  const gate = new StartGate({ clock, logger: silentLogger, objects, wake: () => undefined });
+  const pod = testPod({}, { labels });
+  gate.start();
+  clock.advance(MASTER_WAIT_MS - 1);
+  expect(gate.holds(pod)).toBe(true);
+  clock.advance(1);
+  expect(gate.holds(pod)).toBe(false);
+  gate.refuse('revoked');
+  expect(gate.holds(pod)).toBe(true);
+  gate.confirm();
+  gate.refuse('revoked');
+  expect(gate.holds(pod)).toBe(false);
+});
