@@ -3,17 +3,42 @@
  * stopped.
  */
 import type { Pod } from '../../../src/api/generated/types/core-v1.ts';
+import { MASTER_WAIT_MS } from '../../../src/node-agent/pod/start-gate.ts';
 import type { PodRef } from '../../../src/node-agent/runtime/runtime.ts';
 import type { Machine } from '../node/machine.ts';
-import { describe, isActive } from '../objects.ts';
+import { describe, isActive, uidOf } from '../objects.ts';
 import type { World } from '../world.ts';
+
+const bootCheckMs = 100;
 
 export class Exclusion {
   readonly #world: World;
+  /** For each StatefulSet pod that was removed while its machine was off, when that machine was last seen off. */
+  readonly #offAtMs = new Map<string, number>();
   starts = 0;
 
   constructor(world: World) {
     this.#world = world;
+    world.history.onChange(({ resource, before, after }) => {
+      if (resource !== 'pods' || !before || after) return;
+      const machine = world.machine((before as Pod).spec?.nodeName ?? '');
+      const isStateful = before.metadata?.ownerReferences?.some(({ kind }) => kind === 'StatefulSet');
+      if (machine && isStateful) this.#awaitBoot(machine, uidOf(before));
+    });
+  }
+
+  #awaitBoot(machine: Machine, podUid: string): void {
+    if (machine.isPowered) return;
+    const { events } = this.#world;
+    this.#offAtMs.set(podUid, events.nowMs);
+    events.at(bootCheckMs, () => this.#awaitBoot(machine, podUid));
+  }
+
+  /** Whether faults may have kept the machine from a quorum for the whole time that its agent waits after a boot. */
+  #mayBeCutOff(machine: Machine, offAtMs: number): boolean {
+    const { events, masters, nemesis } = this.#world;
+    if (events.nowMs - offAtMs < MASTER_WAIT_MS) return false;
+    return [machine, ...masters].some((host) => !nemesis.isHealthy(host, MASTER_WAIT_MS));
   }
 
   starting(machine: Machine, pod: PodRef): void {
@@ -21,6 +46,12 @@ export class Exclusion {
     const label = ({ namespace, name, uid }: PodRef) => `${namespace}/${name} (${uid.slice(0, 4)})`;
     this.starts++;
     world.note(() => `${machine.name} starts ${label(pod)}`);
+    const offAtMs = this.#offAtMs.get(pod.uid);
+    if (offAtMs !== undefined && !this.#mayBeCutOff(machine, offAtMs))
+      world.violation(
+        'one pod per identity',
+        `${machine.name} starts ${label(pod)}, which was removed while it was off`,
+      );
     for (const host of world.machines)
       for (const other of host.runtime.runningPods()) {
         if (other.namespace !== pod.namespace || other.name !== pod.name) continue;
