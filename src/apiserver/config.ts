@@ -21,7 +21,7 @@ export interface ApiServerConfig extends OptionalKinds {
   readonly extendServiceAccountTokens?: boolean | undefined;
   /** Authenticators in addition to certificates and service account tokens. */
   readonly authentication?: {
-    /** Default `rbac`. */
+    /** What callers without credentials may do. Default `rbac`. */
     readonly anonymous?: AnonymousAccess | undefined;
     readonly oidc?: readonly OidcConfig[] | undefined;
     readonly webhook?: TokenWebhookConfig | undefined;

@@ -1,4 +1,4 @@
-/** The dependencies that all verbs share. `createResourceApi` creates them once. */
+/** The dependencies that all verbs share. The constructor of `ResourceApi` creates them once. */
 import type { KindRegistry } from '../api/definition.ts';
 import type { SchemaSet } from '../api/schema/schema.ts';
 import type { Clock } from '../lib/clock.ts';

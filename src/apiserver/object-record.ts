@@ -17,7 +17,7 @@ import type { KeyValue } from '../store/types.ts';
 export interface ObjectRecord {
   /** Canonical JSON without metadata.resourceVersion. Immutable. */
   readonly value: Uint8Array;
-  /** The object's resourceVersion. It is 0 for a dry run, and the deletion's revision for a deleted object. */
+  /** The object's resourceVersion. It is 0 for a dry-run create, and the deletion's revision for a deleted object. */
   readonly revision: number;
   /** The store key, if known. */
   readonly key?: string | undefined;

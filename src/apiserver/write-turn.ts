@@ -1,6 +1,6 @@
 /**
- * Spreads bursts of writes over turns of the event loop. Fairness limits only HTTP requests; controllers and agents can
- * start thousands of writes at once.
+ * Spreads bursts of writes over turns of the event loop, because controllers and agents can start thousands of writes
+ * at once.
  */
 import type { ResourceDefinition } from '../api/definition.ts';
 import { turnQueue } from '../lib/async/turn-queue.ts';

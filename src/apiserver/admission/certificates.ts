@@ -51,8 +51,8 @@ export const certificateSubjectRestriction: AdmissionPlugin = {
     const { commonNames, organizations, dnsNames } = await requestedSubject(request);
     if (signerName === clientSigner && organizations.includes(identities.mastersGroup))
       throw refuse(`${identities.mastersGroup} group`);
-    // Names with the prefix `trimast:` reach Raft, the etcd API and the agents without RBAC, so an approver must not be
-    // able to issue certificates for them.
+    // A certificate with a `trimast:` name or group gives access to Raft, the etcd API or the agents without RBAC, so
+    // an approver must not be able to issue one.
     const group = organizations.find(isTrimastName);
     if (group !== undefined) throw refuse(`${group} group`);
     const name = commonNames.find(isTrimastName) ?? dnsNames.find((one) => apiName.test(one));

@@ -1,4 +1,7 @@
-/** Writes the result of a webhook or mutating policy back into the request, converted to the request's API version. */
+/**
+ * Converts the result of a webhook or mutating policy back from the API version that it saw, and writes the result into
+ * the request.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import { decodeValue } from '../../api/codec/body.ts';
 import type { ResourceDefinition } from '../../api/definition.ts';

@@ -1,7 +1,7 @@
 /**
- * Enforces ResourceQuotas. A write is charged in its own transaction, which also checks that the quotas are unchanged.
- * Concurrent masters therefore never exceed a quota, and a failed write is never charged. The quota controller releases
- * the usage of deleted objects.
+ * Enforces ResourceQuotas. The transaction that stores an object also charges the quotas and checks that they are
+ * unchanged. Concurrent masters therefore never exceed a quota, and a failed write is never charged. The quota
+ * controller releases the usage of deleted objects.
  */
 import type { Pod, ResourceQuota } from '../../api/generated/types/core-v1.ts';
 import type { DeviceClass, ResourceClaim } from '../../api/generated/types/resource-v1.ts';

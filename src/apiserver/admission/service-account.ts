@@ -1,6 +1,7 @@
 /**
- * Kubernetes' ServiceAccount admission controller. A pod that names no account runs as `default`. It gets the account's
- * pull secrets, and a volume with a token, the cluster CA and its namespace.
+ * Kubernetes' ServiceAccount admission controller. A pod that names no account runs as `default`. A pod without pull
+ * secrets gets those of its account. Unless automounting is off, the pod also gets a volume with a token, the cluster
+ * CA and its namespace.
  */
 
 import type { Container, Pod, PodSpec, ServiceAccount, Volume } from '../../api/generated/types/core-v1.ts';

@@ -84,7 +84,9 @@ export interface AdmissionScope {
 export type AdmissionStep = (request: AdmissionRequest) => void | Promise<void>;
 
 export interface AdmissionPlugin {
-  /** The plugin's name in Kubernetes. */
+  /**
+   * The name under which the plugin appears in metrics. It is the Kubernetes name if Kubernetes has the same plugin.
+   */
   readonly name: string;
   /** Called once per scope, so that a plugin adds no cost to requests that it does not handle. */
   handles(scope: AdmissionScope): boolean;

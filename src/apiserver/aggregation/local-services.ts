@@ -16,8 +16,8 @@ const managedLabel = 'kube-aggregator.kubernetes.io/automanaged';
 const checkMs = 5_000;
 
 /**
- * The groupPriorityMinimum and versionPriority that Kubernetes uses. Unlisted groups come from
- * CustomResourceDefinitions.
+ * The groupPriorityMinimum and versionPriority that Kubernetes uses. Unlisted group versions, such as those of
+ * CustomResourceDefinitions, get `customPriorities`.
  */
 const priorities: Readonly<Record<string, readonly [group: number, version: number]>> = {
   '/v1': [18_000, 1],
@@ -67,7 +67,10 @@ export function localApiServices(
   return [...seen.values()];
 }
 
-/** Creates missing APIServices, and deletes those whose group version is no longer served. */
+/**
+ * Creates missing APIServices and deletes those whose group version is no longer served, at the start and whenever the
+ * set of served group versions changes.
+ */
 export function startLocalServices(
   { client, signal }: LeaderContext,
   registry: KindRegistry,

@@ -28,14 +28,20 @@ function scan(from: bigint, to: bigint, random: () => number, isFree: (offset: b
   return undefined;
 }
 
-/** The size of the band for explicitly requested addresses (KEP-3070): 1/16 of the range, clamped to 16..256. */
+/**
+ * The size of the band for explicitly requested addresses (KEP-3070): 1/16 of the range, clamped to 16..256. A range of
+ * at most 16 addresses has no such band.
+ */
 export function reservedAddresses(size: bigint): bigint {
   if (size <= 16n) return 0n;
   const part = size / 16n;
   return part < 16n ? 16n : part > 256n ? 256n : part;
 }
 
-/** The size of the band for explicitly requested node ports (KEP-3668): 1/32 of the range, clamped to 16..128. */
+/**
+ * The size of the band for explicitly requested node ports (KEP-3668): 1/32 of the range, clamped to 16..128. A range
+ * of fewer than 32 ports has no such band.
+ */
 export function reservedPorts(size: number): number {
   if (size < 32) return 0;
   return Math.min(128, Math.max(16, Math.floor(size / 32)));

@@ -14,11 +14,11 @@ import { auditErrors } from './metrics.ts';
 export interface LogFileConfig {
   /** The log file, or `-` for standard output. */
   readonly path: string;
-  /** Default 100. */
+  /** The size in MiB at which the file is rotated. Default 100. */
   readonly maxSizeMb?: number | undefined;
   /** The number of rotated files to keep. Default 10. */
   readonly maxBackups?: number | undefined;
-  /** Default: no age limit. */
+  /** A rotation deletes the rotated files that are older than this. Default: no age limit. */
   readonly maxAgeDays?: number | undefined;
 }
 
@@ -102,7 +102,8 @@ export class AuditLogFile implements AuditSink {
   }
 
   /**
-   * Another program, such as logrotate, may have moved or deleted the file. The next write then opens the path again.
+   * Closes the stream if another program, such as logrotate, has moved or deleted the file. The next write then opens
+   * the path again.
    */
   async #closeIfRemoved(): Promise<void> {
     const stream = this.#stream as (WriteStream & { readonly fd: number }) | undefined;

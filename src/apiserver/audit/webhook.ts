@@ -8,9 +8,9 @@ import type { AuditSink } from './log-file.ts';
 import { auditErrors } from './metrics.ts';
 
 export interface AuditWebhookConfig extends EndpointConfig {
-  /** Default 400. */
+  /** The maximum number of events in one request. Default 400. */
   readonly maxBatchSize?: number | undefined;
-  /** Default 30,000. */
+  /** How long an incomplete batch waits before it is sent. Default 30,000. */
   readonly maxWaitMs?: number | undefined;
 }
 

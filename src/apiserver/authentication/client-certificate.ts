@@ -10,7 +10,7 @@ const uidAttribute = '1.3.6.1.4.1.57683.2';
 
 /** The peer's identity, as read from a TLS socket. */
 export interface PeerCertificateSource {
-  /** The chain was verified against our CA during the handshake. */
+  /** Whether the chain was verified against the cluster CA during the handshake. */
   readonly authorized: boolean;
   readonly subject: { readonly [name in 'CN' | 'O' | typeof uidAttribute]?: string | string[] | undefined } | undefined;
   /** What is wrong with the certificate, where that is known. */

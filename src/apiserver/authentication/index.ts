@@ -1,7 +1,7 @@
 /**
  * Authenticates a request by its client certificate or bearer token. A request with neither is `system:anonymous`, to
- * which the default roles grant little more than version and health. Invalid credentials get a 401 and never fall back
- * to anonymous.
+ * which the default roles grant little more than version and health. An invalid certificate or token gets a 401 and
+ * never falls back to anonymous.
  */
 
 import { ApiError } from '../../api/status.ts';

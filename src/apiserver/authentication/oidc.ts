@@ -16,7 +16,7 @@ export interface OidcConfig {
   /** The accepted client IDs. The token's `aud` must contain one of them. */
   readonly audiences: readonly string[];
   readonly caFile?: string | undefined;
-  /** Default `sub`. */
+  /** The claim that holds the user name. Default `sub`. */
   readonly usernameClaim?: string | undefined;
   /** Defaults to the issuer followed by `#`, or to no prefix if the claim is `email`. `-` disables the prefix. */
   readonly usernamePrefix?: string | undefined;
@@ -24,7 +24,7 @@ export interface OidcConfig {
   readonly groupsPrefix?: string | undefined;
   /** Claims that must have these values. */
   readonly requiredClaims?: Readonly<Record<string, string>> | undefined;
-  /** Default RS256. */
+  /** The accepted signature algorithms. Default RS256. */
   readonly signingAlgorithms?: readonly string[] | undefined;
   /** Lets users sign in to the dashboard through this provider. If absent, they must supply a token. */
   readonly dashboard?: OidcDashboardConfig | undefined;

@@ -11,9 +11,9 @@ import type { TokenAuthenticator } from './index.ts';
 import { TokenError, type VerifiedToken } from './service-account-tokens.ts';
 
 export interface TokenWebhookConfig extends EndpointConfig {
-  /** Default 10,000. */
+  /** The timeout of a call to the webhook. Default 10,000. */
   readonly timeoutMs?: number | undefined;
-  /** Default 120. */
+  /** How long the webhook's verdict on a token is cached. Default 120. */
   readonly cacheSeconds?: number | undefined;
 }
 

@@ -12,13 +12,13 @@ import type { Attributes, Authorizer, Decision } from '../types.ts';
 export interface AuthorizationWebhookConfig extends EndpointConfig {
   /** `first` runs the webhook before RBAC, so that it can deny what roles allow. Default `last`. */
   readonly position?: 'first' | 'last' | undefined;
-  /** The decision if the webhook does not respond. Default `NoOpinion`. */
+  /** The decision if the call to the webhook fails. Default `NoOpinion`. */
   readonly failurePolicy?: 'NoOpinion' | 'Deny' | undefined;
-  /** Default 3,000. */
+  /** The timeout of a call to the webhook. Default 3,000. */
   readonly timeoutMs?: number | undefined;
-  /** Default 300. */
+  /** How long a decision that allows a request is cached. Default 300. */
   readonly authorizedSeconds?: number | undefined;
-  /** Default 30. */
+  /** How long any other decision is cached. Default 30. */
   readonly unauthorizedSeconds?: number | undefined;
 }
 

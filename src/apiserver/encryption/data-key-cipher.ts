@@ -18,7 +18,10 @@ const saltBytes = 16;
 const nonceBytes = 12;
 const tagBytes = 16;
 const headBytes = idLength + 1 + saltBytes + nonceBytes;
-/** NIST SP 800-38D allows 2^32 random nonces for a key. */
+/**
+ * The number of values that are encrypted with one derived key. It is far below the 2^32 random nonces that NIST SP
+ * 800-38D allows for a key.
+ */
 const maxValuesPerSalt = 2 ** 24;
 /** The maximum number of cached derived keys. There is usually one per start of a master. */
 const maxDerived = 1_000;

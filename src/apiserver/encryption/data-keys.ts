@@ -69,7 +69,10 @@ export function withoutRetired(record: DataKeysRecord | undefined, sealing: read
   return sealing.filter(({ id }, index) => index === 0 || !record?.retired?.includes(id));
 }
 
-/** Returns `next` with a first-use time for each wrapping key that is not in `before`. */
+/**
+ * Returns `next` with a first-use time for each wrapping key that is not in `before`. The keys of the very first record
+ * (`before` is undefined) get no time.
+ */
 export function withFirstUse(before: DataKeysRecord | undefined, next: DataKeysRecord, nowMs: number): DataKeysRecord {
   const added = before ? Object.keys(next.files).filter((id) => !(id in before.files)) : [];
   if (added.length === 0) return next;

@@ -74,7 +74,7 @@ export class Encryption {
   #unwatch = () => {};
   #closePlugins = () => {};
 
-  /** @throws Error if a key file is unusable */
+  /** @throws Error if a key file or the configuration file is unusable */
   constructor(options: EncryptionOptions) {
     const { store, keyFiles, configurationFile: file, clock, mayWrite, logger } = options;
     this.#options = options;

@@ -17,7 +17,7 @@ export interface KeepCurrentOptions extends Omit<RewriteOptions, 'fenceTerm' | '
   readonly rules: () => string;
   readonly mayWrite: () => boolean;
   readonly logger: Logger;
-  /** Calls back when the configuration has changed. */
+  /** Registers a listener that is called when the configuration file or a key file has changed. */
   readonly onChange: (listener: () => void) => void;
 }
 

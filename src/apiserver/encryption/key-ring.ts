@@ -114,14 +114,17 @@ export class KeyRing {
     return changed!.active;
   }
 
-  /** Also wraps the data keys with the keys that are currently in this master's files. */
+  /**
+   * Wraps the data keys with the non-retired keys in this master's files that do not wrap them yet. Existing wrappings
+   * are kept.
+   */
   async keepWrapped(fenceTerm: number): Promise<void> {
     this.#readFiles();
     const { sealing, opening } = this.#wrapping;
     await this.change((record) => record && withWrappings(record, sealing, opening), fenceTerm);
   }
 
-  /** Drops every data key except the active one. */
+  /** Drops every data key except `active`. Does nothing if another key has become the active one. */
   async dropOthers(active: string, fenceTerm: number): Promise<void> {
     await this.change(
       (record) =>

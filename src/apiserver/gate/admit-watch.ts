@@ -4,7 +4,11 @@ import type { Serving } from '../../lib/cluster-protocol/serving.ts';
 
 const retryAfterSeconds = 1;
 
-/** Returns the signal that ends the watch. @throws ApiError ServiceUnavailable while the replica may be stale */
+/**
+ * Returns the signal that ends the watch.
+ *
+ * @throws ApiError ServiceUnavailable while the replica may be stale
+ */
 export function admitWatch(serving: Serving | undefined): AbortSignal | undefined {
   const reason = serving?.staleReason();
   if (reason !== undefined) throw watchUnavailable(reason);

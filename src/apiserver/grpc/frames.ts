@@ -6,7 +6,7 @@ import type { Readable } from 'node:stream';
 import { ApiError } from '../../api/status.ts';
 
 export const headBytes = 5;
-/** The same limit as for a REST body. */
+/** The maximum size of a request message, the same as that of a REST body. */
 export const maxMessageBytes = 3 * 1024 * 1024;
 
 export function frameOf(message: Uint8Array): Buffer {

@@ -46,7 +46,7 @@ export interface ResourceHandlerOptions {
   readonly closing: AbortSignal;
 }
 
-/** Lists longer than this are compressed as they stream. */
+/** A list with more items than this is streamed, and is compressed if the client accepts gzip. */
 const largeListItems = 200;
 
 /** @throws ApiError, before any part of the response is written */

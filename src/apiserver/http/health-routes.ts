@@ -15,9 +15,11 @@ export type HealthCheck = () => string | undefined | Promise<string | undefined>
 export type HealthChecks = Readonly<Record<string, HealthCheck>>;
 
 export interface HealthOptions {
-  /** Checks that pass while the process works or can recover on its own. A failure calls for a restart. */
+  /**
+   * The liveness checks, which pass while the process works or can recover on its own. A failure calls for a restart.
+   */
   readonly livez: HealthChecks;
-  /** Checks that pass while the server should receive requests. */
+  /** The readiness checks, which pass while the server should receive requests. */
   readonly readyz: HealthChecks;
   /**
    * The port whose connections are reset as soon as this process exits. It is sent in a response header. See

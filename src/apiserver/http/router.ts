@@ -23,7 +23,10 @@ import type { ApiServerOptions } from './server.ts';
 import { sendStatusz } from './statusz.ts';
 import { handleUpgrade } from './upgrade.ts';
 
-/** The limit on concurrent requests, excluding watches and pod streams. Further requests get a 429. */
+/**
+ * The limit on concurrent resource requests that this server handles itself, excluding watches, pod streams and proxy
+ * requests. Further requests get a 429.
+ */
 const maxRequestsInFlight = 1_000;
 const overloadRetrySeconds = 1;
 /** A list takes one priority and fairness seat per this many objects, as in Kubernetes. */

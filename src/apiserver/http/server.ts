@@ -144,7 +144,7 @@ export interface ApiServer {
    * that this server is not ready.
    */
   drain(): void;
-  /** Sets the PEM certificate and key for new connections. Open connections are unaffected. */
+  /** Sets the PEM certificate and key for new connections, and rereads the CA file. Open connections are unaffected. */
   useCertificate(certificate: Buffer, privateKey: Buffer): void;
   /** Ends watches, gives other requests a few seconds to finish, and then destroys their connections. */
   close(): Promise<void>;

@@ -11,7 +11,7 @@ import type { ApiClient } from '../../client/types.ts';
 import { isGlobalUnicast, noEndpoints, readyEndpoints } from './locate.ts';
 import type { PodAddress } from './pod-dialer.ts';
 
-/** Each endpoint tried costs one read. */
+/** Limits the endpoints that are tried, because each costs one read of a pod. */
 const maxEndpointsTried = 100;
 
 /**

@@ -35,7 +35,7 @@ export async function agentEndpoint(pod: Pod, findNode: FindNode): Promise<Agent
   return nodeEndpoint(node, nodeName);
 }
 
-/** @throws ApiError `ServiceUnavailable` if the node has not reported an address */
+/** @throws ApiError `ServiceUnavailable` if the node has neither an InternalIP nor a Hostname address */
 export function nodeEndpoint(node: Node, nodeName: string): AgentEndpoint {
   const addresses = node.status?.addresses ?? [];
   const address =

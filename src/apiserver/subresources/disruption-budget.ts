@@ -21,7 +21,7 @@ export type Verdict =
 
 /** @throws ApiError InternalError if several budgets match */
 export function judgeEviction(pod: Pod, budgets: readonly PodDisruptionBudget[]): Verdict {
-  // The pod is already terminating or finished, or has not started.
+  // No budget applies to a pod that is terminating, finished or still Pending.
   if (isPastOrPending(pod)) return { type: 'free' };
   const [budget, second] = budgets.filter(({ spec }) => selectorMatches(spec?.selector, pod.metadata?.labels));
   if (!budget) return { type: 'free' };

@@ -14,7 +14,7 @@ export interface MockIssuerOptions {
   readonly keyFile: string;
   readonly clientId: string;
   readonly clientSecret?: string;
-  /** Default 3600. */
+  /** The lifetime of an ID token. Default 3600. */
   readonly lifeSeconds?: number;
 }
 

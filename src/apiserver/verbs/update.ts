@@ -1,7 +1,4 @@
-/**
- * PUT of an object or of one of the subresources that are views of the object itself (status, finalize,
- * ephemeralcontainers).
- */
+/** PUT of an object, or of a subresource that is a view of the whole object, such as status, finalize or resize. */
 import type { ResourceDefinition, Strategy } from '../../api/definition.ts';
 import { fieldInvalid, invalid } from '../../api/meta/field-error.ts';
 import { ApiError, isReason } from '../../api/status.ts';
@@ -62,7 +59,10 @@ export async function updateObject(
   }
 }
 
-/** Whether this is a status update from an in-process caller, for which only metadata and status are decoded. */
+/**
+ * Whether this is a status update from an in-process caller to a kind whose strategy sets `leavesOld`. Only the
+ * metadata and status of such an update are decoded.
+ */
 function isPartial({ strategy }: ResourceDefinition, { subresource }: NamedTarget, body: Body): boolean {
   return subresource === 'status' && 'object' in body && strategy.leavesOld === true;
 }

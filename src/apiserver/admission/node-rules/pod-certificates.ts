@@ -1,4 +1,7 @@
-/** A node requests certificates only for its own pods, and only from signers that those pods name. */
+/**
+ * A node may request certificates only for its own pods, and only from signers that those pods name or that RBAC grants
+ * to the node.
+ */
 import type { PodCertificateRequest } from '../../../api/generated/types/certificates-v1.ts';
 import type { Pod } from '../../../api/generated/types/core-v1.ts';
 import { isMirrorPod } from '../../../api/meta/pod-references.ts';

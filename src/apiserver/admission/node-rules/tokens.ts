@@ -1,4 +1,7 @@
-/** A node obtains tokens only for its own pods, and only for audiences that those pods use. */
+/**
+ * A node obtains tokens only for its own pods. The audience must be one that the pod uses, that of the built-in
+ * registry, or one that RBAC grants to the node.
+ */
 import type { TokenRequest } from '../../../api/generated/types/authentication-v1.ts';
 import type { PersistentVolume, PersistentVolumeClaim, Pod, Volume } from '../../../api/generated/types/core-v1.ts';
 import type { CSIDriver } from '../../../api/generated/types/storage-v1.ts';
@@ -51,7 +54,10 @@ function driverOfClaim(store: NodeRequest['store'], { metadata }: Pod, volume: V
     : undefined;
 }
 
-/** RBAC can grant further audiences, which credential providers need. The audience is used as the resource name. */
+/**
+ * RBAC can grant further audiences, which credential providers need. A rule lists the audience under `resources` and
+ * the service account under `resourceNames`.
+ */
 async function requireGrant({ request, authorizer, refuse }: NodeRequest, audience: string): Promise<void> {
   const { user, namespace, name } = request;
   const verb = 'request-serviceaccounts-token-audience';

@@ -56,7 +56,7 @@ export class WebhookClient {
   /**
    * Returns the parsed JSON response.
    *
-   * @throws Error in the form `Post "URL": reason`
+   * @throws Error, in the form `Post "URL": reason` if the webhook is unreachable or times out
    */
   async post({ clientConfig, body, timeoutMs, signal }: WebhookCall): Promise<unknown> {
     const place = placeOf(clientConfig);

@@ -16,7 +16,7 @@ import type { ApiClient } from '../../../client/types.ts';
 import { rbacGroup, rbacResources } from './policy.ts';
 import { uncovered } from './rules.ts';
 
-/** One line of default-policy.json, which tools/kinds/generate-rbac.ts writes. */
+/** One line of default-policy.json, which tools/kinds/write-rbac.ts writes. */
 export interface DefaultPolicyObject {
   readonly kind: 'ClusterRole' | 'Role' | 'ClusterRoleBinding' | 'RoleBinding';
   readonly name: string;

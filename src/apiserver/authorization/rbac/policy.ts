@@ -76,7 +76,7 @@ export class RbacPolicy {
     return [...new Set(scopes)].sort();
   }
 
-  /** Returns the rules that a binding to `roleRef` would grant. */
+  /** Returns the rules that a binding to `roleRef` would grant, or undefined if the role does not exist. */
   rulesOf(roleRef: RoleRef, namespace: string | undefined): readonly PolicyRule[] | undefined {
     if (roleRef.kind === 'ClusterRole')
       return this.#rules.get(objectKey(rbacResources.clusterRoles, undefined, roleRef.name));
