@@ -93,7 +93,7 @@ test("updating a request's status needs `sign` for its signer", async () => {
   await deny();
 });
 
-test("writing a signer's trust bundle needs `attest`, except for changes to metadata such as finalizers", async () => {
+test("writing a signer's trust bundle needs `attest`, also for a change of labels but not for a change of finalizers", async () => {
   const trustBundle = (await createCa('test')).certificatePem;
   const user = await grant(t.client, 'bob', { verbs: ['*'], apiGroups: [group], resources: [bundles.resource] });
   const client = t.clientFor(user);

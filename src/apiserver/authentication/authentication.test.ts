@@ -53,7 +53,7 @@ test('a token authenticates as its account with its groups, until the account is
   expect(later.used.status).toBe(401);
 });
 
-test('a pod-bound token names the pod and node, and is invalid after the pod is deleted', async () => {
+test('a pod-bound token names the pod, and is invalid after the pod is deleted', async () => {
   const pods = '/api/v1/namespaces/default/pods';
   const spec = { serviceAccountName: 'robot', containers: [{ name: 'a', image: 'b' }] };
   const pod = await http.call('POST', pods, { body: { metadata: { name: 'p' }, spec } });

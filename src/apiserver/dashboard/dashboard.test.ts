@@ -179,7 +179,7 @@ function openSocket(path: string, headers: Record<string, string>): Promise<stri
   });
 }
 
-test("accepts the cookie only for WebSockets from the dashboard's origin", async () => {
+test("accepts the cookie on a WebSocket only if the WebSocket comes from the dashboard's origin", async () => {
   const { code } = (await http.call('POST', '/ui/codes')).body;
   const cookie = await cookieFor({ code });
   const host = `127.0.0.1:${http.server.port}`;

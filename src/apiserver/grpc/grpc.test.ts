@@ -112,7 +112,7 @@ test('an object is created, read, changed, scaled and deleted', async () => {
   });
 });
 
-test('apply owns the fields it sets, a dry run changes nothing, and warnings are returned', async () => {
+test('apply owns the fields that it sets and conflicts with another manager, and a dry run changes nothing', async () => {
   const dryRun = { 'field-manager': 'tests', 'dry-run': 'true' };
   await call(apps, 'ApplyDeployment', deployment('applied', 1), dryRun);
   await expect(call(apps, 'GetDeployment', { namespace: 'default', name: 'applied' })).rejects.toThrow('not found');

@@ -15,7 +15,7 @@ beforeEach(async () => {
 });
 afterEach(() => harness.stop());
 
-test('drain: requests are served, each HTTP/1.1 response closes its connection, and /readyz reports the reason', async () => {
+test('drain: requests are served, each HTTP/1.1 response closes its connection, and /readyz fails', async () => {
   const agent = new Agent({ keepAlive: true, maxSockets: 1 });
   const get = (path: string) =>
     new Promise<{ status: number; connection: string | undefined }>((resolve, reject) => {
@@ -56,7 +56,7 @@ test("drain: closes a load balancer's health check connection immediately", asyn
   for (const { agent } of [balancer, client]) agent.destroy();
 });
 
-test('drain: an HTTP/2 session gets GOAWAY, its open requests complete, and a new session is served', async () => {
+test('drain: an existing HTTP/2 session gets GOAWAY, and a new connection is still served', async () => {
   const url = `https://127.0.0.1:${harness.server.port}`;
   const session = connect(url, harness.tlsOf('admin') as object);
   const statusOf = (stream: ReturnType<typeof session.request>) =>

@@ -46,7 +46,7 @@ test('the user-info mode never allows impersonating nodes, service accounts or p
     await expect(actAs('ann', more)).rejects.toThrow('is forbidden');
 });
 
-test('a pod may impersonate its own node only, and gets only the groups of a node', async () => {
+test('in associated-node mode, a pod may impersonate only its own node, and gets only the groups of a node', async () => {
   const actAs = await deputy('associated-node', { resources: ['nodes'] });
   expect((await actAs('system:node:n1')).groups).toEqual(['system:nodes', 'system:authenticated']);
   await expect(actAs('system:node:n2')).rejects.toThrow('is forbidden');

@@ -243,7 +243,7 @@ test.each([
   expect((await h.call('GET', `${root}/services/s:web/proxy/x`)).status).toBe(503);
 });
 
-test("a pod or node address cannot target the master's own host, and calls to an agent are authorized", async () => {
+test("refuses a pod or node whose address is loopback, and authorizes a request to a node's agent", async () => {
   const status = { podIP: '127.0.0.1', podIPs: [{ ip: '127.0.0.1' }] };
   await h.client.patch(resources.pods, { namespace: 'default', name: 'p' }, 'merge', { status }, 'status');
   for (const [name, type, address] of [

@@ -71,7 +71,7 @@ test('an error in an expression rejects the request unless the failure policy is
   await open.client.create(configMaps, configMap('c', { a: '1' }));
 });
 
-test('finds params by name and by selector, and handles missing params', async () => {
+test('looks up params by name and by selector, and denies the request if a required param is missing', async () => {
   const policy = {
     paramKind: { apiVersion: 'v1', kind: 'ConfigMap' },
     matchConditions: [{ name: 'not-limits', expression: "object.metadata.name != 'limits'" }],
