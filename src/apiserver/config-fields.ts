@@ -135,7 +135,8 @@ export const apiServerFields = {
       samplingRatePerMillion: {
         ...count,
         default: '0',
-        meaning: 'Sampling rate for requests without a sampled `traceparent`. Requests with one are always traced.',
+        meaning:
+          'Sampling rate for requests without a `traceparent`. A request with one is traced only if it is marked as sampled.',
       },
     } satisfies FieldsOf<TracingConfig>,
   },

@@ -105,7 +105,7 @@ class LocalClient implements ApiClient {
     const slices = new Slices();
     for (const record of listed.items) {
       if (slices.due) await slices.next();
-      if (signal?.aborted) throw new ApiError('Timeout', 'the caller gave up');
+      if (signal?.aborted) throw new ApiError('Timeout', 'the caller cancelled the list request');
       const object = known?.(record.revision) ?? decode(record);
       items.push(object as TypedObject as T);
     }

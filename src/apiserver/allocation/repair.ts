@@ -38,7 +38,8 @@ export async function repairServiceAllocations(
         if (succeeded) logger.warn({ reason }, 'repaired the address or node port allocation of a Service');
       }
     } catch (error) {
-      if (!signal.aborted) logger.warn({ err: error }, 'addresses of Services could not be checked');
+      if (!signal.aborted)
+        logger.warn({ err: error }, 'could not check or repair the address and node port allocations of Services');
     }
     await delay(clock, intervalMs, signal);
   }

@@ -163,7 +163,9 @@ export class AuditLogFile implements AuditSink {
       () => 0,
     );
     const stream = createWriteStream(path, { flags: 'a', mode: 0o600 });
-    stream.on('error', (error) => this.#logger.error({ error: String(error) }, 'audit log failed'));
+    stream.on('error', (error) =>
+      this.#logger.error({ error: String(error) }, 'could not open or write the audit log file'),
+    );
     return stream;
   }
 

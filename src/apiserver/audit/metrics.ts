@@ -6,6 +6,6 @@ export const auditEvents = metrics
   .with();
 export const auditErrors = metrics.counter({
   name: 'apiserver_audit_error_total',
-  help: 'Audit events that were lost.',
+  help: 'Audit events that were lost, and failed syncs of the audit log.',
   labels: ['plugin'],
 });

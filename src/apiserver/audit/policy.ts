@@ -65,7 +65,7 @@ export function parsePolicy(text: string): Policy {
       throw new PolicyError(`${where}.level is ${JSON.stringify(rule.level)}; expected one of ${levels.join(', ')}`);
     }
     if (rule.nonResourceURLs?.length && (rule.resources?.length || rule.namespaces?.length)) {
-      throw new PolicyError(`${where}: a rule is about resources or about nonResourceURLs, not about both`);
+      throw new PolicyError(`${where}: nonResourceURLs cannot be combined with resources or namespaces`);
     }
     checkStages(rule.omitStages, `${where}.omitStages`);
   });
@@ -76,7 +76,9 @@ export function parsePolicy(text: string): Policy {
 function checkStages(given: readonly string[] | undefined, where: string): void {
   const unknown = given?.find((stage) => !(stages as readonly string[]).includes(stage));
   if (unknown === undefined) return;
-  throw new PolicyError(`${where} names ${JSON.stringify(unknown)}; expected ${stages.join(', ')}`);
+  throw new PolicyError(
+    `${where} contains the unknown stage ${JSON.stringify(unknown)}; expected one of ${stages.join(', ')}`,
+  );
 }
 
 /** The first matching rule applies. A request that matches no rule is not audited. */

@@ -50,7 +50,8 @@ const toleranceSeconds = 60;
 export function oidcTokens(config: OidcConfig, clock: Clock, apiAudiences: readonly string[] = []): TokenAuthenticator {
   const issuer = config.issuer.replace(/\/$/, '');
   const endpoint = new HttpsEndpoint({ url: `${issuer}/.well-known/openid-configuration`, caFile: config.caFile });
-  if (config.audiences.length === 0) throw new Error(`OIDC issuer ${issuer}: name at least one audience`);
+  if (config.audiences.length === 0)
+    throw new Error(`OIDC issuer ${issuer}: "audiences" must list at least one audience`);
   const keys = new ProviderKeys(endpoint, config.issuer, clock);
   const verifyWith = async (token: string, key: Parameters<typeof jwtVerify>[1]): Promise<JWTPayload> => {
     const { payload } = await jwtVerify(token, key, {
@@ -125,7 +126,8 @@ export function oidcUser(config: OidcConfig, claims: JWTPayload): UserInfo {
     if (claims[name] !== value) throw new Error(`required claim ${name} is not ${JSON.stringify(value)}`);
   }
   const name = claims[usernameClaim];
-  if (typeof name !== 'string' || name === '') throw new Error(`the token has no claim ${usernameClaim}`);
+  if (typeof name !== 'string' || name === '')
+    throw new Error(`the token has no claim ${usernameClaim} with a non-empty string value`);
   // If `email_verified` is present, only the boolean true counts as verified. Some providers send a string, and "false"
   // must not pass.
   if (usernameClaim === 'email' && (claims.email_verified ?? true) !== true)

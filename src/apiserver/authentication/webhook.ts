@@ -60,7 +60,7 @@ export function webhookTokens(
       spec: { token, audiences },
     };
     const answer = (await endpoint.review(review, timeoutMs).catch((cause: unknown) => {
-      throw new TokenError(`the token webhook did not answer: ${(cause as Error).message}`, { cause });
+      throw new TokenError(`the call to the token webhook failed: ${(cause as Error).message}`, { cause });
     })) as { status?: ReviewStatus } | undefined;
     const verified = verifiedOf(answer?.status ?? {}, audiences);
     known.set(key, verified ?? null, cacheSeconds * 1000);

@@ -47,7 +47,10 @@ export function webhookAuthorizer(config: AuthorizationWebhookConfig, clock: Clo
       try {
         status = ((await endpoint.review(review, timeoutMs)) as { status?: ReviewStatus } | undefined)?.status ?? {};
       } catch (error) {
-        logger.warn({ webhook: endpoint.url.host, error: String(error) }, 'the authorization webhook did not respond');
+        logger.warn(
+          { webhook: endpoint.url.host, error: String(error) },
+          'the call to the authorization webhook failed',
+        );
         return { allowed: false, reason: '', ...(config.failurePolicy === 'Deny' && { final: true }) };
       }
       const { allowed = false, denied = false, reason = '' } = status;

@@ -236,7 +236,7 @@ export function describeNodes(
     const usedCpu = used?.get('cpu');
     return {
       name,
-      problem: ready?.status === 'True' ? '' : ready?.message || 'The node has not reported its status.',
+      problem: ready?.status === 'True' ? '' : ready?.message || 'The node has not reported that it is ready.',
       isCordoned: spec?.unschedulable === true,
       cpu: {
         of: (of.get('cpu') ?? 0) / 1_000,

@@ -62,7 +62,10 @@ export class Sessions {
     const ticket = this.#seal.open('code', code) as Session | undefined;
     const nowMs = this.#clock.nowMs();
     if (!ticket || ticket.endsMs <= nowMs || !(await this.#ended.add(ticket, nowMs)))
-      throw new ApiError('Unauthorized', 'this link has been used, or is older than a minute: run "trimast ui" again');
+      throw new ApiError(
+        'Unauthorized',
+        'this link is invalid, has been used, or is older than a minute: run "trimast ui" again',
+      );
     return ticket.holder;
   }
 

@@ -46,7 +46,7 @@ export function parseEncryptionConfiguration(text: string): readonly EncryptionR
   const file = fieldsOf(readYaml(text), 'the file');
   if (file.kind !== 'EncryptionConfiguration' || file.apiVersion !== apiVersion)
     throw new Error(
-      `it must be of kind EncryptionConfiguration, ${apiVersion}, but is ${file.kind}, ${file.apiVersion}`,
+      `it must be of kind EncryptionConfiguration with apiVersion ${apiVersion}, but has kind ${file.kind ?? '(none)'} and apiVersion ${file.apiVersion ?? '(none)'}`,
     );
   const rules: EncryptionRule[] = [];
   const kmsNames = new Set<string>();
@@ -164,7 +164,7 @@ function kmsOf(fields: Fields, at: string, names: Set<string>): KmsProvider {
   const { name, endpoint, timeout, cachesize, apiVersion: version = 'v1' } = fields;
   if (version !== 'v2') throw new Error(`${at}.apiVersion is "${version}": only v2 is supported`);
   if (typeof name !== 'string' || name === '' || name.includes(':'))
-    throw new Error(`${at}.name must be a text without ":"`);
+    throw new Error(`${at}.name must be a non-empty string without ":"`);
   if (names.has(name)) throw new Error(`${at}.name: duplicate KMS provider name ${name}, names must be unique`);
   names.add(name);
   if (typeof endpoint !== 'string' || !endpoint.startsWith('unix://'))

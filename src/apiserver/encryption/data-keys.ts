@@ -113,7 +113,9 @@ export function encodeDataKeys(record: DataKeysRecord): Uint8Array {
 export function decodeDataKeys(value: Uint8Array): DataKeysRecord {
   const record = JSON.parse(Buffer.from(value).toString('utf8')) as DataKeysRecord;
   if (record.format !== 1)
-    throw new Error(`the data keys have format ${record.format}, this program knows 1: use a newer one`);
+    throw new Error(
+      `the stored data keys have format ${record.format}, but this version of Trimast reads only format 1: use a newer version`,
+    );
   return record;
 }
 

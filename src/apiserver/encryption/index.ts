@@ -133,7 +133,9 @@ export class Encryption {
    */
   async rotate(warn?: (warning: string) => void): Promise<string> {
     if (!this.#options.mayWrite())
-      throw new Error('a master of an earlier version is in the cluster, which cannot read what is encrypted');
+      throw new Error(
+        'the data key cannot be rotated until every master runs a version that can read encrypted values',
+      );
     const id = await this.#ring.rotate(await this.#options.askOthers?.(), warn);
     const warning = this.exportWarning();
     if (warning !== undefined) warn?.(warning);

@@ -79,7 +79,8 @@ export async function keepCurrent(context: LeaderContext, options: KeepCurrentOp
       }
     } catch (error) {
       failed = true;
-      if (!signal.aborted) logger.warn({ err: error }, 'could not re-encrypt stored objects; retrying');
+      if (!signal.aborted)
+        logger.warn({ err: error }, 'could not update the data keys or re-encrypt stored objects; retrying');
     }
     await delay(clock, failed ? failedMs : waits ? busyMs : idleMs, AbortSignal.any([signal, changed.signal]));
     if (!waits) clean = undefined;

@@ -65,7 +65,12 @@ export class KeyLearner {
     const learning = ciphers?.asksOthers ? ciphers.learn(item.value) : undefined;
     if (!learning) return;
     const asked: Promise<void> = learning
-      .catch((error: Error) => this.#logger.error({ reason: error.message }, 'objects cannot be decrypted'))
+      .catch((error: Error) =>
+        this.#logger.error(
+          { reason: error.message },
+          'could not get a key from a KMS plugin, so the objects that it encrypts cannot be decrypted',
+        ),
+      )
       .finally(() => this.#pending.delete(asked));
     this.#pending.add(asked);
   }

@@ -52,7 +52,8 @@ export function wrappingKeysOf(text: string, name: string): WrappingKey[] {
     .filter((line) => line !== '');
   const short = lines.findIndex((line) => line.length < minSecretLength);
   if (lines.length === 0 || short >= 0) {
-    const what = lines.length === 0 ? 'it is empty' : `line ${short + 1} has ${lines[short]!.length}`;
+    const what =
+      lines.length === 0 ? 'it is empty' : `non-empty line ${short + 1} has only ${lines[short]!.length} characters`;
     throw new Error(
       `"${name}" is not a valid key file: a private key (PEM) or lines of at least ${minSecretLength} characters are expected, but ${what}. ` +
         'Make one with "openssl rand -base64 32"',

@@ -33,7 +33,11 @@ export async function startKeepingConfig(
         }
         seen = changes;
       } catch (error) {
-        if (!signal.aborted) logger.warn({ error: String(error) }, 'could not update the FlowSchemas; retrying');
+        if (!signal.aborted)
+          logger.warn(
+            { error: String(error) },
+            'could not update the FlowSchemas or PriorityLevelConfigurations; retrying',
+          );
       }
       await delay(clock, checkMs, signal);
     }

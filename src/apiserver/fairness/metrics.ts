@@ -24,7 +24,7 @@ export const readsInQueue = inQueue.with('readOnly');
 export const writesInQueue = inQueue.with('mutating');
 export const waited = metrics.histogram({
   name: `${prefix}_request_wait_duration_seconds`,
-  help: 'Time in a queue, of requests that had to wait.',
+  help: 'Time that requests spent in a queue. Requests that did not wait are not counted.',
   labels,
   buckets: [0.001, 0.005, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 15],
 });
@@ -34,7 +34,11 @@ export function observeLevels(levels: () => Iterable<PriorityLevel>): void {
     metrics.sampled({ name: `${prefix}_${name}`, help, labels: ['priority_level'], type: 'gauge' }, () =>
       [...levels()].map((level) => [[level.name], read(level)] as const),
     );
-  gauge('nominal_limit_seats', 'Seats of the level.', ({ limits }) => limits.nominalSeats);
+  gauge('nominal_limit_seats', 'Seats that the priority level owns.', ({ limits }) => limits.nominalSeats);
   gauge('current_executing_seats', 'Seats in use.', ({ inUse }) => inUse);
-  gauge('current_inqueue_requests', 'Requests that wait.', ({ waitingRequests }) => waitingRequests);
+  gauge(
+    'current_inqueue_requests',
+    'Requests that are waiting in the queues of the priority level.',
+    ({ waitingRequests }) => waitingRequests,
+  );
 }

@@ -38,5 +38,5 @@ export function requireRule(user: UserInfo, rule: AccessRule | undefined, route:
   if (rule === undefined) throw new ApiError('Forbidden', `${route} has no access rule, so all requests are denied`);
   const needed = requirements[rule];
   if (!needed || needed.groups.some((group) => user.groups.includes(group))) return;
-  throw new ApiError('Forbidden', `"${user.name}" is not ${needed.who}: membership in ${needed.groups[0]} is required`);
+  throw new ApiError('Forbidden', `"${user.name}" is not ${needed.who}: it is not in the group ${needed.groups[0]}`);
 }

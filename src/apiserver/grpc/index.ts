@@ -92,7 +92,7 @@ export class GrpcCalls {
       const standard = method ? undefined : this.#standard.find(request.url);
       if (method) checkHeaders(method, call.headers);
       if (standard) await standard(call);
-      else if (!method) throw new ApiError('MethodNotAllowed', `there is no call ${request.url}`);
+      else if (!method) throw new ApiError('MethodNotAllowed', `unknown gRPC method ${request.url}`);
       else if (method.verb === 'process') await runProcess(method, call, upgrade);
       else if (method.verb === 'port') await forwardPort(method, call, upgrade);
       else if (method.verb === 'create-many') await this.#createMany(method, call);

@@ -67,7 +67,7 @@ export class MetricsClient {
     if (status < 300 && answer !== undefined) return answer;
     const said = answer as Status | undefined;
     if (said?.kind === 'Status') throw ApiError.fromStatus(said);
-    throw new ApiError('InternalError', `${group} responded with status ${status} and no object`);
+    throw new ApiError('InternalError', `${group} responded with status ${status} and an unexpected body`);
   }
 }
 

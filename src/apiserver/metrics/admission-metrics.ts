@@ -3,7 +3,7 @@ import { metrics } from '../../lib/metrics/registry.ts';
 
 const durations = metrics.histogram({
   name: 'apiserver_admission_controller_admission_duration_seconds',
-  help: 'Time of one admission plugin with one request.',
+  help: 'Time that one admission plugin takes for one request.',
   labels: ['name', 'operation', 'rejected', 'type'],
   buckets: [0.005, 0.025, 0.1, 0.5, 1, 2.5],
 });

@@ -90,12 +90,14 @@ export class HttpsEndpoint {
       throw new EndpointError(`${url.origin}: ${cause.message}`, { cause, isPassing });
     }
     if (status < 200 || status >= 300)
-      throw new EndpointError(`${url.origin} answered ${status}`, { isPassing: passingStatuses.includes(status) });
+      throw new EndpointError(`${url.origin} responded with status ${status}`, {
+        isPassing: passingStatuses.includes(status),
+      });
     if (text.trim() === '') return undefined;
     try {
       return JSON.parse(text);
     } catch (cause) {
-      throw new EndpointError(`${url.origin} did not answer with JSON`, { cause });
+      throw new EndpointError(`the response of ${url.origin} is not valid JSON`, { cause });
     }
   }
 

@@ -41,7 +41,11 @@ export function nodeEndpoint(node: Node, nodeName: string): AgentEndpoint {
   const address =
     addresses.find((candidate) => candidate.type === 'InternalIP') ??
     addresses.find((candidate) => candidate.type === 'Hostname');
-  if (!address) throw new ApiError('ServiceUnavailable', `node "${nodeName}" has not reported an address`);
+  if (!address)
+    throw new ApiError(
+      'ServiceUnavailable',
+      `node "${nodeName}" has not reported an address of type InternalIP or Hostname`,
+    );
   return {
     nodeName,
     host: address.address,

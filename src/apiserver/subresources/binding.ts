@@ -95,7 +95,7 @@ function checkAssignable(pod: Pod, binding: Binding): void {
   const { name = '', uid, resourceVersion, deletionTimestamp } = pod.metadata ?? {};
   const wanted = binding.metadata ?? {};
   if ((wanted.uid && wanted.uid !== uid) || (wanted.resourceVersion && wanted.resourceVersion !== resourceVersion)) {
-    throw conflict(bindingResource, name, 'the pod is not the one that the binding names (uid or resourceVersion)');
+    throw conflict(bindingResource, name, 'the uid or resourceVersion in the Binding does not match that of the pod');
   }
   if (deletionTimestamp) {
     throw conflict(bindingResource, name, `pod ${name} is being deleted, cannot be assigned to a host`);

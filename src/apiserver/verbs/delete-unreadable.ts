@@ -43,7 +43,12 @@ export async function deleteUnreadable(
   await withStoreErrors(() => core.store.linearizable({ signal: context.signal, timeoutMs: linearizableTimeoutMs }));
   const item = core.store.get(key);
   if (!item) throw notFound(definition, name);
-  if (isReadable(item)) throw conflict(definition, name, 'the object is readable, so delete it without this option');
+  if (isReadable(item))
+    throw conflict(
+      definition,
+      name,
+      'the object is readable, so delete it without ignoreStoreReadErrorWithClusterBreakingPotential',
+    );
   if (options.dryRun) return;
   const compare = [{ key, target: 'modRevision', operator: '=', operand: item.modRevision }] as const;
   const transaction = { compare, success: [{ type: 'delete', key }] } as const;

@@ -53,7 +53,8 @@ export function collectParams(
   } else if (ref.selector) {
     const all = objectsOf(store, definition.stored ?? definition, where);
     found.push(...all.filter(({ metadata }) => selectorMatches(ref.selector, metadata?.labels)));
-    if (found.length > maxParams) throw new ConfigurationError(`the selector finds more than ${maxParams} params`);
+    if (found.length > maxParams)
+      throw new ConfigurationError(`paramRef.selector matches more than ${maxParams} parameter objects`);
   }
   if (found.length === 0 && ref.parameterNotFoundAction === 'Deny') {
     throw new ConfigurationError('no params found for policy binding with `Deny` parameterNotFoundAction');

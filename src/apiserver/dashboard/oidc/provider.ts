@@ -70,7 +70,7 @@ export class Provider {
       );
       return oauth.processGenericTokenEndpointResponse(server, client, response);
     });
-    if (idToken === undefined) throw refused(`${this.config.issuer} gave no ID token`);
+    if (idToken === undefined) throw refused(`${this.config.issuer} returned no ID token`);
     return { idToken, refreshToken };
   }
 

@@ -105,7 +105,10 @@ export class OidcSignIn {
   async finish(taken: TakenCookies, { code, state }: { code: string; state: string }): Promise<string[]> {
     const begun = taken('sign-in') as Begun | undefined;
     if (!begun || begun.endsMs <= this.#options.clock.nowMs() || begun.state !== state)
-      throw new ApiError('Unauthorized', 'this sign-in expired or was started in another browser: sign in again');
+      throw new ApiError(
+        'Unauthorized',
+        'this sign-in expired, was replaced by a newer one, or was started in another browser: sign in again',
+      );
     const provider = this.#provider(begun.issuer);
     const tokens = await provider.tokensFor({
       grant_type: 'authorization_code',
@@ -160,7 +163,7 @@ export class OidcSignIn {
     const { iss, aud, sub = '', exp = 0 } = decodeJwt(idToken);
     const isOurs = iss === provider.config.issuer && [aud].flat().includes(provider.clientId);
     if (!isOurs || (subject !== undefined && sub !== subject))
-      throw new ApiError('Unauthorized', 'the ID token belongs to another user');
+      throw new ApiError('Unauthorized', 'the ID token belongs to another user, client or issuer');
     await authenticator.authenticateToken(idToken).catch((error: unknown) => {
       if (!(error instanceof TokenError)) throw error;
       throw new ApiError('Unauthorized', `the ID token was rejected: ${error.message}`, undefined, { cause: error });

@@ -76,7 +76,8 @@ export class KmsCipher implements Cipher {
   }
 
   seal(plain: Uint8Array, context: string): Uint8Array {
-    if (!this.#current) throw new Error(`KMS plugin "${this.#provider.name}" has not answered yet`);
+    if (!this.#current)
+      throw new Error(`KMS plugin "${this.#provider.name}" has not encrypted a key for this master yet`);
     const { seed, sealed } = this.#current;
     const info = randomBytes(infoBytes);
     const encryptedData = Buffer.concat([info, sealGcm(expand(seed, info), plain, context)]);
@@ -89,7 +90,9 @@ export class KmsCipher implements Cipher {
     const source = this.#sources.get(nameOf(object));
     if (!source) {
       this.learn(value)?.catch(() => undefined);
-      throw new Error(`KMS plugin "${this.#provider.name}" has not opened its key yet; try again in a moment`);
+      throw new Error(
+        `KMS plugin "${this.#provider.name}" has not decrypted the key of this value yet; try again in a moment`,
+      );
     }
     const { encryptedData: data, encryptedDekSourceType: type } = object;
     if (type === EncryptedDekSourceType.AES_GCM_KEY) return openGcm(source, data, context);
