@@ -41,8 +41,8 @@ test.each([
   ['kind: Pod', 'must be of kind Policy'],
   [head, 'has no rules'],
   [`${head}rules: [{level: Everything}]`, 'rules[0].level is "Everything"; expected one of None, Metadata'],
-  [`${head}rules: [{level: None, nonResourceURLs: [/x], namespaces: [a]}]`, 'not about both'],
-  [`${head}rules: [{level: None, omitStages: [Never]}]`, 'rules[0].omitStages names "Never"'],
+  [`${head}rules: [{level: None, nonResourceURLs: [/x], namespaces: [a]}]`, 'cannot be combined with resources'],
+  [`${head}rules: [{level: None, omitStages: [Never]}]`, 'rules[0].omitStages contains the unknown stage "Never"'],
 ])('reports the error in an invalid policy: %j', (text, message) => {
   expect(() => parsePolicy(text)).toThrow(message);
 });

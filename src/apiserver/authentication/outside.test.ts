@@ -175,7 +175,7 @@ test("caches the token webhook's response for the configured time", async () => 
   expect(await known('bad', undefined)).toBeUndefined();
   clock.advance(61_000);
   answer = () => undefined;
-  await expect(known('good', undefined)).rejects.toThrow('the token webhook did not answer');
+  await expect(known('good', undefined)).rejects.toThrow('the call to the token webhook failed');
 });
 
 test('retries a webhook after a transient failure', async () => {

@@ -68,6 +68,7 @@ describe('parseEncryptionConfiguration', () => {
 
   it.each([
     ['kind: Pod', 'must be of kind EncryptionConfiguration'],
+    ['kind: Pod', 'but has kind Pod and apiVersion (none)'],
     [head + rule('[]'), 'resources[0].resources: at least one'],
     [head + rule('["*"]'), "use '*.' to encrypt"],
     [head + rule('[secrets, "*."]'), 'overlapping resources'],

@@ -66,7 +66,7 @@ it('calls the KMS plugin only to fetch keys, not for every read or write', async
   // A master that starts while the plugin is down reports why it cannot read, and recovers once the plugin responds.
   plugin.failure = 'sealed';
   const third = await master();
-  expect(() => third.store.get(key)!.value).toThrow(/KMS plugin "test" has not opened its key yet/);
+  expect(() => third.store.get(key)!.value).toThrow(/KMS plugin "test" has not decrypted the key of this value yet/);
   await expect(third.store.transact(put('{"a":3}'))).rejects.toThrow('sealed');
   plugin.failure = undefined;
   await expect.poll(() => Buffer.from(tryTo(() => third.store.get(key)!.value)).toString()).toBe('{"a":2}');

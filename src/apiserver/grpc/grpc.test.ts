@@ -349,6 +349,6 @@ test('rejects a malformed message and an unknown method with a clear error', asy
   });
   await expect(raw('/trimast.api.apps.v1.AppsService/CreateNothing', Buffer.alloc(0))).rejects.toMatchObject({
     code: grpc.status.UNIMPLEMENTED,
-    details: expect.stringContaining('there is no call'),
+    details: expect.stringContaining('unknown gRPC method'),
   });
 });

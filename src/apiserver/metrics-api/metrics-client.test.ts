@@ -40,7 +40,7 @@ it('queries the first available version and passes on its responses and errors',
   });
   expect(await client.get(group, 'a')).toEqual({ items: [1] });
   await expect(client.get(group, 'b')).rejects.toMatchObject({ reason: 'NotFound', message });
-  await expect(client.get(group, 'c')).rejects.toThrow(`${group} responded with status 502 and no object`);
+  await expect(client.get(group, 'c')).rejects.toThrow(`${group} responded with status 502 and an unexpected body`);
 });
 
 it('fails immediately if no metrics API is registered or available', async () => {
