@@ -10,7 +10,7 @@ import type { ReloadingCertificates } from '../../lib/tls/reloading-certificates
 import type { RaftNode } from '../../raft/types.ts';
 import type { MemberDirectory } from '../cluster/member-directory.ts';
 import { splitAddress } from '../load-config.ts';
-import { endpointReadiness } from './endpoint-readiness.ts';
+import { blockedLimitMs, endpointReadiness } from './endpoint-readiness.ts';
 
 const raftIntervalMs = 250;
 /**
@@ -21,6 +21,8 @@ const checkIntervalMs = 1_000;
 const checkTimeoutMs = 1_000;
 /** Excludes the `raft` check, which fails during every election. The `serving` check covers longer failures. */
 const checkPath = '/readyz?exclude=raft';
+const blockedWarning =
+  'a master takes part in Raft, but the leader cannot reach its API port; unless it is starting, check the firewall';
 
 export interface MasterReadiness {
   /** Returns undefined if this leader has no verdict yet. */
@@ -45,12 +47,15 @@ interface Peer {
   readonly stopCheck: () => void;
   health?: Health;
   inactiveSinceMs?: number | undefined;
+  /** Since when the master has been active in Raft with the same `health.state`. */
+  steadySinceMs?: number | undefined;
+  hasWarned?: boolean;
   ready?: boolean;
 }
 
 export class MasterReadinessWatch implements MasterReadiness {
   readonly #options: MasterReadinessOptions;
-  /** Keyed by API address. */
+  /** Keyed by API address. It includes the leader, unless that is the only voter. */
   readonly #peers = new Map<string, Peer>();
   readonly #listeners: (() => void)[] = [];
   #cancelPoll: (() => void) | undefined;
@@ -71,9 +76,11 @@ export class MasterReadinessWatch implements MasterReadiness {
 
   isReady(apiAddress: string): boolean | undefined {
     const { directory, memberId } = this.#options;
-    // The leader counts itself as ready, because it can write the endpoints only while it has a quorum.
-    if (directory.list().some((member) => member.id === memberId && member.apiAddress === apiAddress)) return true;
-    return this.#peers.get(apiAddress)?.ready;
+    const verdict = this.#peers.get(apiAddress)?.ready;
+    if (!directory.list().some((member) => member.id === memberId && member.apiAddress === apiAddress)) return verdict;
+    // The leader has a quorum, so it stays an endpoint if no other master is known to be ready. Otherwise a Service
+    // without ready endpoints would fall back to all masters, including dead ones.
+    return verdict !== false || ![...this.#peers.values()].some(({ ready }) => ready);
   }
 
   onChange(listener: () => void): void {
@@ -81,8 +88,9 @@ export class MasterReadinessWatch implements MasterReadiness {
   }
 
   #followMembers(): void {
-    const { directory, certificates } = this.#options;
-    const voters = directory.others().filter(({ learner, apiAddress }) => !learner && apiAddress !== '');
+    const { directory, certificates, memberId } = this.#options;
+    const all = directory.list().filter(({ learner, apiAddress }) => !learner && apiAddress !== '');
+    const voters = all.some(({ id }) => id !== memberId) ? all : [];
     for (const [address, peer] of this.#peers) {
       if (voters.some(({ id, apiAddress }) => id === peer.id && apiAddress === address)) continue;
       peer.stopCheck();
@@ -97,6 +105,7 @@ export class MasterReadinessWatch implements MasterReadiness {
         intervalMs: checkIntervalMs,
         timeoutMs: checkTimeoutMs,
         onResult: (health) => {
+          if (health.state !== peer.health?.state) peer.steadySinceMs = undefined;
           peer.health = health;
           this.#judge(peer);
         },
@@ -107,13 +116,13 @@ export class MasterReadinessWatch implements MasterReadiness {
   }
 
   async #pollRaft(): Promise<void> {
-    const { raft, clock, signal } = this.#options;
+    const { raft, clock, signal, memberId } = this.#options;
     // `status` fails only when Raft has stopped, which also ends the leadership.
     const status = this.#peers.size > 0 ? await raft.status().catch(() => undefined) : undefined;
     if (signal.aborted) return;
     for (const peer of this.#peers.values()) {
       const active = status?.peers.find(({ id }) => id === peer.id)?.active;
-      if (active === undefined) continue;
+      if (active === undefined || peer.id === memberId) continue;
       peer.inactiveSinceMs = active ? undefined : (peer.inactiveSinceMs ?? clock.monotonicMs());
       this.#judge(peer);
     }
@@ -124,7 +133,12 @@ export class MasterReadinessWatch implements MasterReadiness {
     const { clock, logger } = this.#options;
     const { name: master, health, inactiveSinceMs } = peer;
     const inactiveMs = inactiveSinceMs === undefined ? undefined : clock.monotonicMs() - inactiveSinceMs;
-    const verdict = endpointReadiness({ health, inactiveMs });
+    peer.steadySinceMs = inactiveMs === undefined ? (peer.steadySinceMs ?? clock.monotonicMs()) : undefined;
+    const steadyMs = peer.steadySinceMs === undefined ? 0 : clock.monotonicMs() - peer.steadySinceMs;
+    const isBlocked = steadyMs >= blockedLimitMs && (health?.state === 'late' || health?.state === 'unreachable');
+    if (isBlocked && !peer.hasWarned) logger.warn({ master, reason: health.reason }, blockedWarning);
+    peer.hasWarned = isBlocked;
+    const verdict = endpointReadiness({ health, inactiveMs, steadyMs });
     if (!verdict || verdict.ready === peer.ready) return;
     if (!verdict.ready) logger.warn({ master, reason: verdict.reason }, 'master withdrawn from the Service kubernetes');
     else if (peer.ready === false) logger.info({ master }, 'master restored to the Service kubernetes');
