@@ -36,8 +36,8 @@ export interface Dispatcher {
   podsListed(): Promise<boolean>;
   /** Returns the nodes that other nodes cannot reach now, whether or not this master can. */
   cutOff(): ReadonlySet<string>;
-  /** Makes agents reconnect, so that they receive the current `bgp` and `encryption` options. */
-  renewNetworkStreams(): void;
+  /** Makes agents reconnect. The default reason is that they must receive new `bgp` and `encryption` options. */
+  renewNetworkStreams(reason?: string): void;
   /** Ends every session. The agents move to another master. */
   close(): void;
 }
@@ -56,7 +56,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
     node: (name) => source.node(name),
     podsListed: () => source.podsListed,
     cutOff: () => parts.suspicions.cutOff,
-    renewNetworkStreams: () => streams.closeNetworkStreams('the network settings have changed'),
+    renewNetworkStreams: (reason = 'the network settings have changed') => streams.closeNetworkStreams(reason),
     close() {
       streams.closeAll('this master is shutting down');
       abort.abort();

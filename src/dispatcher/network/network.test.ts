@@ -10,13 +10,14 @@ import { NetworkService } from '../../gen/trimast/network/v1/network_pb.ts';
 import { clientCredentials, GrpcClient, serverCredentials, type TlsFiles } from '../../lib/grpc/service.ts';
 import { silentLogger } from '../../lib/logger.ts';
 import { podDigest } from '../../network/pod-digest.ts';
-import { createDispatcher } from '../index.ts';
+import { createDispatcher, type Dispatcher } from '../index.ts';
 import { createTestPki, type TestPki } from '../testing/test-pki.ts';
 
 let pki: TestPki;
 let masterTls: TlsFiles;
 let nodeTls: TlsFiles;
 let api: FakeApiClient;
+let latest: Dispatcher;
 const cleanups: (() => void)[] = [];
 
 beforeAll(async () => {
@@ -41,6 +42,7 @@ async function master(): Promise<string> {
     clientFor: () => api,
     logger: silentLogger,
   });
+  latest = dispatcher;
   const server = new Server();
   dispatcher.addTo(server);
   const port = await new Promise<number>((resolve, reject) =>
@@ -194,6 +196,15 @@ describe('the network stream', () => {
     expect(seen.changes.join(' ')).toBe(
       '+pods/own +pods/peer +networkpolicies/allow -networkpolicies/allow -pods/peer',
     );
+  });
+
+  it('tells the node why the master has closed it', async () => {
+    api.seed(resources.services, service('a'));
+    const { seen, until } = listen(await master());
+    await until(() => seen.revision > 0);
+    latest.renewNetworkStreams('this master has no leader');
+    await until(() => seen.error !== undefined);
+    expect(seen.error).toMatchObject({ code: Code.UNAVAILABLE, details: 'this master has no leader' });
   });
 
   it('resumes with what changed meanwhile', async () => {

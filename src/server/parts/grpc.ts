@@ -100,7 +100,8 @@ export async function startGrpc(
   // Closes the network streams, so that nodes learn from another master that this one is no longer an endpoint of the
   // Service `kubernetes`.
   gate.serving?.onChange(() => {
-    if (gate.serving?.staleReason() !== undefined) dispatcher.renewNetworkStreams();
+    const reason = gate.serving?.staleReason();
+    if (reason !== undefined) dispatcher.renewNetworkStreams(reason);
   });
   api.held.add('pods', (key) => dispatcher.pod(key));
   api.held.add('nodes', ({ name }) => dispatcher.node(name));
