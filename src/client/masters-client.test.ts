@@ -91,6 +91,23 @@ test('reads and watches give up on a frozen master, but keep waiting for a silen
   client.close();
 }, 60_000);
 
+test('a watch survives one probe that times out, as when the client process stalls', async () => {
+  const [quiet, other] = [await master('quiet'), await master('other')];
+  const client = clientOf(other);
+  const endpoints = [{ addresses: [ownHost], conditions: { ready: false } }];
+  await client.follow([sliceOf(quiet), { ...sliceOf(other), endpoints }]);
+  let probes = 0;
+  let sendEvent = () => {};
+  quiet.server.removeAllListeners('request').on('request', ({ url }, response) => {
+    if (url !== '/livez') sendEvent = () => void response.end(`${JSON.stringify({ type: 'ADDED', object })}\n`);
+    else if (++probes === 2) response.end('ok');
+    else if (probes > 2) sendEvent();
+  });
+  const { value } = await client.watch(resources.configMaps, {})[Symbol.asyncIterator]().next();
+  expect(value.type).toBe('ADDED');
+  client.close();
+}, 60_000);
+
 test('a master whose endpoint is not ready gets no requests', async () => {
   const [withdrawn, serving] = [await master('withdrawn'), await master('serving')];
   const client = clientOf(withdrawn);

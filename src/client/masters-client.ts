@@ -35,6 +35,7 @@ const restMs = 2_000;
 /** A silent master is skipped for longer, because every request to it wastes seconds. */
 const silentSkipMs = 15_000;
 const probeTimeoutMs = 3_000;
+const secondProbeTimeoutMs = 1_000;
 /** Error codes that mean that the connection was never established. */
 const neverArrived = new Set(['ECONNREFUSED', 'EHOSTUNREACH', 'ENETUNREACH', 'ENOTFOUND', 'EAI_AGAIN', 'ETIMEDOUT']);
 
@@ -112,9 +113,11 @@ export class MastersClient implements ApiClient {
     const others = [...this.#masters.values()].filter((other) => other !== server);
     if (others.length === 0 || (await responds(server))) return false;
     const probes = others.map(async (other) => (await responds(other)) || Promise.reject());
-    const isDead = await Promise.any(probes).catch(() => false);
-    if (isDead) server.skipUntilMs = performance.now() + silentSkipMs;
-    return isDead;
+    if (!(await Promise.any(probes).catch(() => false))) return false;
+    // The first probe may have timed out because this process or its network stalled.
+    if (await responds(server, secondProbeTimeoutMs)) return false;
+    server.skipUntilMs = performance.now() + silentSkipMs;
+    return true;
   }
 
   close(): void {
@@ -285,9 +288,9 @@ export class MastersClient implements ApiClient {
  * Whether the server responds to a probe with any HTTP status. The probe uses the stream pool, so that it does not
  * queue behind slow requests.
  */
-async function responds({ client }: Server): Promise<boolean> {
+async function responds({ client }: Server, timeoutMs = probeTimeoutMs): Promise<boolean> {
   try {
-    const request = { method: 'GET', path: '/livez', signal: AbortSignal.timeout(probeTimeoutMs) };
+    const request = { method: 'GET', path: '/livez', signal: AbortSignal.timeout(timeoutMs) };
     (await client.transport.stream(request)).on('error', () => undefined).resume();
     return true;
   } catch (error) {
