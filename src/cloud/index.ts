@@ -18,6 +18,7 @@ import { loadBalancerController } from './load-balancers/controller.ts';
 import { nodeBalancerController } from './node-balancers/controller.ts';
 import { isMarked, type NodeBalancerSettings } from './node-balancers/plan.ts';
 import { nodeGroupController } from './node-groups/controller.ts';
+import { GroupHistory } from './node-groups/history.ts';
 import { cloudNodeLifecycleController } from './node-lifecycle/controller.ts';
 import { cloudNodeController } from './nodes/controller.ts';
 import type { CloudProvider } from './provider.ts';
@@ -26,6 +27,7 @@ import { cloudRouteController } from './routes/controller.ts';
 
 export { parsePool } from './bare-metal/pools.ts';
 export type { CallLimits, RemoteCloudOptions };
+export { GroupHistory };
 
 export interface ShrinkSettings {
   /** How long a node must be underutilized before its machine may be removed from its node group. */
@@ -46,6 +48,8 @@ export interface CloudOptions {
   readonly podCidr: string;
   /** Returns the nodes that other nodes cannot reach. */
   readonly cutOff?: () => ReadonlySet<string>;
+  /** Pass the same history in every term of this master. */
+  readonly groupHistory?: GroupHistory | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -114,7 +118,7 @@ async function describe(
 /** `takes` selects the Services without a class that this provider serves. */
 export function startProvider(
   context: LeaderContext,
-  options: Pick<CloudOptions, 'informers' | 'remote' | 'podCidr' | 'clock' | 'logger'>,
+  options: Pick<CloudOptions, 'informers' | 'remote' | 'podCidr' | 'groupHistory' | 'clock' | 'logger'>,
   provider: CloudProvider,
   takes: (service: Service) => boolean = () => true,
 ): void {
@@ -133,7 +137,7 @@ export function startProvider(
     start(cloudNodeLifecycleController(of('node-controller'), cloud, machines), context, logger);
   }
   if (nodeGroups) {
-    const settings = { idleMs: options.remote?.emptyNodeMs, find: machines };
+    const settings = { idleMs: options.remote?.emptyNodeMs, find: machines, history: options.groupHistory };
     start(nodeGroupController(of('cluster-autoscaler'), nodeGroups, settings), context, logger);
   }
   if (routes)

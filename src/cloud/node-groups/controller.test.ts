@@ -2,13 +2,15 @@ import { afterEach, expect, it } from 'vitest';
 import type { Event, Node, Pod } from '../../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
 import { registryResources } from '../../api/image-registry/types.ts';
+import { ApiError } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
 import { orphansAnnotation } from '../../api/volume-binding/inventory.ts';
 import { snapshotNodeLabel, snapshotResources } from '../../api/volume-snapshots/types.ts';
-import { type Harness, harness, ManualClock } from '../../controllers/testing/harness.ts';
+import { contextFor, type Harness, harness, ManualClock } from '../../controllers/testing/harness.ts';
 import type { MachineFinder } from '../cloud.ts';
 import type { NodeGroup } from '../provider.ts';
 import { nodeGroupController } from './controller.ts';
+import { GroupHistory } from './history.ts';
 
 const room = { cpu: '4', memory: '16Gi', pods: '110' };
 const groupOf = (id: string, more: Partial<NodeGroup> = {}): NodeGroup => ({
@@ -48,6 +50,15 @@ function start(groups: NodeGroup[], fails: (call: string) => void = () => undefi
     },
   };
   void nodeGroupController(world.context, cloud, { find }).run();
+  const histories = [new GroupHistory(), new GroupHistory(), new GroupHistory()];
+  let term = 0;
+  /** Passes leadership to the next of three masters. */
+  const changeLeader = async () => {
+    world.stop();
+    world = { client: world.client, ...contextFor(world.client, clock) };
+    void nodeGroupController(world.context, cloud, { find, history: histories[term++ % histories.length] }).run();
+    await world.client.idle(30);
+  };
   const pass = async (forMs: number, timesMore = 0) => {
     for (let time = 0; time <= timesMore; time++) {
       clock.advance(forMs);
@@ -55,7 +66,13 @@ function start(groups: NodeGroup[], fails: (call: string) => void = () => undefi
     }
   };
   const events = () => world.client.all<Event>(resources.events).map(({ reason, message }) => `${reason}: ${message}`);
-  return { calls, pass, events };
+  const passTerms = async (count: number) => {
+    for (let left = count; left > 0; left--) {
+      await changeLeader();
+      await pass(30_000, 5);
+    }
+  };
+  return { calls, pass, events, passTerms };
 }
 
 it('falls back to another group when one cannot grow, and records events for both', async () => {
@@ -201,4 +218,62 @@ it('a machine stays while it holds a volume that is unknown to the restored clus
   await pass(30_000, 25);
   expect(calls).toEqual(['pool loses c://2']);
   expect(events().join()).toContain('it holds orphaned volume pv');
+});
+
+it('removes an empty machine although the leader changes every three minutes', async () => {
+  const { calls, passTerms } = start([groupOf('pool', { size: 1, providerIds: ['c://1'] })]);
+  world.client.seed<Node>(resources.nodes, nodeOf('n', 'c://1'));
+  await passTerms(3);
+  expect(calls).toEqual([]);
+  await passTerms(2);
+  expect(calls).toEqual(['pool loses c://1']);
+});
+
+const running = (name: string, nodeName: string, cpu: string): Pod => ({
+  ...{ apiVersion: 'v1', kind: 'Pod', status: { phase: 'Running' } },
+  metadata: {
+    ...{ namespace: 'default', name },
+    ownerReferences: [{ apiVersion: 'apps/v1', kind: 'ReplicaSet', name, uid: name, controller: true }],
+  },
+  spec: { nodeName, containers: [{ name: 'c', resources: { requests: { cpu } } }] },
+});
+
+it('a new leader does not count the idle time from before a node was last used', async () => {
+  const { calls, pass, passTerms } = start([groupOf('pool', { size: 1, providerIds: ['c://1'] })]);
+  world.client.seed<Node>(resources.nodes, nodeOf('n', 'c://1'));
+  await passTerms(3);
+  world.client.seed(resources.pods, running('p', 'n', '3'));
+  await pass(30_000, 1);
+  await world.client.delete(resources.pods, { namespace: 'default', name: 'p' }, { gracePeriodSeconds: 0 });
+  await passTerms(3);
+  expect(calls).toEqual([]);
+  await passTerms(2);
+  expect(calls).toEqual(['pool loses c://1']);
+});
+
+it('gives up a drain that makes no progress although the leader changes every three minutes', async () => {
+  const { passTerms, events } = start([groupOf('pool', { size: 1, providerIds: ['c://1'] })]);
+  const taints = [{ key: 'ToBeDeletedByClusterAutoscaler', effect: 'NoSchedule' }];
+  world.client.seed<Node>(resources.nodes, { ...nodeOf('n', 'c://1'), spec: { providerID: 'c://1', taints } });
+  world.client.seed<Node>(resources.nodes, nodeOf('other', 'own://1'));
+  world.client.seed(resources.pods, running('p', 'n', '1'));
+  world.client.evict = () => Promise.reject(new ApiError('TooManyRequests', 'the budget is used up'));
+  const hasGivenUp = () => events().some((event) => event.includes('could not be evicted within 15 minutes'));
+  await passTerms(4);
+  expect(hasGivenUp()).toBe(false);
+  await passTerms(4);
+  expect(hasGivenUp()).toBe(true);
+});
+
+it('removes a machine that never joins although the leader changes every three minutes', async () => {
+  const { calls, passTerms } = start(
+    [groupOf('lame', { size: 1, providerIds: ['c://1'] })],
+    undefined,
+    async ({ name }) => ({ node: name, state: 'running', providerId: `own://${name}` }),
+  );
+  // Each master counts only its own terms.
+  await passTerms(12);
+  expect(calls).toEqual([]);
+  await passTerms(6);
+  expect(calls).toEqual(['lame loses c://1']);
 });

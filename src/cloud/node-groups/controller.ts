@@ -45,12 +45,14 @@ export interface NodeGroupOptions {
   readonly idleMs?: number | undefined;
   /** Looks up a node's machine in the cloud. If absent, machines that never join are not removed. */
   readonly find?: MachineFinder | undefined;
+  /** The history from this master's earlier terms. */
+  readonly history?: GroupHistory | undefined;
 }
 
 export function nodeGroupController(
   context: ControllerContext,
   groups: WholeNodeGroups,
-  { idleMs = defaultIdleMs, find }: NodeGroupOptions = {},
+  { idleMs = defaultIdleMs, find, history = new GroupHistory() }: NodeGroupOptions = {},
 ): Runnable {
   const { clock, informers, logger, signal } = context;
   const queue = new WorkQueue({ clock, baseDelayMs: retryMs });
@@ -65,7 +67,7 @@ export function nodeGroupController(
   const recorder = context.recorderFor('node-group-controller');
   const news = new News(recorder, clock);
   const shrinking = new Shrinking(context, groups, recorder, idleMs);
-  const history = new GroupHistory();
+  let hasResumed = false;
   /** By UID of a pending pod, the times of the scale-ups that it triggered. */
   let tries = new Map<string, readonly number[]>();
   /** When the first and the last pod of the current burst became unschedulable. */
@@ -113,6 +115,10 @@ export function nodeGroupController(
       volumes,
       nowMs: clock.nowMs(),
     };
+    // The history outlives the term, so a pass that has lost leadership must not change it.
+    if (signal.aborted) return { requeueAfterMs: lookAgainMs };
+    if (!hasResumed) history.resume(nowMs);
+    hasResumed = true;
     const known = history.observe(listed, view.nodes, nowMs);
     const slices = new Slices();
     const hopeless = new Set(view.pods.filter((pod) => waitsForRoom(pod) && isHopeless(pod)));

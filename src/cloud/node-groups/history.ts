@@ -10,6 +10,10 @@ import type { KnownGroup } from './plan.ts';
 
 const firstRestMs = 60_000;
 const longestRestMs = 30 * 60_000;
+/** A master that has not led for this long forgets the history. */
+const forgetAfterMs = 60 * 60_000;
+/** A machine is observed for at least this long in the current term before it counts as lost. */
+const confirmMs = 60_000;
 
 /** The history of one group. The times in `unjoined` and `unmade` record when each machine was first observed. */
 interface Past {
@@ -31,9 +35,26 @@ export interface LostMachine {
 
 export class GroupHistory {
   readonly #pasts = new Map<string, Past>();
+  #observedMs = 0;
+
+  /**
+   * Continues the history in a later term of this master, so that machines count as lost even if leaders change often.
+   * The time between its terms does not count, because a machine may have had a Node then.
+   */
+  resume(nowMs: number): void {
+    const gapMs = nowMs - this.#observedMs;
+    this.#observedMs = nowMs;
+    if (gapMs > forgetAfterMs) this.#pasts.clear();
+    const shifted = (sinceMs: number) => Math.max(sinceMs + gapMs, nowMs - joinMs + confirmMs);
+    for (const past of this.#pasts.values()) {
+      past.unjoined = new Map([...past.unjoined].map(([id, sinceMs]) => [id, shifted(sinceMs)]));
+      past.unmade = past.unmade.map(shifted);
+    }
+  }
 
   /** Updates the history and returns the groups, those with the fewest failures first. */
   observe(groups: readonly NodeGroup[], nodes: readonly Node[], nowMs: number): KnownGroup[] {
+    this.#observedMs = nowMs;
     for (const group of groups) this.#observe(group, nodes, nowMs);
     return groups
       .map((group) => {

@@ -20,6 +20,7 @@ import type { Surroundings } from './forecast.ts';
 import { isLeaving, isReady, isSilent, joinedOf, reopened } from './machines.ts';
 import { News } from './news.ts';
 import { isEmpty } from './pods.ts';
+import { savedWaitMs, waitsToSave } from './saved-waits.ts';
 
 /**
  * The delay between tainting a node and removing it, so that bindings already decided by the scheduler arrive first.
@@ -57,6 +58,7 @@ export class Shrinking {
   readonly #news: News;
   /** Keyed by node UID. */
   #idle = new Map<string, Idle>();
+  #isFirstPass = true;
 
   /** `idleMs` is how long a node must be underutilized before it is removed. */
   constructor(context: ControllerContext, groups: WholeNodeGroups, recorder: EventRecorder, idleMs: number) {
@@ -89,9 +91,7 @@ export class Shrinking {
           if (isLeaving(node)) await this.#close(node, false);
           continue;
         }
-        // Start the idle timer, unless the node already has the scale-down taint. A previous leader set that taint, so
-        // the idle time has already passed.
-        const its = this.#idle.get(uid) ?? { sinceMs: isLeaving(node) ? Number.NEGATIVE_INFINITY : nowMs };
+        const its = this.#idle.get(uid) ?? this.#startWaiting(node, nowMs);
         idle.set(uid, its);
         const waitMs = its.sinceMs + this.#idleMs - nowMs;
         if (waitMs > 0) waits.push(waitMs);
@@ -105,12 +105,38 @@ export class Shrinking {
       }
     }
     this.#idle = idle;
+    this.#isFirstPass = false;
     await this.#forget(
       groups,
       view.nodes.filter((node) => isEmpty(podsOf(node))),
     );
     if (littleUsed.length > 0) waits.push(await this.#empty(littleUsed, spare, view, slices));
+    for (const node of view.nodes) await this.#saveWaits(node, nowMs);
     return Math.min(...waits);
+  }
+
+  /** Only a leader's first pass continues the saved waits, because later it has seen the node in use. */
+  #startWaiting(node: Node, nowMs: number): Idle {
+    if (!isLeaving(node)) return { sinceMs: nowMs - (this.#isFirstPass ? savedWaitMs(node, 'idle') : 0) };
+    // A previous leader set the scale-down taint, so the idle time has already passed.
+    const stalledMs = this.#isFirstPass ? savedWaitMs(node, 'drain') : 0;
+    return { sinceMs: Number.NEGATIVE_INFINITY, ...(stalledMs > 0 && { movedAtMs: nowMs - stalledMs }) };
+  }
+
+  async #saveWaits(node: Node, nowMs: number): Promise<void> {
+    const { name = '', uid = '' } = node.metadata!;
+    const { sinceMs = nowMs, closedAtMs = nowMs, movedAtMs = closedAtMs } = this.#idle.get(uid) ?? {};
+    // The waits are capped, so that a node that must stay causes no further writes.
+    const annotations = waitsToSave(node, {
+      idle: isLeaving(node) ? 0 : Math.min(Math.max(0, nowMs - sinceMs), this.#idleMs),
+      drain: isLeaving(node) ? Math.min(Math.max(0, nowMs - movedAtMs), patienceMs) : 0,
+    });
+    if (Object.keys(annotations).length === 0) return;
+    try {
+      await gone(this.#context.client.patch(resources.nodes, { name }, 'merge', { metadata: { uid, annotations } }));
+    } catch (error) {
+      if (!isReason(error, 'Conflict')) throw error;
+    }
   }
 
   /** Taints an empty node, and later removes its machine. Returns the milliseconds until the next step. */

@@ -7,7 +7,7 @@ import { countedClient } from '../../../client/counted-client.ts';
 import { InformerSet } from '../../../client/informer-set.ts';
 import type { ObjectGuard } from '../../../client/object-guard.ts';
 import type { LeaderContext } from '../../../client/types.ts';
-import { startClouds } from '../../../cloud/index.ts';
+import { GroupHistory, startClouds } from '../../../cloud/index.ts';
 import { headSuffices, keptParts, startControllers } from '../../../controllers/index.ts';
 import { systemClock } from '../../../lib/clock.ts';
 import { allPodCidrs } from '../../../network/range.ts';
@@ -115,6 +115,7 @@ export function workloads(
     },
   };
   const { cloud } = config;
+  const groupHistory = new GroupHistory();
   const clouds: LeaderLoop = {
     name: 'clouds',
     async start(context) {
@@ -136,6 +137,7 @@ export function workloads(
           return settings.current.network.bgp !== undefined;
         },
         cutOff: () => dispatcher.cutOff(),
+        groupHistory,
         clock: systemClock,
         logger: logger.child({ part: 'cloud' }),
       });

@@ -1,0 +1,32 @@
+/**
+ * Saves the waits of scale-down in annotations of the Node, so that the next leader continues from them. Time without a
+ * leader does not count. Pure.
+ */
+import type { Node } from '../../api/generated/types/core-v1.ts';
+
+const annotations = {
+  /** How long the node has been underutilized. */
+  idle: 'trimast.io/underused-seconds',
+  /** How long the node's drain has made no progress. */
+  drain: 'trimast.io/drain-waited-seconds',
+} as const;
+const saveIntervalMs = 60_000;
+
+type Wait = keyof typeof annotations;
+
+/** A missing or unreadable annotation counts as zero, which only prolongs the wait. */
+export function savedWaitMs({ metadata }: Node, wait: Wait): number {
+  const waitedMs = Number(metadata?.annotations?.[annotations[wait]]) * 1000;
+  return Number.isFinite(waitedMs) && waitedMs > 0 ? waitedMs : 0;
+}
+
+/** Returns the annotations to change, where null removes one. A wait that is not running is zero. */
+export function waitsToSave(node: Node, waitedMs: Readonly<Record<Wait, number>>): Record<string, string | null> {
+  const changes: Record<string, string | null> = {};
+  for (const wait of ['idle', 'drain'] as const) {
+    const unsavedMs = waitedMs[wait] - savedWaitMs(node, wait);
+    if (unsavedMs >= 0 && unsavedMs < saveIntervalMs) continue;
+    changes[annotations[wait]] = waitedMs[wait] < saveIntervalMs ? null : String(Math.floor(waitedMs[wait] / 1000));
+  }
+  return changes;
+}
