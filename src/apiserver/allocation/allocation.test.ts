@@ -5,6 +5,7 @@ import { addressToBigint, bigintToAddress, canonicalAddress, usableRange } from 
 import { timestampOf } from '../../api/meta/timestamp.ts';
 import type { GroupVersionResource, TypedObject } from '../../api/types.ts';
 import { createTestApi } from '../testing/test-api.ts';
+import { nodePortKey } from './node-ports.ts';
 import { repairs } from './repair.ts';
 
 const services = { group: '', version: 'v1', resource: 'services' };
@@ -88,6 +89,24 @@ describe('node ports', () => {
     expect(first).toBe(second);
     const same = { type: 'NodePort', ports: [{ port: 1, nodePort: first!, protocol: 'UDP' }] };
     await expect(create('other', same)).rejects.toThrow('provided port is already allocated');
+  });
+});
+
+describe('a reservation that another Service has taken over', () => {
+  const spec: ServiceSpec = { type: 'NodePort', clusterIP: '10.0.0.9', ports: [{ port: 80, nodePort: 30_080 }] };
+
+  it.each([
+    ['deleted', () => test.client.delete(services, { namespace: 'default', name: 'a' })],
+    ['changed', () => test.client.update(services, service('a', { type: 'ExternalName', externalName: 'x.y' }))],
+  ])('stays when its former holder is %s', async (_, release) => {
+    await create('a', spec);
+    await test.client.delete(addresses, { name: '10.0.0.9' });
+    await test.store.transact({ compare: [], success: [{ type: 'delete', key: nodePortKey(30_080) }] });
+    await create('b', spec);
+    await release();
+    expect([await names(addresses), test.store.get(nodePortKey(30_080))]).toEqual([['10.0.0.9'], expect.anything()]);
+    await test.client.delete(services, { namespace: 'default', name: 'b' });
+    expect([await names(addresses), test.store.get(nodePortKey(30_080))]).toEqual([[], undefined]);
   });
 });
 

@@ -5,7 +5,7 @@
  */
 import { isIP } from 'node:net';
 import type { Service } from '../../api/generated/types/core-v1.ts';
-import type { ServiceCIDR } from '../../api/generated/types/networking-v1.ts';
+import type { IPAddress, ServiceCIDR } from '../../api/generated/types/networking-v1.ts';
 import { isHeadless, needsClusterIp } from '../../api/kinds/service/changes.ts';
 import {
   type AddressRange,
@@ -20,7 +20,7 @@ import { ApiError } from '../../api/status.ts';
 import { encodeForStorage } from '../../api/storage-codec.ts';
 import type { KubernetesObject } from '../../api/types.ts';
 import type { Clock } from '../../lib/clock.ts';
-import type { Compare, ObjectStore, Operation } from '../../store/types.ts';
+import type { Compare, KeyValue, ObjectStore, Operation } from '../../store/types.ts';
 import type { TransactionPart } from '../admission/types.ts';
 import { collectionRange, objectKey } from '../keys.ts';
 import { decodeShared, recordOf } from '../object-record.ts';
@@ -138,16 +138,24 @@ export class ServiceAllocator implements Allocator {
     }
   }
 
-  /** Releases the addresses and node ports that the Service no longer uses. */
+  /**
+   * Releases the addresses and node ports that the Service no longer uses. A reservation may have been deleted by hand
+   * and taken by another Service, so only the Service's own are released.
+   */
   #release(service: Service | undefined, before: Service | undefined, part: Part): void {
+    if (!before) return;
+    const release = (key: string, isOwn: (item: KeyValue) => boolean): void => {
+      const item = this.#options.store.get(key);
+      if (!item || !isOwn(item)) return;
+      part.compare.push({ key, target: 'modRevision', operator: '=', operand: item.modRevision });
+      part.success.push({ type: 'delete', key });
+    };
     const addresses = new Set(addressesOf(service));
-    for (const address of addressesOf(before)) {
-      const key = objectKey(ipAddresses, undefined, address);
-      if (!addresses.has(address) && this.#options.store.get(key)) part.success.push({ type: 'delete', key });
-    }
+    for (const address of addressesOf(before))
+      if (!addresses.has(address)) release(objectKey(ipAddresses, undefined, address), (item) => isOf(item, before));
     const ports = new Set(portsOf(service));
     for (const port of new Set(portsOf(before)))
-      if (!ports.has(port)) part.success.push({ type: 'delete', key: nodePortKey(port) });
+      if (!ports.has(port)) release(nodePortKey(port), ({ value }) => Buffer.compare(value, holderOf(before)) === 0);
   }
 
   #ranges(): AddressRange[] {
@@ -166,6 +174,12 @@ type Part = { compare: Compare[]; success: Operation[] };
 /** Returns the Service's cluster IPs in canonical form. */
 export function addressesOf(service: Service | undefined): string[] {
   return (service?.spec?.clusterIPs ?? []).filter((address) => isIP(address) > 0).map(canonicalAddress);
+}
+
+/** Whether the stored IPAddress names the Service as its parent. */
+function isOf(ipAddress: KeyValue, { metadata }: Service): boolean {
+  const { group, resource, namespace, name } = (decodeShared(recordOf(ipAddress)) as IPAddress).spec?.parentRef ?? {};
+  return !group && resource === 'services' && namespace === metadata?.namespace && name === metadata?.name;
 }
 
 function isReady(status: ServiceCIDR['status']): boolean {
