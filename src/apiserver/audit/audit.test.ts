@@ -96,6 +96,7 @@ test('logs forbidden, impersonated and unauthenticated requests', async () => {
   const bad = { authorization: 'Bearer wrong' };
   const [, unknown] = await eventsOf(() => h.call('GET', '/api/v1/pods', { as: 'none', headers: bad }), 2);
   expect([unknown.user, unknown.responseStatus.code]).toEqual([{ username: '' }, 401]);
+  expect(unknown.annotations?.['authorization.k8s.io/decision']).toBeUndefined();
 });
 
 test('the audit level depends on the authenticated caller, not on the impersonated user', async () => {

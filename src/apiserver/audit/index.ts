@@ -152,7 +152,8 @@ export class AuditTrail {
   }
 
   end(code: number): void {
-    this.annotate('authorization.k8s.io/decision', code === 403 ? 'forbid' : 'allow');
+    // A request that fails authentication is never authorized.
+    if (code !== 401) this.annotate('authorization.k8s.io/decision', code === 403 ? 'forbid' : 'allow');
     this.#write('ResponseComplete', this.#outcome(code));
   }
 
