@@ -1,6 +1,8 @@
-import { getEventListeners } from 'node:events';
+import { getEventListeners, once } from 'node:events';
+import { connect } from 'node:net';
+import { Worker } from 'node:worker_threads';
 import * as grpc from '@grpc/grpc-js';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { DispatcherService } from '../../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
 import { ManualClock, systemClock } from '../../lib/clock.ts';
 import { FakeDispatcher } from '../testing/fake-dispatcher.ts';
@@ -65,13 +67,32 @@ it('reach leaves no listener on the signal, whether or not the master is reachab
   await expect.poll(() => getEventListeners(signal, 'abort')).toEqual([]);
 });
 
+/** Returns the address of a local listener that accepts nothing. Its backlog is full, so the kernel ignores SYNs. */
+async function silentListener(): Promise<string> {
+  const source = `
+    const server = require('node:net').createServer().listen({ host: '127.0.0.1', port: 0, backlog: 1 }, () => {
+      require('node:worker_threads').parentPort.postMessage(server.address().port);
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
+    });`;
+  const worker = new Worker(source, { eval: true });
+  const [port] = await once(worker, 'message');
+  // Linux queues one connection more than the backlog.
+  const queued = [1, 2].map(() => connect(port, '127.0.0.1'));
+  onTestFinished(async () => {
+    for (const socket of queued) socket.destroy();
+    await worker.terminate();
+  });
+  await Promise.all(queued.map((socket) => once(socket, 'connect')));
+  return `127.0.0.1:${port}`;
+}
+
 it('reach fails after its timeout, and at once when aborted', async () => {
   const clock = new ManualClock();
   const { signal } = new AbortController();
-  // An unassigned documentation address (RFC 5737). Some networks reject it at once, and others drop it silently.
-  const nobody = reach('192.0.2.1:9', REACH_TIMEOUT_MS, clock, signal);
+  const silent = await silentListener();
+  const nobody = reach(silent, REACH_TIMEOUT_MS, clock, signal);
   clock.advance(REACH_TIMEOUT_MS);
-  await expect(nobody).rejects.toThrow(/^192\.0\.2\.1:9 does not answer within 2000 ms$|UNREACH|REFUSED/);
+  await expect(nobody).rejects.toThrow(`${silent} does not answer within 2000 ms`);
   // Blocks this process, so that the connection is ready before the timer fires. As with real timers, the timer runs
   // before I/O is polled.
   await new Promise((resolve) => setImmediate(resolve));
